@@ -8,25 +8,25 @@ import { BackupError } from './errors.ts';
 import { readPieceContent } from './piece-content.ts';
 import { decodeBefore, noMarks, type PieceRecord, pieceName } from './piece-record.ts';
 
-/** The dump and its look-ahead may read different pieces. This bounds the memory of a restore. */
-const piecesKept = 2;
+/** The dump and its look-ahead may read different segments. This bounds the memory of a restore. */
+const segmentsKept = 2;
 
 /**
- * An archive as a log that ends at `last`, all of it committed: to whoever follows it, what came
- * later does not exist.
+ * Presents a backup as a committed log that ends at `last`. Later entries are invisible to its
+ * readers.
  */
 export class ArchiveLog implements ReadableLog {
   readonly status: ReadableLog['status'];
-  readonly #archive: Pick<Archive, 'store' | 'pieces'>;
-  /** The piece that was used last comes last. */
+  readonly #backup: Pick<Archive, 'store' | 'pieces'>;
+  /** The cached segments, with the most recently used one last. */
   readonly #kept = new Map<number, Promise<readonly Entry[]>>();
 
   constructor(
-    archive: Pick<Archive, 'store' | 'pieces'>,
+    backup: Pick<Archive, 'store' | 'pieces'>,
     last: LogIndex,
-    first: number = archive.pieces[0]?.first ?? 1,
+    first: number = backup.pieces[0]?.first ?? 1,
   ) {
-    this.#archive = archive;
+    this.#backup = backup;
     this.status = {
       firstIndex: logIndex(first),
       lastIndex: last,
@@ -42,11 +42,11 @@ export class ArchiveLog implements ReadableLog {
     readonly bytesMax: number;
   }): Promise<readonly Entry[]> {
     const { first, last, bytesMax } = range;
-    const piece = pieceAt(this.#archive.pieces, first);
-    const entries = await this.#entriesOf(piece);
+    const segment = pieceAt(this.#backup.pieces, first);
+    const entries = await this.#entriesOf(segment);
     const found: Entry[] = [];
     let bytes = 0;
-    for (let at = first - piece.first; bytes < bytesMax; at += 1) {
+    for (let at = first - segment.first; bytes < bytesMax; at += 1) {
       const entry = entries[at];
       if (entry === undefined || entry.index > last) break;
       found.push(entry);
@@ -55,59 +55,59 @@ export class ArchiveLog implements ReadableLog {
     return found;
   }
 
-  /** It never changes. */
+  /** The log never changes, so there is nothing to subscribe to. */
   onChange(): () => void {
     return () => undefined;
   }
 
-  #entriesOf(piece: PieceRecord): Promise<readonly Entry[]> {
-    const known = this.#kept.get(piece.first);
+  #entriesOf(segment: PieceRecord): Promise<readonly Entry[]> {
+    const known = this.#kept.get(segment.first);
     if (known !== undefined) {
-      this.#kept.delete(piece.first);
-      this.#kept.set(piece.first, known);
+      this.#kept.delete(segment.first);
+      this.#kept.set(segment.first, known);
       return known;
     }
-    const entries = readPieceContent(this.#archive.store, piece).then((content) => {
+    const entries = readPieceContent(this.#backup.store, segment).then((content) => {
       if (content.damage !== null) throw new BackupError('BACKUP_DAMAGED', content.damage);
       return content.entries;
     });
-    this.#kept.set(piece.first, entries);
+    this.#kept.set(segment.first, entries);
     const [oldest] = this.#kept.keys();
-    if (this.#kept.size > piecesKept && oldest !== undefined) this.#kept.delete(oldest);
+    if (this.#kept.size > segmentsKept && oldest !== undefined) this.#kept.delete(oldest);
     return entries;
   }
 }
 
-/** Rejects with BACKUP_DAMAGED when no piece has that entry. */
-export function pieceAt(pieces: readonly PieceRecord[], index: number): PieceRecord {
+/** Returns the segment with this log index. Throws BACKUP_DAMAGED if there is none. */
+export function pieceAt(segments: readonly PieceRecord[], index: number): PieceRecord {
   let low = 0;
-  let high = pieces.length;
+  let high = segments.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if ((pieces[middle]?.last ?? 0) < index) low = middle + 1;
+    if ((segments[middle]?.last ?? 0) < index) low = middle + 1;
     else high = middle;
   }
-  const piece = pieces[low];
-  if (piece !== undefined && piece.first <= index) return piece;
+  const segment = segments[low];
+  if (segment !== undefined && segment.first <= index) return segment;
   throw new BackupError('BACKUP_DAMAGED', `no piece has log index ${index}`);
 }
 
-/** What a ledger knows of the log up to `last`, read from the piece that has it. */
+/** Computes the ledger's state at `last` from the segment that contains that index. */
 export async function ledgerAt(
-  archive: Pick<Archive, 'store' | 'pieces'>,
+  backup: Pick<Archive, 'store' | 'pieces'>,
   last: LogIndex,
 ): Promise<LedgerState> {
-  // Behind a snapshot, a piece may be all that tells of the entry in front of it.
-  const next = archive.pieces.find((one) => one.first === last + 1);
-  const piece = next ?? pieceAt(archive.pieces, last);
-  const before = decodeBefore(piece);
+  // After a snapshot, the next segment's manifest may be the only record of the state at `last`.
+  const next = backup.pieces.find((one) => one.first === last + 1);
+  const segment = next ?? pieceAt(backup.pieces, last);
+  const before = decodeBefore(segment);
   if (before === null) {
-    const message = `${pieceName(piece.first)}.json does not say what was before it`;
+    const message = `${pieceName(segment.first)}.json does not say what was before it`;
     throw new BackupError('BACKUP_DAMAGED', message);
   }
   const state = new LedgerState(before, noMarks);
   const first = logIndex(before.settled.index + 1);
-  for await (const entries of readLog(new ArchiveLog(archive, last), { first, last }))
+  for await (const entries of readLog(new ArchiveLog(backup, last), { first, last }))
     for (const entry of entries) state.take(entry);
   assert(state.index === last, 'the log was read to its end');
   return state;

@@ -12,12 +12,12 @@ import { BackupError } from './errors.ts';
 import { type ArchiveIdentity, emptyIdentity, encodeArchiveIdentity } from './piece-record.ts';
 import type { ObjectStore } from './store/object-store.ts';
 
-// An archive belongs to the writer whose id is in `archive.json`.
+// A backup belongs to the writer whose id is in `archive.json`.
 
 export interface ArchiveClaim {
   readonly store: ObjectStore;
   readonly clusterId: string;
-  /** The cluster's GTID set. It identifies an archive that has lost its cluster id. */
+  /** The cluster's GTID set. It identifies a backup that has lost its cluster id. */
   readonly executed?: string;
   readonly writer: string;
 }
@@ -31,9 +31,9 @@ export interface ClaimedArchive {
 }
 
 /**
- * Takes an archive over, or begins one. Its log must be read afterwards, because the former writer
- * may add to it until then. Rejects with BACKUP_FOREIGN, and changes nothing, when the store has
- * another cluster's backup or something else.
+ * Takes over a backup, or starts one. Its log must be read afterwards, because the former writer
+ * may add to it until then. Rejects with BACKUP_FOREIGN, and changes nothing, if the store holds
+ * anything other than this cluster's backup.
  */
 export async function claimArchive(claim: ArchiveClaim): Promise<ClaimedArchive> {
   const { clusterId, writer } = claim;
@@ -60,7 +60,7 @@ export async function putIdentity(store: ObjectStore, identity: ArchiveIdentity)
     await store.put(name, encodeArchiveIdentity(identity));
 }
 
-/** Rejects with BACKUP_FOREIGN unless the archive still belongs to `writer`. */
+/** Rejects with BACKUP_FOREIGN unless the backup still belongs to `writer`. */
 export async function checkOwner(store: ObjectStore, writer: string): Promise<void> {
   const found = await writerOf(store);
   if (found === writer) return;
@@ -68,7 +68,7 @@ export async function checkOwner(store: ObjectStore, writer: string): Promise<vo
   throw new BackupError('BACKUP_FOREIGN', `${store.place} ${what}`);
 }
 
-/** The id of the process that opened the archive last; null if there is no archive. */
+/** The id of the process that opened the backup last; null if there is no backup. */
 export async function writerOf(store: ObjectStore): Promise<string | null> {
   return (await readIdentity(store))?.writer ?? null;
 }
@@ -77,8 +77,8 @@ async function checkCluster({ identity }: FoundIdentity, claim: ArchiveClaim): P
   const { store, clusterId, executed = '' } = claim;
   if (identity.clusterId === clusterId) return;
   if (identity.clusterId === '') {
-    const archived = GtidSet.parse((await openArchive(store)).pieces.at(-1)?.committed ?? '');
-    if (archived.isEmpty || !archived.intersect(GtidSet.parse(executed)).isEmpty) return;
+    const backedUp = GtidSet.parse((await openArchive(store)).pieces.at(-1)?.committed ?? '');
+    if (backedUp.isEmpty || !backedUp.intersect(GtidSet.parse(executed)).isEmpty) return;
   }
   const message = `${store.place} has the backup of cluster ${identity.clusterId || 'unknown'}, this one is ${clusterId}: give another place`;
   throw new BackupError('BACKUP_FOREIGN', message);

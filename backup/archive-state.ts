@@ -2,7 +2,7 @@ import type { ArchivePlan } from './archive-plan.ts';
 import type { ArchiveIdentity } from './piece-record.ts';
 import type { ObjectStore } from './store/object-store.ts';
 
-/** A backup as it lies in its store. */
+/** An opened backup: its store, and what its manifests say. */
 export interface Archive extends ArchivePlan {
   readonly store: ObjectStore;
   readonly identity: ArchiveIdentity;

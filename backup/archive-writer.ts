@@ -30,19 +30,19 @@ import { manifestOf } from './rebuild-index.ts';
 import type { ObjectStore } from './store/object-store.ts';
 import { severalAtOnce } from './store/object-store.ts';
 
-/** A piece ends with the entry that makes it as long as this, or when it has so many parts. */
-const defaultPieceBytes = 64 * 1024 * 1024;
+/** A segment ends with the entry that reaches this size, or when it has `partsMax` parts. */
+const defaultSegmentBytes = 64 * 1024 * 1024;
 const partsMax = 600;
 
 export interface ArchiveWriterOptions extends Omit<ArchiveClaim, 'writer'> {
   /** The id under which this process writes; by default a new one. */
   readonly writer?: string;
-  /** See `defaultPieceBytes`. */
+  /** See `defaultSegmentBytes`. */
   readonly pieceBytes?: number;
 }
 
-/** What is known of the open piece, besides what its ledger tells. */
-interface OpenPiece extends Pick<PieceRecord, 'before' | 'first' | 'previousLast'> {
+/** The state of the open segment, apart from what the ledger tracks. */
+interface OpenSegment extends Pick<PieceRecord, 'before' | 'first' | 'previousLast'> {
   /** The parts in the store, compressed or not. They are kept to be joined. */
   readonly parts: { readonly offset: number; readonly stored: Uint8Array }[];
   bytes: number;
@@ -52,27 +52,27 @@ interface OpenPiece extends Pick<PieceRecord, 'before' | 'first' | 'previousLast
 }
 
 /**
- * Appends committed entries to an archive. What is written counts once the manifest of its piece
- * says so, which is replaced whole: a kill or a power cut leaves no half piece. After a rejection,
- * open it anew.
+ * Appends committed entries to a backup. An entry counts once the manifest of its segment includes
+ * it. The manifest is replaced atomically, so a kill or a power cut leaves no partial segment.
+ * After any rejection, open a new writer.
  */
 export class ArchiveWriter {
-  /** The damage that was found when the archive was opened, and is being repaired. */
+  /** The damage that was found when the backup was opened, and is being repaired. */
   readonly repairs: string[] = [];
   readonly #store: ObjectStore;
-  readonly #pieceBytes: number;
+  readonly #segmentBytes: number;
   #identity: ArchiveIdentity;
-  #pieces: readonly PieceRecord[] = [];
+  #segments: readonly PieceRecord[] = [];
   #ledger = new LedgerState(emptyRecord(noMarks.marksMax), noMarks);
-  #piece: OpenPiece | null = null;
+  #segment: OpenSegment | null = null;
   /** The entries that are not saved yet; null if there are none. */
   #waiting: PartBuilder | null = null;
   #completeUntil: string | null = null;
-  #noted: Promise<unknown> = Promise.resolve();
+  #identityWritten: Promise<unknown> = Promise.resolve();
 
   /**
-   * Goes on with the archive that is there. Rejects with BACKUP_FOREIGN when the store has
-   * another cluster's, or something else; with BACKUP_DAMAGED when its end cannot be read.
+   * Continues the backup in the store, or starts one. Rejects with BACKUP_FOREIGN if the store
+   * holds anything else, and with BACKUP_DAMAGED if the end of the backup cannot be read.
    */
   static async open(options: ArchiveWriterOptions): Promise<ArchiveWriter> {
     const claimed = await claimArchive({ ...options, writer: options.writer ?? randomUUID() });
@@ -80,72 +80,75 @@ export class ArchiveWriter {
     const lostEnd = found.faults.find(({ to }) => to === null);
     if (lostEnd !== undefined)
       throw new BackupError('BACKUP_DAMAGED', `${found.store.place}: ${lostEnd.what}`);
-    const writer = new ArchiveWriter(claimed, options.pieceBytes ?? defaultPieceBytes);
+    const writer = new ArchiveWriter(claimed, options.pieceBytes ?? defaultSegmentBytes);
     for (const name of new Set([...claimed.repaired, ...found.rebuilt]))
       writer.repairs.push(`${name} was damaged or missing`);
     await writer.#resume(found);
     return writer;
   }
 
-  private constructor({ store, identity }: ClaimedArchive, pieceBytes: number) {
+  private constructor({ store, identity }: ClaimedArchive, segmentBytes: number) {
     this.#store = store;
     this.#identity = identity;
-    this.#pieceBytes = pieceBytes;
+    this.#segmentBytes = segmentBytes;
   }
 
-  /** The archive as far as it is saved. */
+  /** The backup as far as it is saved. */
   get archive(): Archive {
-    const listed = this.#pieces.map((record) => ({ first: record.first, record }));
+    const listed = this.#segments.map((record) => ({ first: record.first, record }));
     const plan = planArchive(listed, this.#identity);
     return { store: this.#store, identity: this.#identity, rebuilt: [], ...plan };
   }
 
   /** Whether all entries that were added are in the store. */
   get isSaved(): boolean {
-    return (this.#pieces.at(-1)?.last ?? 0) === this.#ledger.index;
+    return (this.#segments.at(-1)?.last ?? 0) === this.#ledger.index;
   }
 
-  /** All that the archive knows of the log so far. */
+  /** The ledger of all entries added so far, saved or not. */
   get ledger(): Pick<LedgerState, 'index' | 'settled' | 'logHash' | 'committed'> {
     return this.#ledger;
   }
 
-  /** The next entry of the log, and its frame. It counts once `save` has settled. */
+  /** Adds the next entry of the log. It is durable once `save` has resolved. */
   async add(entry: Entry, frame: Uint8Array = encodeFrames([entry])): Promise<void> {
-    // A piece that is long enough ends only now: until then it tells up to when all is there.
-    const { bytes = 0, parts = [] } = this.#piece ?? {};
+    // A full segment stays open until the next entry, so that its `completeUntil` keeps advancing.
+    const { bytes = 0, parts = [] } = this.#segment ?? {};
     const waitingBytes = this.#waiting?.bytes ?? 0;
-    if (bytes + waitingBytes >= this.#pieceBytes || parts.length >= partsMax)
-      await this.#endPiece();
-    const piece = this.#piece ?? this.#beginPiece();
+    if (bytes + waitingBytes >= this.#segmentBytes || parts.length >= partsMax)
+      await this.#endSegment();
+    const segment = this.#segment ?? this.#beginSegment();
     this.#ledger.take(entry);
     const commitMs = commitTimeOf(entry);
     if (commitMs !== null) {
       const time = new Date(commitMs).toISOString();
-      if (time <= (piece.earliestCommit ?? time)) piece.earliestCommit = time;
-      if (time >= (piece.latestCommit ?? time)) piece.latestCommit = time;
+      if (time <= (segment.earliestCommit ?? time)) segment.earliestCommit = time;
+      if (time >= (segment.latestCommit ?? time)) segment.latestCommit = time;
     }
-    this.#waiting ??= new PartBuilder({ isCompressed: this.#isCompressed, crc32: piece.crc32 });
+    this.#waiting ??= new PartBuilder({ isCompressed: this.#isCompressed, crc32: segment.crc32 });
     this.#waiting.add(frame);
   }
 
-  /** `completeAtMs`: whatever was acknowledged before it has been added; null: nobody knows. */
+  /**
+   * Writes the added entries. They include every commit acknowledged before `completeAtMs`, which
+   * is null if no such time is known.
+   */
   async save(completeAtMs: number | null): Promise<void> {
     if (completeAtMs !== null) this.#completeUntil = new Date(completeAtMs).toISOString();
-    const piece = this.#piece;
-    if (piece === null) return;
+    const segment = this.#segment;
+    if (segment === null) return;
     await this.#checkOwner();
     if (this.#waiting !== null) {
       const { bytes, crc32, stored } = await this.#waiting.finish();
-      await this.#store.put(partName(piece.first, piece.bytes), stored);
-      // A successor must see the first part of a piece if its manifest can still arrive.
-      if (piece.bytes === 0) await this.#checkOwner();
-      piece.parts.push({ offset: piece.bytes, stored });
-      piece.bytes += bytes;
-      piece.crc32 = crc32;
+      await this.#store.put(partName(segment.first, segment.bytes), stored);
+      // A successor must see the first part of a segment if its manifest can still arrive.
+      if (segment.bytes === 0) await this.#checkOwner();
+      segment.parts.push({ offset: segment.bytes, stored });
+      segment.bytes += bytes;
+      segment.crc32 = crc32;
       this.#waiting = null;
     }
-    const { parts: _parts, ...sums } = piece;
+    const { parts: _parts, ...sums } = segment;
     const { index: last, logHash, committed } = this.#ledger;
     const record: PieceRecord = {
       ...sums,
@@ -156,37 +159,41 @@ export class ArchiveWriter {
       completeUntil: this.#completeUntil,
     };
     await this.#putManifest(record);
-    this.#pieces = [...this.#pieces.filter(({ first }) => first !== piece.first), record];
-    if (this.#identity.newestPiece !== piece.first)
-      await this.note(() => ({ newestPiece: piece.first }));
+    this.#segments = [...this.#segments.filter(({ first }) => first !== segment.first), record];
+    if (this.#identity.newestPiece !== segment.first)
+      await this.note(() => ({ newestPiece: segment.first }));
   }
 
-  /** No node has the next entry: the log goes on behind a snapshot that the archive has. */
-  async leapTo(note: SnapshotNote): Promise<void> {
-    assert(note.index > this.#ledger.index, 'an archive leaps forward');
-    await this.#endPiece();
-    const previousLast = this.#pieces.at(-1)?.last;
-    if (previousLast === undefined) await this.note(() => ({ oldestPiece: note.index + 1 }));
-    this.#ledger = new LedgerState(recordOf(note), noMarks);
-    this.#piece = { ...this.#beginPiece(), previousLast };
+  /**
+   * Continues the log after a snapshot in the backup, because no node has the next entry any more.
+   */
+  async leapTo(manifest: SnapshotNote): Promise<void> {
+    assert(manifest.index > this.#ledger.index, 'an archive leaps forward');
+    await this.#endSegment();
+    const previousLast = this.#segments.at(-1)?.last;
+    if (previousLast === undefined) await this.note(() => ({ oldestPiece: manifest.index + 1 }));
+    this.#ledger = new LedgerState(recordOf(manifest), noMarks);
+    this.#segment = { ...this.#beginSegment(), previousLast };
     this.#completeUntil = null;
     await this.save(null);
   }
 
   /** Changes `archive.json`. May be called at any time, also while entries are added. */
   note(change: (identity: ArchiveIdentity) => Partial<ArchiveIdentity>): Promise<void> {
-    const noted = this.#noted.then(async () => {
+    const written = this.#identityWritten.then(async () => {
       const identity = { ...this.#identity, ...change(this.#identity) };
       await this.#checkOwner();
       await putIdentity(this.#store, identity);
       this.#identity = identity;
-      this.#pieces = this.#pieces.filter(({ first }) => first >= identity.oldestPiece);
+      this.#segments = this.#segments.filter(({ first }) => first >= identity.oldestPiece);
     });
-    this.#noted = noted.catch(() => undefined);
-    return noted;
+    this.#identityWritten = written.catch(() => undefined);
+    return written;
   }
 
-  /** Removes the objects that no longer count. Not while a snapshot is being archived. */
+  /**
+   * Removes the objects that are no longer needed. Must not run while a snapshot is being copied.
+   */
   async sweep(): Promise<void> {
     const { oldestPiece, snapshots } = this.#identity;
     const isDead = (name: string): boolean =>
@@ -194,17 +201,20 @@ export class ArchiveWriter {
         ? !snapshots.some((snapshot) => name.startsWith(`${snapshotName(snapshot)}.`))
         : /^\d{15}\./.test(name) && Number(name.slice(0, 15)) < oldestPiece;
     const dead = (await this.#store.list()).filter(isDead);
-    // After the listing, so that no object of a successor is in it.
+    // Check the owner after the listing, so that the listing has no object of a successor.
     await this.#checkOwner();
     await severalAtOnce(dead, (name) => this.#store.remove(name));
   }
 
-  /** Whatever follows the newest manifest's end, or a damaged part, is copied again. */
+  /**
+   * Resumes at the end of the newest manifest, or before a damaged part. The rest is copied again.
+   */
   async #resume(found: Archive): Promise<void> {
     const names = await this.#store.list();
     await this.#checkOwner();
-    for (const piece of found.pieces)
-      if (found.rebuilt.includes(`${pieceName(piece.first)}.json`)) await this.#putManifest(piece);
+    for (const segment of found.pieces)
+      if (found.rebuilt.includes(`${pieceName(segment.first)}.json`))
+        await this.#putManifest(segment);
     for (const snapshot of found.identity.snapshots) await repairNote(this.#store, snapshot);
     const stored = found.pieces.at(-1);
     if (stored === undefined) return await this.note(() => ({ oldestPiece: 1 }));
@@ -213,43 +223,43 @@ export class ArchiveWriter {
     const newest = content.damage === null ? stored : await manifestOf(found, stored, content);
     // From now on the store refuses a manifest that the former writer still has under way.
     await this.#putManifest(newest);
-    this.#pieces = found.pieces.with(-1, newest);
+    this.#segments = found.pieces.with(-1, newest);
     this.#ledger = await ledgerAt(this.archive, logIndex(newest.last));
     this.#completeUntil = newest.completeUntil;
     const { bytes } = content;
-    this.#piece = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, stored: bytes }] };
+    this.#segment = { ...newest, parts: bytes.length === 0 ? [] : [{ offset: 0, stored: bytes }] };
     const { first, last } = newest;
     const later = names.filter((name) => (laterPartOffset(name, first) ?? Infinity) < stored.bytes);
-    await this.#join(first, this.#piece.parts, later);
-    // The former writer has begun another piece here, whose manifest may still arrive.
-    if (last >= first && names.includes(partName(last + 1, 0))) this.#piece = null;
+    await this.#join(first, this.#segment.parts, later);
+    // The former writer has begun another segment here, whose manifest may still arrive.
+    if (last >= first && names.includes(partName(last + 1, 0))) this.#segment = null;
   }
 
-  #beginPiece(): OpenPiece {
+  #beginSegment(): OpenSegment {
     const sums = { bytes: 0, crc32: 0, earliestCommit: null, latestCommit: null };
-    this.#piece = {
+    this.#segment = {
       first: this.#ledger.index + 1,
       before: encodeBefore(this.#ledger.record),
       parts: [],
       ...sums,
     };
-    return this.#piece;
+    return this.#segment;
   }
 
-  async #endPiece(): Promise<void> {
+  async #endSegment(): Promise<void> {
     await this.save(null);
-    const { first = 0, parts = [] } = this.#piece ?? {};
+    const { first = 0, parts = [] } = this.#segment ?? {};
     const later = parts.slice(1).map(({ offset }) => partName(first, offset));
     if (later.length > 0) {
       // A successor that has not seen the last part would continue with a part of the same name.
       await this.#checkOwner();
       await this.#join(first, parts, later);
     }
-    this.#piece = null;
+    this.#segment = null;
   }
 
-  /** The first part becomes the whole piece. A reader then asks for no other. */
-  async #join(first: number, parts: OpenPiece['parts'], later: readonly string[]): Promise<void> {
+  /** Replaces the first part with the whole segment. A reader then needs no other part. */
+  async #join(first: number, parts: OpenSegment['parts'], later: readonly string[]): Promise<void> {
     if (parts.length > 0) {
       const whole = new PartBuilder({ isCompressed: this.#isCompressed, crc32: 0 });
       for (const { stored } of parts) whole.add(await unpacked(stored));

@@ -16,7 +16,7 @@ import { severalAtOnce } from './store/object-store.ts';
 export const identityName = 'archive.json';
 export const identityCopyName = 'archive.copy.json';
 
-/** What a store says about its archive without the manifests being read. */
+/** The description of a backup that is available without reading the segments' manifests. */
 export interface FoundIdentity {
   readonly identity: ArchiveIdentity;
   /** All objects in the store. */
@@ -33,9 +33,11 @@ export async function readIdentity(store: ObjectStore): Promise<ArchiveIdentity 
   );
 }
 
-/** Null when nothing is there. Rejects with BACKUP_FOREIGN when something else is. */
+/**
+ * Returns null if the store is empty. Rejects with BACKUP_FOREIGN if its content is not a backup.
+ */
 export async function findIdentity(store: ObjectStore): Promise<FoundIdentity | null> {
-  // In this order: a running backup names a piece after it has written it.
+  // Read before listing: a running backup records a segment only after it has written it.
   const stored = decodeArchiveIdentity(await store.get(identityName));
   const copy = decodeArchiveIdentity(await store.get(identityCopyName));
   const names = await store.list();
@@ -46,37 +48,39 @@ export async function findIdentity(store: ObjectStore): Promise<FoundIdentity | 
     throw new BackupError('BACKUP_FOREIGN', message);
   }
   const { original, duplicate } = store.lostKeyRecords ?? {};
-  // Release 0.1.0 kept no copies.
+  // Version 0.1.0 kept no copies.
   const copies = identity.version === 1 ? [] : [copy === null && identityCopyName, duplicate];
   const lost = [stored === null && identityName, original, ...copies];
   return { identity, names, lost: lost.filter((name) => typeof name === 'string') };
 }
 
-/** Null when nothing is there. Rejects with BACKUP_FOREIGN when something else is. */
+/**
+ * Returns null if the store is empty. Rejects with BACKUP_FOREIGN if its content is not a backup.
+ */
 export async function findArchive(store: ObjectStore): Promise<Archive | null> {
   const found = await findIdentity(store);
   if (found === null) return null;
   const { identity, names, lost } = found;
-  const { listed, rebuilt } = await listPieces({ store, identity }, names);
+  const { listed, rebuilt } = await listSegments({ store, identity }, names);
   return { store, identity, rebuilt: [...lost, ...rebuilt], ...planArchive(listed, identity) };
 }
 
-/** Rejects with BACKUP_FOREIGN when there is none. */
+/** Rejects with BACKUP_FOREIGN if the store has no backup. */
 export async function openArchive(store: ObjectStore): Promise<Archive> {
-  const archive = await findArchive(store);
-  if (archive !== null) return archive;
+  const backup = await findArchive(store);
+  if (backup !== null) return backup;
   throw new BackupError('BACKUP_FOREIGN', `there is no backup in ${store.place}`);
 }
 
 /** The manifests in the order of the log, and the names of those that had to be rebuilt. */
-async function listPieces(
+async function listSegments(
   { store, identity }: Pick<Archive, 'identity' | 'store'>,
   names: readonly string[],
 ): Promise<{ readonly listed: readonly ListedPiece[]; readonly rebuilt: readonly string[] }> {
   const { oldestPiece, newestPiece } = identity;
   const withManifest = new Set(names.map(firstOfPiece));
   const withEntries = names.map((name) => firstOfPiece(name.replace(/\.log$/, '.json')));
-  // Entries after the newest piece that have no manifest yet do not count.
+  // Entries after the newest segment that have no manifest yet do not count.
   const firsts = [...new Set([...withEntries, newestPiece])]
     .filter((first) => first !== null)
     .filter((first) => first >= oldestPiece && (first <= newestPiece || withManifest.has(first)))
@@ -86,20 +90,20 @@ async function listPieces(
     return { first, record: record?.first === first ? record : null };
   });
   const listed: ListedPiece[] = [];
-  const pieces: PieceRecord[] = [];
+  const segments: PieceRecord[] = [];
   const rebuilt: string[] = [];
   for (const { first, record: stored } of found) {
-    // A writer has died in the first part of a piece, and its successor went on from a snapshot.
+    // A writer died in the first part of a segment, and its successor continued from a snapshot.
     if (!withManifest.has(first) && isInGap(first, found)) continue;
-    const record = stored ?? (await rebuildManifest({ store, identity, pieces }, first));
+    const record = stored ?? (await rebuildManifest({ store, identity, pieces: segments }, first));
     if (record !== stored) rebuilt.push(`${pieceName(first)}.json`);
-    if (record !== null) pieces.push(record);
+    if (record !== null) segments.push(record);
     if (record !== null || withManifest.has(first)) listed.push({ first, record });
   }
   return { listed, rebuilt };
 }
 
-function isInGap(index: number, pieces: readonly ListedPiece[]): boolean {
-  const next = pieces.find(({ first, record }) => first > index && record !== null)?.record;
+function isInGap(index: number, segments: readonly ListedPiece[]): boolean {
+  const next = segments.find(({ first, record }) => first > index && record !== null)?.record;
   return (next?.previousLast ?? index) < index;
 }

@@ -14,19 +14,19 @@ import { decodeBefore, type PieceRecord } from './piece-record.ts';
 /**
  * The operator's decisions after a restore point, oldest first. A decision comes later than its
  * transaction, so a restore to a time between the two needs it as well. Damage after the restore
- * point is no error: without its decision, the restore stops at the transaction.
+ * point is not an error: without its decision, the restore stops at the transaction.
  */
 export async function decisionsAfter(
   { store, pieces }: Pick<Archive, 'store' | 'pieces'>,
   last: number,
 ): Promise<readonly ReplayDecision[]> {
-  const later = pieces.filter((piece) => piece.last > last);
+  const later = pieces.filter((segment) => segment.last > last);
   const counts = later.map(countBefore);
   const decisions: ReplayDecision[] = [];
-  for (const [at, piece] of later.entries()) {
+  for (const [at, segment] of later.entries()) {
     if (counts[at] !== null && counts[at] === counts[at + 1]) continue;
     try {
-      const { entries } = await readPieceContent(store, piece);
+      const { entries } = await readPieceContent(store, segment);
       decisions.push(...entries.filter(({ index }) => index > last).flatMap(decisionsOf));
     } catch (thrown) {
       if (codeOf(thrown) !== 'BACKUP_DAMAGED') throw thrown;
@@ -35,8 +35,8 @@ export async function decisionsAfter(
   return decisions;
 }
 
-function countBefore(piece: PieceRecord): bigint | null {
-  const before = decodeBefore(piece);
+function countBefore(segment: PieceRecord): bigint | null {
+  const before = decodeBefore(segment);
   return before && decisionCountOf(before.committed);
 }
 

@@ -19,17 +19,20 @@ import type { ArchivedSnapshot } from './piece-record.ts';
 import { pieceName } from './piece-record.ts';
 import type { ObjectStore } from './store/object-store.ts';
 
-// A snapshot in an archive: its note, and its files one behind the other, in compressed blocks.
+// A snapshot in a backup consists of its manifest, and its concatenated files in compressed blocks.
 
 const blockBytes = 16 * 1024 * 1024;
-/** So many blocks are compressed and written, or read, at the same time. */
+/** The number of blocks that are compressed and written, or read, at the same time. */
 const blocksAtOnce = 4;
 
 export function snapshotName({ index, takenAt }: SnapshotLabel): string {
   return `snapshot.${pieceName(index)}.${Date.parse(takenAt)}`;
 }
 
-/** Goes on behind the blocks that are there. Rejects with RAFT_SNAPSHOT_DAMAGED. */
+/**
+ * Copies a snapshot into the backup, and resumes after any existing blocks. Rejects with
+ * RAFT_SNAPSHOT_DAMAGED.
+ */
 export async function archiveSnapshot(
   store: ObjectStore,
   copy: SnapshotCopy,
@@ -48,13 +51,13 @@ export async function archiveSnapshot(
     await writes.add(compress(bytes).then((packed) => store.put(object, packed)));
   }
   await writes.finish();
-  // A file that two attempts have brought was checked by neither.
+  // Neither attempt has verified the file in which the copy was resumed.
   if (names.has(`${name}.0.zst`)) await readWhole(storedCopy(store, note));
-  await putNote(store, note);
-  return archivedOf(note);
+  await putManifest(store, note);
+  return summaryOf(note);
 }
 
-/** The snapshots that have an intact note among these objects, oldest first. */
+/** The snapshots that have an intact manifest among these objects, oldest first. */
 export async function findArchivedSnapshots(
   store: ObjectStore,
   names: readonly string[],
@@ -64,59 +67,59 @@ export async function findArchivedSnapshots(
   );
   const found: ArchivedSnapshot[] = [];
   for (const name of [...snapshots].toSorted()) {
-    const { note } = await readNote(store, name);
-    if (note !== null) found.push(archivedOf(note));
+    const { note } = await readManifest(store, name);
+    if (note !== null) found.push(summaryOf(note));
   }
   return found;
 }
 
-/** Writes the note of a snapshot again if one of its two objects is lost. */
+/** Writes the manifest of a snapshot again if one of its two copies is lost. */
 export async function repairNote(store: ObjectStore, snapshot: SnapshotLabel): Promise<void> {
-  const { note, lost } = await readNote(store, snapshotName(snapshot));
-  if (note !== null && lost.length > 0) await putNote(store, note);
+  const { note, lost } = await readManifest(store, snapshotName(snapshot));
+  if (note !== null && lost.length > 0) await putManifest(store, note);
 }
 
-/** The blocks of a snapshot are useless without its note, so the note is stored twice. */
-function noteNames(snapshot: string): readonly string[] {
+/** The blocks of a snapshot are useless without its manifest, so the manifest is stored twice. */
+function manifestNames(snapshot: string): readonly string[] {
   return [`${snapshot}.json`, `${snapshot}.copy.json`];
 }
 
-async function putNote(store: ObjectStore, note: SnapshotNote): Promise<void> {
+async function putManifest(store: ObjectStore, manifest: SnapshotNote): Promise<void> {
   // A backup holds no password. A restore gives root a new one.
-  const bytes = utf8(encodeNote({ ...note, rootPassword: '' }));
-  for (const name of noteNames(snapshotName(note))) await store.put(name, bytes);
+  const bytes = utf8(encodeNote({ ...manifest, rootPassword: '' }));
+  for (const name of manifestNames(snapshotName(manifest))) await store.put(name, bytes);
 }
 
-/** `lost` names the objects that are damaged or missing. The note is null if both are. */
-async function readNote(
+/** `lost` names the objects that are damaged or missing. The manifest is null if both are. */
+async function readManifest(
   store: ObjectStore,
   snapshot: string,
 ): Promise<{ readonly note: SnapshotNote | null; readonly lost: readonly string[] }> {
-  let note: SnapshotNote | null = null;
+  let manifest: SnapshotNote | null = null;
   const lost: string[] = [];
-  for (const name of noteNames(snapshot)) {
+  for (const name of manifestNames(snapshot)) {
     const bytes = (await store.get(name)) ?? new Uint8Array(0);
     try {
-      note = decodeNote(fromUtf8(bytes));
+      manifest = decodeNote(fromUtf8(bytes));
     } catch {
       lost.push(name);
     }
   }
-  return { note, lost };
+  return { note: manifest, lost };
 }
 
-function archivedOf(note: SnapshotNote): ArchivedSnapshot {
-  return { ...labelOf(note), reachesAtMost: note.reachesAtMost, bytes: bytesOf(note) };
+function summaryOf(manifest: SnapshotNote): ArchivedSnapshot {
+  return { ...labelOf(manifest), reachesAtMost: manifest.reachesAtMost, bytes: bytesOf(manifest) };
 }
 
 /** The memory of a block is used again for the block that comes `blocksAtOnce` later. */
-async function* blocksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* blocksOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const used: Uint8Array[] = [];
   let block: Uint8Array = new Uint8Array(blockBytes);
   let filled = 0;
-  for await (const piece of pieces) {
-    for (let at = 0; at < piece.length; ) {
-      const fitting = piece.subarray(at, at + blockBytes - filled);
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; ) {
+      const fitting = chunk.subarray(at, at + blockBytes - filled);
       block.set(fitting, filled);
       at += fitting.length;
       filled += fitting.length;
@@ -130,26 +133,26 @@ async function* blocksOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   if (filled > 0) yield block.subarray(0, filled);
 }
 
-/** Rejects, and so does each read, with RAFT_SNAPSHOT_DAMAGED. */
+/** Both the call and each later read may reject with RAFT_SNAPSHOT_DAMAGED. */
 export async function openArchivedSnapshot(
   store: ObjectStore,
   snapshot: SnapshotLabel,
 ): Promise<SnapshotCopy & { readonly lostNotes: readonly string[] }> {
-  const { note, lost } = await readNote(store, snapshotName(snapshot));
+  const { note, lost } = await readManifest(store, snapshotName(snapshot));
   if (note === null)
     throw new SnapshotDamagedError(snapshot.index, `${snapshotName(snapshot)}.json`);
   return { ...storedCopy(store, note), lostNotes: lost };
 }
 
-function storedCopy(store: ObjectStore, note: SnapshotNote): SnapshotCopy {
+function storedCopy(store: ObjectStore, manifest: SnapshotNote): SnapshotCopy {
   const load = async (block: number, length: number): Promise<Uint8Array> => {
-    const name = `${snapshotName(note)}.${block}.zst`;
+    const name = `${snapshotName(manifest)}.${block}.zst`;
     const packed = (await store.get(name)) ?? new Uint8Array(0);
     return await unpack(packed, length).catch(() => {
-      throw new SnapshotDamagedError(note.index, name);
+      throw new SnapshotDamagedError(manifest.index, name);
     });
   };
-  const total = bytesOf(note);
+  const total = bytesOf(manifest);
   const blocks = new Map<number, Promise<Uint8Array>>();
   const blockAt = (block: number): Promise<Uint8Array> => {
     const length = Math.min(blockBytes, total - block * blockBytes);
@@ -158,34 +161,36 @@ function storedCopy(store: ObjectStore, note: SnapshotNote): SnapshotCopy {
     return loading;
   };
   let end = 0;
-  const places = note.files.map(({ bytes }) => {
+  const extents = manifest.files.map(({ bytes }) => {
     end += bytes;
     return { start: end - bytes, end };
   });
   return {
-    note,
+    note: manifest,
     async *read(file, from) {
-      const place = places[file] ?? { start: 0, end: 0 };
-      for (let at = place.start + from; at < place.end; ) {
+      const extent = extents[file] ?? { start: 0, end: 0 };
+      for (let at = extent.start + from; at < extent.end; ) {
         const block = Math.floor(at / blockBytes);
         const bytes = await blockAt(block);
         const lastAhead = Math.min(block + blocksAtOnce, Math.ceil(total / blockBytes)) - 1;
         for (let next = block + 1; next <= lastAhead; next += 1)
           blockAt(next).catch(() => undefined);
-        const piece = bytes.subarray(at - block * blockBytes, place.end - block * blockBytes);
-        at += piece.length;
-        yield piece;
+        const chunk = bytes.subarray(at - block * blockBytes, extent.end - block * blockBytes);
+        at += chunk.length;
+        yield chunk;
       }
     },
   };
 }
 
-/** Rejects with RAFT_SNAPSHOT_DAMAGED unless each file matches the note and has intact pages. */
+/**
+ * Rejects with RAFT_SNAPSHOT_DAMAGED unless each file matches the manifest and has intact pages.
+ */
 export async function readWhole(
   copy: SnapshotCopy,
   onBytes = (_bytes: number): void => undefined,
 ): Promise<void> {
-  for await (const piece of checkedBytes(copy, 0)) onBytes(piece.length);
+  for await (const chunk of checkedBytes(copy, 0)) onBytes(chunk.length);
 }
 
 async function unpack(packed: Uint8Array, length: number): Promise<Uint8Array> {
@@ -197,7 +202,7 @@ async function unpack(packed: Uint8Array, length: number): Promise<Uint8Array> {
   return bytes;
 }
 
-/** All files one behind the other, from this byte on. */
+/** Yields the concatenated files after the first `skipped` bytes, and verifies them. */
 async function* checkedBytes(copy: SnapshotCopy, skipped: number): AsyncGenerator<Uint8Array> {
   let start = 0;
   for (const [at, file] of copy.note.files.entries()) {
@@ -205,15 +210,15 @@ async function* checkedBytes(copy: SnapshotCopy, skipped: number): AsyncGenerato
     start += file.bytes;
     if (from >= file.bytes) continue;
     const sum = { bytes: from, crc32: 0 };
-    // Nodes of release 0.2.0 do not check the pages of their snapshots.
+    // Version 0.2.0 does not check the pages of its snapshots.
     const pages = from === 0 ? new PageScanner(file.path) : null;
-    for await (const piece of copy.read(at, from)) {
-      const [damaged] = pages?.take(piece) ?? [];
+    for await (const chunk of copy.read(at, from)) {
+      const [damaged] = pages?.take(chunk) ?? [];
       if (damaged !== undefined)
         throw new SnapshotDamagedError(copy.note.index, `page ${damaged.page} of ${file.path}`);
-      sum.bytes += piece.length;
-      sum.crc32 = crc32(piece, sum.crc32);
-      yield piece;
+      sum.bytes += chunk.length;
+      sum.crc32 = crc32(chunk, sum.crc32);
+      yield chunk;
     }
     if (sum.bytes !== file.bytes || (from === 0 && sum.crc32 !== file.crc32))
       throw new SnapshotDamagedError(copy.note.index, file.path);

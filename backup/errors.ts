@@ -1,9 +1,6 @@
 import { OperationalError } from '../base/errors.ts';
 
-/**
- * Codes of what keeps a backup or a restore from going on; each has a row in
- * docs/reference/errors.md.
- */
+/** The error codes of backups and restores. Each has a row in docs/reference/errors.md. */
 export type BackupErrorCode =
   | 'BACKUP_DAMAGED'
   | 'BACKUP_FOREIGN'

@@ -4,24 +4,24 @@ import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import type { Raft } from '../raft/raft-api.ts';
 import { type CompleteMark, encodeFrames, encodeMark } from './log-frames.ts';
 
-/** The log of a node, and what its leader has committed. */
+/** The log of a node, with access to the leader's commit index. */
 export type FedLog = ReadableLog & Pick<Raft, 'readIndexOfLeader'>;
 
 export interface LogFeedOptions {
   readonly first: LogIndex;
-  /** Goes on with what commits later. */
+  /** Whether to keep streaming the entries that commit later. */
   readonly isFollowed: boolean;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
-/** A backup is so late at most, and costs an idle cluster so few questions. */
+/** The poll interval. It bounds both the lag of a backup and its load on an idle cluster. */
 const pauseMs = 250;
 
 /**
- * The committed entries from `first` on, as frames. A mark follows once all is sent that the leader
- * had committed when it was asked, so that a node which is cut off never claims to be complete: it
- * sends none, and whoever reads goes elsewhere.
+ * Streams the committed entries from `first` on, as frames. A watermark follows once everything up
+ * to the leader's read index is sent. A partitioned node gets no read index, so it sends no
+ * watermark, and the backup switches to another node.
  */
 export async function* feedLog(log: FedLog, options: LogFeedOptions): AsyncGenerator<Uint8Array> {
   const { isFollowed, clock, signal } = options;

@@ -3,29 +3,29 @@ import { crc32 } from '../base/crc32.ts';
 import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex, term } from '../raft/core/types.ts';
 
-/** Whatever was acknowledged before `atMs` is at or below `index`. */
+/** A watermark: every commit that was acknowledged before `atMs` is at or below `index`. */
 export interface CompleteMark {
   readonly index: LogIndex;
-  /** On the wall clock of the node that says so. */
+  /** The wall-clock time on the sending node. */
   readonly atMs: number;
 }
 
-/** What a node sends to a backup. A piece of an archive holds the entries in the same form. */
+/** The unit that a node sends to a backup. Segments store the entries in the same format. */
 export type LogFrame =
   | { readonly kind: 'entry'; readonly entry: Entry; readonly bytes: Uint8Array }
   | { readonly kind: 'mark'; readonly mark: CompleteMark };
 
 //  0  4  length of what follows the checksum
 //  4  4  CRC-32 of it
-//  8  1  kind of the entry as Raft counts it; 255: a mark
+//  8  1  kind of the entry as Raft counts it; 255: a watermark
 //  9  8  log index
-// 17  8  term; of a mark milliseconds since 1970
+// 17  8  term; in a watermark, milliseconds since 1970
 // 25     payload
 
 const frameHeadBytes = 25;
 const checkedFrom = 8;
 const markKind = 255;
-/** Far above what an entry may have: a length past it is damage. */
+/** Far above the maximum size of an entry, so a greater length indicates damage. */
 const frameBytesMax = 256 * 1024 * 1024;
 
 export function encodeFrames(entries: readonly Entry[]): Uint8Array {
@@ -56,13 +56,13 @@ function frameHead(
     .finish();
 }
 
-/** Cuts frames out of what comes in chunks of any size. */
+/** Splits a byte stream into frames, whatever the size of its chunks. */
 export class FrameCutter {
   #parts: Uint8Array[] = [];
   #length = 0;
   #needed = checkedFrom;
 
-  /** Bytes of a frame that is not whole yet. */
+  /** The buffered bytes of an incomplete frame. */
   get pendingBytes(): number {
     return this.#length;
   }
@@ -87,7 +87,7 @@ export class FrameCutter {
   }
 }
 
-/** Bytes of the frame that begins there, as far as they are known. */
+/** The size of the frame at this offset, or of its prefix while the length has not arrived. */
 function neededAt(bytes: Uint8Array, at: number): number {
   if (bytes.length - at < checkedFrom) return checkedFrom;
   const length = new ByteReader(bytes, at).u32();

@@ -5,11 +5,11 @@ import { createCompressor } from './piece-content.ts';
 /** Small frames go to the compressor in batches of this size: each is a trip to the thread pool. */
 const batchBytes = 256 * 1024;
 
-/** A part of a piece, ready to be stored. */
+/** A part of a segment, ready to be stored. */
 export interface BuiltPart {
   /** The length of its frames before compression. */
   readonly bytes: number;
-  /** The checksum of the piece up to the end of this part. */
+  /** The checksum of the segment up to the end of this part. */
   readonly crc32: number;
   readonly stored: Uint8Array;
 }
@@ -24,7 +24,7 @@ export class PartBuilder {
   #bytes = 0;
   #crc32: number;
 
-  /** `crc32` is that of the piece before this part. */
+  /** `crc32` is that of the segment before this part. */
   constructor(start: { readonly isCompressed: boolean; readonly crc32: number }) {
     this.#crc32 = start.crc32;
     this.#compressor = start.isCompressed ? createCompressor() : null;

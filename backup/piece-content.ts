@@ -14,15 +14,16 @@ import { FrameCutter } from './log-frames.ts';
 import { type PieceRecord, partName, pieceName } from './piece-record.ts';
 import type { ObjectStore } from './store/object-store.ts';
 
-// The entries of a piece, as they lie in its parts: frames, compressed or not.
+// Reads the entries of a segment from its parts. Each part is an object with frames, compressed or
+// not.
 
-/** What can be read of a piece. */
+/** The readable content of a segment. */
 export interface PieceContent {
   /** All entries before the first damaged or missing part. */
   readonly entries: readonly Entry[];
   /** The frames of those entries. */
   readonly bytes: Uint8Array;
-  /** Names the object that is damaged or missing; null if the piece is intact. */
+  /** Names the object that is damaged or missing; null if the segment is intact. */
   readonly damage: string | null;
 }
 
@@ -31,8 +32,8 @@ const zstdMagic = [0x28, 0xb5, 0x2f, 0xfd];
 const partBytesMax = 512 * 1024 * 1024;
 
 /**
- * Fast: the table of matches fits into a processor's first cache. With the checksum, damage is
- * found in the object that has it.
+ * These settings are fast, because the hash table fits into the L1 cache. The checksum attributes
+ * damage to the right object.
  */
 const params = {
   [constants.ZSTD_c_compressionLevel]: 1,
@@ -40,7 +41,7 @@ const params = {
   [constants.ZSTD_c_checksumFlag]: 1,
 };
 
-/** With room for any result, zstd works in one pass and copies neither its input nor its output. */
+/** With a buffer that fits any result, zstd needs one pass, and copies neither input nor output. */
 export function compress(bytes: Uint8Array): Promise<Uint8Array> {
   const chunkSize = bytes.length + (bytes.length >>> 7) + 1024;
   return promisify(zstdCompress)(bytes, { chunkSize, params });
@@ -58,16 +59,16 @@ function chunkSizeFor({ length }: Uint8Array): number {
 
 export async function readPieceContent(
   store: ObjectStore,
-  piece: PieceRecord,
+  segment: PieceRecord,
 ): Promise<PieceContent> {
-  let content = await readParts(store, piece.first, piece.bytes);
+  let content = await readParts(store, segment.first, segment.bytes);
   // A running backup may have joined the parts meanwhile.
-  if (content.damage !== null) content = await readParts(store, piece.first, piece.bytes);
+  if (content.damage !== null) content = await readParts(store, segment.first, segment.bytes);
   if (content.damage !== null) return content;
   const { entries, bytes } = content;
-  if (entries.length === piece.last - piece.first + 1 && crc32(bytes) === piece.crc32)
+  if (entries.length === segment.last - segment.first + 1 && crc32(bytes) === segment.crc32)
     return content;
-  const damage = `${partName(piece.first, 0)} does not hold what ${pieceName(piece.first)}.json says`;
+  const damage = `${partName(segment.first, 0)} does not hold what ${pieceName(segment.first)}.json says`;
   return { entries: [], bytes: new Uint8Array(0), damage };
 }
 
@@ -89,7 +90,7 @@ export async function readParts(
       break;
     }
     try {
-      // The first part of a finished piece is the whole piece.
+      // The first part of a finished segment is the whole segment.
       const expected = offset === 0 && Number.isFinite(bytesWanted) ? bytesWanted : 0;
       const { buffer, byteOffset, length } = await unpacked(stored, expected);
       const part = new Uint8Array(buffer, byteOffset, Math.min(length, bytesWanted - offset));

@@ -27,61 +27,63 @@ const settingsSchema = z.object({
 });
 const identitySchema = z.object({
   /**
-   * 1: begun by release 0.1.0, and continued so that it can still read it. 2: the log is
-   * compressed.
+   * Version 0.1.0 began backups in format 1, and they stay in it so that it can still read them.
+   * Format 2 compresses the log.
    */
   version: z.literal([1, 2]),
   /** Empty if `archive.json` was lost without a copy. */
   clusterId: z.string(),
-  /** First log index of the newest piece: without that one, the end is missing. */
+  /** The first log index of the newest segment ("piece" in stored names). It reveals a lost end. */
   newestPiece: count,
-  /** First log index of the oldest piece. Older ones do not count, and are being removed. */
+  /** The first log index of the oldest segment. Older ones do not count, and are being removed. */
   oldestPiece: count.default(1),
   /** The snapshots that were copied completely, oldest first. */
   snapshots: z.array(snapshotSchema).readonly().default([]),
   suspicions: z.record(z.string(), z.string()).default({}),
-  /** Oldest first. Empty in a backup that release 0.1.0 wrote. */
+  /** Oldest first. Version 0.1.0 recorded none. */
   serverSettings: z.array(settingsSchema).readonly().default([]),
   provenAt: time.default(null),
-  /** Why the last proof failed; null if it passed, or there was none. */
+  /** Why the last test restore failed; null if it passed, or there was none. */
   proofFailure: z.string().nullable().default(null),
   /** A random id of the backup process that opened the archive last. Any other must stop. */
   writer: z.string().default(''),
 });
 
-/** What an archive says of itself, in `archive.json`. */
+/** The content of `archive.json`, which describes the backup as a whole. */
 export type ArchiveIdentity = Readonly<z.infer<typeof identitySchema>>;
 export type ArchivedSnapshot = Readonly<z.infer<typeof snapshotSchema>>;
 export type RecordedSettings = Readonly<z.infer<typeof settingsSchema>>;
 
-const pieceSchema = z.object({
+const segmentSchema = z.object({
   version: z.literal(1),
-  /** Log indexes, both included. */
+  /** The range of log indexes, inclusive. */
   first: count,
   last: count,
-  /** Where the piece before ends, if no node had the entries in between any more. */
+  /** Where the previous segment ends, if no node had the entries in between any more. */
   previousLast: count.optional(),
-  /** The length of the piece before compression. Bytes after these do not count. */
+  /** The length of the segment before compression. Any further bytes are ignored. */
   bytes: count,
   crc32: count,
   logHash: z.string(),
-  /** When transactions in it committed, by the clocks of their primaries. */
+  /** The range of its commit times, by the clocks of the primaries. */
   earliestCommit: time,
   latestCommit: time,
-  /** Whatever was acknowledged before this is at or below `last`. */
+  /** Every commit that was acknowledged before this time is at or below `last`. */
   completeUntil: time,
-  /** All transactions of the log up to `last`. */
+  /** The GTID set of the log up to `last`. */
   committed: z.string(),
-  /** What the log held before the piece, as a ledger keeps it. */
+  /** The ledger's checkpoint before the segment. */
   before: z.string(),
   /** The id of the writer. It gives a manifest that a successor writes again a new ETag. */
   writer: z.string().optional(),
 });
 
-/** The manifest of one piece, beside it. */
-export type PieceRecord = Readonly<z.infer<typeof pieceSchema>>;
+/** The manifest of one segment, stored next to it. */
+export type PieceRecord = Readonly<z.infer<typeof segmentSchema>>;
 
-/** A ledger's marks are for searches in a log, and each piece has its own set. */
+/**
+ * Disables the ledger's search marks. A backup needs none, because each segment has its GTID set.
+ */
 export const noMarks: MarkLimits = {
   markEntries: Number.MAX_SAFE_INTEGER,
   markBytes: Number.MAX_SAFE_INTEGER,
@@ -92,20 +94,20 @@ export function emptyIdentity(clusterId: string): ArchiveIdentity {
   return identitySchema.parse({ version: 2, clusterId, newestPiece: 0 });
 }
 
-/** Indexes have the same length, so that names are in the order of the log. */
+/** Pads the index, so that names sort in log order. */
 export function pieceName(first: number): string {
   return String(first).padStart(15, '0');
 }
 
-/** The object with the bytes of a piece from `offset` on. */
+/** The name of the object with the bytes of a segment from `offset` on. */
 export function partName(first: number, offset: number): string {
   return `${pieceName(first)}${offset === 0 ? '' : `.${offset}`}.log`;
 }
 
-/** Null unless this is a part of that piece, and not its first. */
+/** Returns the offset in the name of a later part of this segment; null for any other name. */
 export function laterPartOffset(name: string, first: number): number | null {
-  const [, piece, offset] = /^(\d{15})\.(\d+)\.log$/.exec(name) ?? [];
-  return piece === pieceName(first) ? Number(offset) : null;
+  const [, segment, offset] = /^(\d{15})\.(\d+)\.log$/.exec(name) ?? [];
+  return segment === pieceName(first) ? Number(offset) : null;
 }
 
 export function firstOfPiece(fileName: string): number | null {
@@ -117,16 +119,16 @@ export function encodePieceRecord(record: PieceRecord): Uint8Array {
   return utf8(encodeChecked(record));
 }
 
-/** Null when it is damaged. */
+/** Returns null if the manifest is damaged. */
 export function decodePieceRecord(bytes: Uint8Array | null): PieceRecord | null {
-  return pieceSchema.safeParse(checked(bytes)).data ?? null;
+  return segmentSchema.safeParse(checked(bytes)).data ?? null;
 }
 
 export function encodeArchiveIdentity(identity: ArchiveIdentity): Uint8Array {
   return utf8(encodeChecked(identity));
 }
 
-/** Null when it is damaged. */
+/** Returns null if the object is damaged. */
 export function decodeArchiveIdentity(bytes: Uint8Array | null): ArchiveIdentity | null {
   return identitySchema.safeParse(checked(bytes)).data ?? null;
 }
@@ -135,7 +137,7 @@ export function encodeBefore(record: LedgerRecord): string {
   return encodeCheckpoint({ ...record, marks: new CommittedMarks(noMarks.marksMax) });
 }
 
-/** Null when it is damaged. */
+/** Returns the ledger's state before the segment, or null if the checkpoint is damaged. */
 export function decodeBefore({ before }: PieceRecord): LedgerRecord | null {
   const finding = decodeCheckpoint(before, noMarks.marksMax);
   return finding.kind === 'found' ? finding.record : null;

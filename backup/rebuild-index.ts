@@ -16,12 +16,13 @@ import type { ObjectStore } from './store/object-store.ts';
 
 // `archive.json` and the manifests only describe the other objects, so they can be computed again.
 
-type Pieces = Pick<Archive, 'pieces' | 'store'>;
-type PieceStart = Pick<PieceRecord, 'before' | 'first' | 'previousLast'>;
+type Segments = Pick<Archive, 'pieces' | 'store'>;
+type SegmentStart = Pick<PieceRecord, 'before' | 'first' | 'previousLast'>;
 
 /**
- * `archive.json` from the objects that are there. `copy` adds what they cannot tell: the cluster's
- * id, its server settings, and which snapshots are suspect. Null if the objects are no backup.
+ * Reconstructs `archive.json` from the stored objects. `copy` adds what they cannot show: the
+ * cluster's id, its server settings, and which snapshots are untrusted. Returns null if the objects
+ * are not a backup.
  */
 export async function rebuildIdentity(
   store: ObjectStore,
@@ -42,15 +43,18 @@ export async function rebuildIdentity(
   };
 }
 
-/** The manifest of a piece from its parts. `earlier` has the pieces before it. Null: impossible. */
+/**
+ * Reconstructs a segment's manifest from its parts and the `earlier` segments. Returns null if that
+ * is impossible.
+ */
 export async function rebuildManifest(
-  earlier: Pieces & Pick<Archive, 'identity'>,
+  earlier: Segments & Pick<Archive, 'identity'>,
   first: number,
 ): Promise<PieceRecord | null> {
   try {
     const start = await startOf(earlier, first);
     const content = await readParts(earlier.store, first, Number.POSITIVE_INFINITY);
-    // Only a piece that follows a snapshot may have no entries yet.
+    // Only a segment that follows a snapshot may have no entries yet.
     const mayBeEmpty = earlier.identity.snapshots.some(({ index }) => index === first - 1);
     if (start === null || (content.entries.length === 0 && !mayBeEmpty)) return null;
     return await manifestOf(earlier, start, content);
@@ -62,9 +66,9 @@ export async function rebuildManifest(
 }
 
 async function startOf(
-  earlier: Pieces & Pick<Archive, 'identity'>,
+  earlier: Segments & Pick<Archive, 'identity'>,
   first: number,
-): Promise<PieceStart | null> {
+): Promise<SegmentStart | null> {
   if (first === 1) return { first, before: encodeBefore(emptyRecord(noMarks.marksMax)) };
   const previousLast = earlier.pieces.at(-1)?.last;
   if (previousLast === first - 1) {
@@ -77,13 +81,13 @@ async function startOf(
   return { first, previousLast, before: encodeBefore(recordOf(note)) };
 }
 
-/** The manifest of a piece that ends after `content`. Rejects with BACKUP_DAMAGED. */
+/** The manifest of a segment that ends after `content`. Rejects with BACKUP_DAMAGED. */
 export async function manifestOf(
-  { store, pieces }: Pieces,
-  { first, before, previousLast }: PieceStart,
+  { store, pieces }: Segments,
+  { first, before, previousLast }: SegmentStart,
   { entries, bytes }: PieceContent,
 ): Promise<PieceRecord> {
-  const earlier = pieces.filter((piece) => piece.first < first);
+  const earlier = pieces.filter((segment) => segment.first < first);
   const previous = earlier.findLast(({ last }) => last === first - 1) ?? null;
   const times = entries
     .flatMap((entry) => commitTimeOf(entry) ?? [])

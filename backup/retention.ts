@@ -9,7 +9,7 @@ import type { Archive } from './archive-state.ts';
 import type { ArchiveIdentity } from './piece-record.ts';
 import { decodeBefore } from './piece-record.ts';
 
-// Which snapshots an archive gets, and what it may lose. Pure.
+// Pure rules for which snapshots a backup copies, and what its retention may delete.
 
 const dayMs = 24 * 3_600_000;
 const weekMs = 7 * dayMs;
@@ -20,17 +20,18 @@ type Offer = SnapshotLabel & { readonly bytes: number };
 type Contents = Pick<Archive, 'identity' | 'pieces'>;
 
 /**
- * When a restore would read more log than a snapshot takes, and once a week. Also after a failed
- * proof, because restores from a new snapshot need none of the objects that may be damaged.
+ * A snapshot is copied when it is smaller than the log that it saves a restore from reading, and
+ * once a week. It is also copied after a failed test restore, because restores from a new snapshot
+ * need none of the objects that may be damaged.
  */
 export function isWorthCopying(
   offered: Offer,
-  archive: Contents,
+  backup: Contents,
   { isAskedFor } = { isAskedFor: false },
 ): boolean {
-  const { identity, pieces } = archive;
-  const newest = identity.snapshots.findLast((one) => isUseful(one, archive));
-  if (!isUseful(offered, archive)) return false;
+  const { identity, pieces } = backup;
+  const newest = identity.snapshots.findLast((one) => isUseful(one, backup));
+  if (!isUseful(offered, backup)) return false;
   if (newest === undefined) return true;
   if (offered.index <= newest.index) return false;
   return (
@@ -43,15 +44,15 @@ export function isWorthCopying(
 }
 
 /**
- * Whether the cluster should take this snapshot for the archive. That costs more than copying one
+ * Whether the cluster should take this snapshot for the backup. That costs more than copying one
  * that exists, so it happens at most once a day, unless the log has outgrown the data.
  */
-export function isWorthOrdering(planned: Offer, archive: Contents): boolean {
-  const { identity, pieces } = archive;
-  if (!isWorthCopying(planned, archive)) return false;
-  const newest = identity.snapshots.findLast((one) => isUseful(one, archive));
-  // No restore can reach the end of this archive.
-  if (newest === undefined && oldestUsefulIndex(archive) > 0) return true;
+export function isWorthOrdering(planned: Offer, backup: Contents): boolean {
+  const { identity, pieces } = backup;
+  if (!isWorthCopying(planned, backup)) return false;
+  const newest = identity.snapshots.findLast((one) => isUseful(one, backup));
+  // No restore can reach the end of this backup.
+  if (newest === undefined && oldestUsefulIndex(backup) > 0) return true;
   const firstCommit = pieces.find(({ earliestCommit }) => earliestCommit)?.earliestCommit;
   const since = newest?.takenAt ?? firstCommit ?? planned.takenAt;
   const grownBytes = logBytesBetween(pieces, newest?.index ?? 0, planned.index);
@@ -61,27 +62,26 @@ export function isWorthOrdering(planned: Offer, archive: Contents): boolean {
   );
 }
 
-/** The newest unbroken log in the archive can be replayed after this index. */
+/** The newest unbroken log in the backup can be replayed after this index. */
 function oldestUsefulIndex({ identity, pieces }: Contents): number {
   const first = stretchesOf(pieces).at(-1)?.[0]?.first ?? 1;
   return Math.max(first - 1, oldestStartFor(Infinity, identity.suspicions));
 }
 
-function isUseful(snapshot: SnapshotLabel, archive: Contents): boolean {
+function isUseful(snapshot: SnapshotLabel, backup: Contents): boolean {
   return (
-    snapshot.index >= oldestUsefulIndex(archive) &&
-    !isSuspect(snapshot, archive.identity.suspicions)
+    snapshot.index >= oldestUsefulIndex(backup) && !isSuspect(snapshot, backup.identity.suspicions)
   );
 }
 
-function logBytesBetween(pieces: Archive['pieces'], after: number, last: number): number {
-  const between = pieces.filter((piece) => after < piece.last && piece.first <= last);
+function logBytesBetween(segments: Archive['pieces'], after: number, last: number): number {
+  const between = segments.filter((segment) => after < segment.last && segment.first <= last);
   return between.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /**
- * The least that restores every moment from `sinceMs` on: the newest sound snapshot that is surely
- * older, and all behind it. Null: nothing can go.
+ * Returns the minimum needed for every restore point since `sinceMs`: the newest trusted snapshot
+ * that is certainly older, and everything after it. Returns null if nothing can be deleted.
  */
 export function retained(
   { pieces, identity }: Contents,
@@ -94,10 +94,10 @@ export function retained(
     (one) => one === null || !isLater(one.takenAt),
   );
   if (!base || isSuspect(base, identity.suspicions)) return null;
-  // A piece that begins inside a transaction is read from the one before.
+  // A segment that begins inside a transaction also needs the previous segment.
   const oldest = pieces.findLast(
-    (piece) =>
-      piece.first <= base.index + 1 && decodeBefore(piece)?.settled.index === piece.first - 1,
+    (segment) =>
+      segment.first <= base.index + 1 && decodeBefore(segment)?.settled.index === segment.first - 1,
   );
   const snapshots = identity.snapshots.filter(({ index }) => index >= base.index);
   const oldestPiece = oldest?.first ?? identity.oldestPiece;

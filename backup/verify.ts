@@ -12,28 +12,28 @@ import type { ArchivedSnapshot } from './piece-record.ts';
 import { decodeBefore, noMarks, type PieceRecord, pieceName } from './piece-record.ts';
 import { manifestOf } from './rebuild-index.ts';
 
-/** What an archive is worth. */
+/** The result of verifying a backup. */
 export interface ArchiveReport {
   readonly pieces: number;
   readonly bytes: number;
   readonly transactions: bigint;
   /** The last log index that can be restored. */
   readonly restorableTo: number;
-  /** Oldest first. */
+  /** The restorable periods, oldest first. */
   readonly spans: readonly RestorableSpan[];
-  /** One message for each, which names the object. */
+  /** One message for each damaged snapshot, which names the damaged object. */
   readonly damagedSnapshots: readonly string[];
   readonly faults: readonly ArchiveFault[];
   /** Damaged or missing objects whose content was found again in other objects. */
   readonly rebuilt: readonly string[];
 }
 
-/** Reads each object once, and believes none of the manifests. */
+/** Reads each object once, and checks the manifests against the content. */
 export async function verifyArchive(
-  archive: Archive,
+  backup: Archive,
   onProgress: (share: number) => void,
 ): Promise<ArchiveReport> {
-  const bytes = [...archive.pieces, ...archive.identity.snapshots].reduce(
+  const bytes = [...backup.pieces, ...backup.identity.snapshots].reduce(
     (sum, one) => sum + one.bytes,
     0,
   );
@@ -42,65 +42,69 @@ export async function verifyArchive(
     readBytes += more;
     onProgress(readBytes / bytes);
   };
-  const { pieces, faults } = await intactLog(archive, onBytes);
-  const { sound: snapshots, damaged, lostNotes } = await verifySnapshots(archive, onBytes);
+  const { pieces, faults } = await intactLog(backup, onBytes);
+  const { sound: snapshots, damaged, lostNotes } = await verifySnapshots(backup, onBytes);
   const spans = stretchesOf(pieces).flatMap(
-    (stretch) => spanOf(stretch, { ...archive.identity, snapshots }) ?? [],
+    (stretch) => spanOf(stretch, { ...backup.identity, snapshots }) ?? [],
   );
   const newest = spans.at(-1)?.end ?? null;
   return {
-    pieces: archive.pieces.length,
+    pieces: backup.pieces.length,
     bytes,
     transactions: countOf(newest),
     restorableTo: newest?.last ?? 0,
     spans,
     damagedSnapshots: damaged,
     faults,
-    rebuilt: [...archive.rebuilt, ...lostNotes],
+    rebuilt: [...backup.rebuilt, ...lostNotes],
   };
 }
 
-/** Reads the whole log. In the result, each damaged piece ends before its damaged object. */
+/** Reads the whole log. In the result, each damaged segment ends before its damaged object. */
 export async function intactLog(
-  archive: Archive,
+  backup: Archive,
   onBytes: (bytes: number) => void,
 ): Promise<Archive> {
-  const { store } = archive;
-  const faults = [...archive.faults];
-  const pieces: PieceRecord[] = [];
+  const { store } = backup;
+  const faults = [...backup.faults];
+  const segments: PieceRecord[] = [];
   let ledger: LedgerState | null = null;
-  for (const piece of archive.pieces) {
-    const isNext: boolean = ledger !== null && ledger.index === piece.first - 1;
-    const known: LedgerState | null = isNext ? ledger : ledgerBefore(piece);
-    const content = await readPieceContent(store, piece);
-    const what: string | null = content.damage ?? mismatchOf(piece, content.entries, known);
+  for (const segment of backup.pieces) {
+    const isNext: boolean = ledger !== null && ledger.index === segment.first - 1;
+    const known: LedgerState | null = isNext ? ledger : ledgerBefore(segment);
+    const content = await readPieceContent(store, segment);
+    const what: string | null = content.damage ?? mismatchOf(segment, content.entries, known);
     ledger = what === null ? known : null;
-    onBytes(piece.bytes);
+    onBytes(segment.bytes);
     if (what === null) {
-      pieces.push(piece);
+      segments.push(segment);
       continue;
     }
-    const part = await intactPart({ store, pieces }, piece, content);
-    if (part !== null) pieces.push(part);
+    const part = await intactPart({ store, pieces: segments }, segment, content);
+    if (part !== null) segments.push(part);
     faults.push({
-      from: (part?.last ?? piece.first - 1) + 1,
-      to: piece === archive.pieces.at(-1) ? null : piece.last,
-      after: endOf(pieces.at(-1) ?? null),
-      until: endOf(piece),
+      from: (part?.last ?? segment.first - 1) + 1,
+      to: segment === backup.pieces.at(-1) ? null : segment.last,
+      after: endOf(segments.at(-1) ?? null),
+      until: endOf(segment),
       what,
     });
   }
-  return { ...archive, pieces, faults: faults.toSorted((left, right) => left.from - right.from) };
+  return {
+    ...backup,
+    pieces: segments,
+    faults: faults.toSorted((left, right) => left.from - right.from),
+  };
 }
 
-/** The manifest of what precedes the damaged object in a piece; null if nothing does. */
+/** The manifest of what precedes the damaged object in a segment; null if nothing does. */
 async function intactPart(
   earlier: Pick<Archive, 'pieces' | 'store'>,
-  piece: PieceRecord,
+  segment: PieceRecord,
   content: PieceContent,
 ): Promise<PieceRecord | null> {
   if (content.damage === null || content.entries.length === 0) return null;
-  return await manifestOf(earlier, piece, content).catch((thrown: unknown) => {
+  return await manifestOf(earlier, segment, content).catch((thrown: unknown) => {
     if (codeOf(thrown) === 'BACKUP_DAMAGED') return null;
     throw thrown;
   });
@@ -118,7 +122,7 @@ async function verifySnapshots(
   onBytes: (bytes: number) => void,
 ): Promise<SnapshotFindings> {
   const { sound, damaged, lostNotes }: SnapshotFindings = { sound: [], damaged: [], lostNotes: [] };
-  // Release 0.1.0 kept no copies.
+  // Version 0.1.0 kept no copies.
   const isExpected = (name: string): boolean => identity.version > 1 || !name.includes('.copy.');
   for (const snapshot of identity.snapshots) {
     try {
@@ -134,15 +138,15 @@ async function verifySnapshots(
   return { sound, damaged, lostNotes };
 }
 
-/** Null where the piece begins inside a transaction: only the piece before it tells then. */
-function ledgerBefore(piece: PieceRecord): LedgerState | null {
-  const record = decodeBefore(piece);
-  return record?.settled.index === piece.first - 1 ? new LedgerState(record, noMarks) : null;
+/** Returns null if the segment begins inside a transaction, which needs the previous segment. */
+function ledgerBefore(segment: PieceRecord): LedgerState | null {
+  const record = decodeBefore(segment);
+  return record?.settled.index === segment.first - 1 ? new LedgerState(record, noMarks) : null;
 }
 
-/** Why the entries are not what the manifest says; null if they are. `ledger` takes them. */
+/** Feeds the entries to `ledger`, and returns how they differ from the manifest, or null. */
 function mismatchOf(
-  piece: PieceRecord,
+  segment: PieceRecord,
   entries: readonly Entry[],
   ledger: LedgerState | null,
 ): string | null {
@@ -150,13 +154,13 @@ function mismatchOf(
   try {
     for (const entry of entries) ledger.take(entry);
   } catch (thrown) {
-    return `${pieceName(piece.first)}.log: ${messageOf(thrown)}`;
+    return `${pieceName(segment.first)}.log: ${messageOf(thrown)}`;
   }
   const isSame =
-    ledger.logHash === piece.logHash && ledger.committed.toString() === piece.committed;
-  return isSame ? null : `${pieceName(piece.first)}.log does not continue what is before it`;
+    ledger.logHash === segment.logHash && ledger.committed.toString() === segment.committed;
+  return isSame ? null : `${pieceName(segment.first)}.log does not continue what is before it`;
 }
 
-function countOf(piece: PieceRecord | null): bigint {
-  return GtidSet.parse(piece?.committed ?? '').count;
+function countOf(segment: PieceRecord | null): bigint {
+  return GtidSet.parse(segment?.committed ?? '').count;
 }

@@ -2,7 +2,7 @@ import { BackupError } from '../errors.ts';
 import type { ObjectStore, OwnerCheck } from './object-store.ts';
 
 // Fences a writer in a store that can make a write depend on the object's version, as S3 can. The
-// writer learns the version, then checks that it owns the archive, and then writes on condition of
+// writer learns the version, then checks that it owns the backup, and then writes on condition of
 // that version. If a successor has written the object since the check, the store refuses the write.
 
 /** An object's ETag; null if there is no such object. */
@@ -10,7 +10,7 @@ export type ObjectVersion = string | null;
 
 export type ConditionalOutcome =
   | { readonly kind: 'written'; readonly version: ObjectVersion }
-  /** `unsupported`: the store knows no conditions. */
+  /** `unsupported` means that the store has no conditional writes. */
   | { readonly kind: 'refused' | 'unsupported' };
 
 export interface VersionedObjects extends Pick<ObjectStore, 'place' | 'put'> {
@@ -18,11 +18,13 @@ export interface VersionedObjects extends Pick<ObjectStore, 'place' | 'put'> {
   putIf(name: string, bytes: Uint8Array, expected: ObjectVersion): Promise<ConditionalOutcome>;
 }
 
-/** The first part of a piece is replaced after at most 600 others. Older versions are fetched. */
+/**
+ * The size of the ETag cache. A segment's first part is rewritten after at most 600 other parts.
+ */
 const versionsMax = 1024;
 const attemptsMax = 4;
 
-/** The `put` of one writer. */
+/** Returns the fenced `put` function of one writer. */
 export function conditionalPut(
   objects: VersionedObjects,
   checkOwner: OwnerCheck,

@@ -15,8 +15,9 @@ const [saltBytes, nonceBytes, tagBytes] = [32, 12, 16];
 const cost = { cost: 2 ** 16, maxmem: 128 * 1024 * 1024 };
 
 /**
- * The store as it must be read and written, with a secret or without. Each object is sealed under
- * its name, so that none can be changed or put in another's place. Rejects with BACKUP_KEY.
+ * Wraps the store in encryption, or checks that it is unencrypted if `secret` is null. Each object
+ * is authenticated together with its name, so that none can be changed or swapped. Rejects with
+ * BACKUP_KEY.
  */
 export async function withEncryption(
   store: ObjectStore,
@@ -57,7 +58,7 @@ export async function withEncryption(
     list: async () => (await plain.list()).filter((name) => !names.includes(name)),
     get: async (name) => {
       const sealed = await plain.get(name);
-      // To its reader, an object that was changed is as damaged as one that was cut short.
+      // An object that fails authentication reads as empty, so its reader reports it as damaged.
       return sealed && (unseal(key, name, sealed) ?? new Uint8Array(0));
     },
     put: async (name, bytes) => {

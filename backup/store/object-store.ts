@@ -1,18 +1,18 @@
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { BackupError } from '../errors.ts';
 
-/** Where an archive lies. Each call rejects with BACKUP_INTERRUPTED when that cannot be reached. */
+/** The storage of a backup. Each call rejects with BACKUP_INTERRUPTED if it cannot be reached. */
 export interface ObjectStore {
-  /** For people: a path or a URL. */
+  /** The path or URL, for messages. */
   readonly place: string;
   /** The names of an encrypted store's two key records, where they are damaged or missing. */
   readonly lostKeyRecords?: { readonly original: string | null; readonly duplicate: string | null };
   list(): Promise<readonly string[]>;
-  /** Null when there is none. */
+  /** Returns null if the object does not exist. */
   get(name: string): Promise<Uint8Array | null>;
-  /** Whole or not at all, and durable when it settles. */
+  /** Writes atomically. The object is durable when the promise resolves. */
   put(name: string, bytes: Uint8Array): Promise<void>;
-  /** One that is not there is no error. */
+  /** Succeeds even if the object does not exist. */
   remove(name: string): Promise<void>;
   /**
    * The same store for one writer. A write that follows a passed `checkOwner` never replaces what
@@ -24,7 +24,7 @@ export interface ObjectStore {
 /** Rejects if the writer may no longer replace this object. */
 export type OwnerCheck = (name: string) => Promise<void>;
 
-/** Says what failed where. */
+/** Turns any failure of `act` into BACKUP_INTERRUPTED, with the message "cannot `what`". */
 export async function atStore<Result>(what: string, act: () => Promise<Result>): Promise<Result> {
   try {
     return await act();
@@ -37,7 +37,7 @@ export async function atStore<Result>(what: string, act: () => Promise<Result>):
   }
 }
 
-/** Calls `act` for all, a few at a time: a store far away answers slowly, and many at once. */
+/** Calls `act` for all items, several at a time, to hide the latency of a remote store. */
 export async function severalAtOnce<Item, Result>(
   items: readonly Item[],
   act: (item: Item) => Promise<Result>,

@@ -34,29 +34,29 @@ interface ObjectAddress {
 }
 
 /** `s3://BUCKET/PREFIX`, with the credentials and settings that the AWS CLI would use. */
-export async function s3Store(place: string): Promise<ObjectStore> {
-  const [bucket = '', ...path] = place.slice('s3://'.length).split('/').filter(Boolean);
+export async function s3Store(location: string): Promise<ObjectStore> {
+  const [bucket = '', ...path] = location.slice('s3://'.length).split('/').filter(Boolean);
   const prefix = path.map((part) => `${part}/`).join('');
-  const client = await atStore(`read the AWS settings for ${place}`, openClient);
+  const client = await atStore(`read the AWS settings for ${location}`, openClient);
   const at = (name: string): ObjectAddress => ({
     Bucket: bucket,
     Key: prefix + name,
   });
-  const versioned = versionedObjects(client, { place, at });
+  const versioned = versionedObjects(client, { place: location, at });
   const store: ObjectStore = {
-    place,
+    place: location,
     list: () =>
-      atStore(`list ${place}`, async () => {
+      atStore(`list ${location}`, async () => {
         const pages = await Array.fromAsync(
           paginateListObjectsV2({ client }, { Bucket: bucket, Prefix: prefix }),
         );
         const keys = pages.flatMap((page) => page.Contents ?? []).map((object) => object.Key ?? '');
         return keys.map((key) => key.slice(prefix.length)).filter(Boolean);
       }),
-    get: (name) => atStore(`read ${name} in ${place}`, () => download(client, at(name))),
+    get: (name) => atStore(`read ${name} in ${location}`, () => download(client, at(name))),
     put: versioned.put,
     remove: async (name) => {
-      await atStore(`remove ${name} in ${place}`, () =>
+      await atStore(`remove ${name} in ${location}`, () =>
         client.send(new DeleteObjectCommand(at(name))),
       );
     },
@@ -100,7 +100,7 @@ function versionedObjects(
   };
 }
 
-/** Throws an error that is not about the condition of a write. */
+/** Classifies the failure of a conditional write, and rethrows any unrelated error. */
 function refusalOf(thrown: unknown): ConditionalOutcome {
   if (!(thrown instanceof S3ServiceException)) throw thrown;
   const status = thrown.$metadata.httpStatusCode;

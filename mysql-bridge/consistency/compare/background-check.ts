@@ -20,13 +20,13 @@ export interface BackgroundCheckOptions {
   readonly logger: Logger;
   /** Null in the simulation. */
   readonly file: StateFile | null;
-  /** From the end of each pass to the next one. A new cluster waits as long for its first. */
+  /** The pause between two passes. A new cluster waits as long for its first. */
   readonly pauseMs: number;
-  /** The part of the time that a pass may take, up to 1. With 0, this node runs none. */
+  /** The fraction of the time in which a pass may work, up to 1. With 0, this node runs none. */
   readonly share: number;
-  /** The work that is allowed on one day in UTC. */
+  /** The working time that is allowed per UTC day. */
   readonly dailyMs: number;
-  /** Only one node of a cluster compares by itself. */
+  /** Only the primary runs the background check. */
   isPrimary(): boolean;
   nodes(signal: AbortSignal): readonly ComparedNode[];
   /** A pass has ended, or has found something that an operator should see at once. */
@@ -46,13 +46,13 @@ export interface BackgroundStatus {
 const pollMs = 10_000;
 /** A node that has just started has more urgent work. */
 const startMsMax = 60_000;
-/** Work in one piece, before a rest that is as long as `share` demands. */
-const pieceMs = 300;
-/** A crash repeats the work of this long. */
+/** The length of a burst of work. The pause after it follows from `share`. */
+const burstMs = 300;
+/** How often progress is saved. A crash repeats the work since then. */
 const saveMs = 30_000;
 const dayMs = 86_400_000;
 
-/** Compares all nodes in pass after pass, while this one is the primary. */
+/** Repeatedly compares the data of all nodes, while this node is the primary. */
 export class BackgroundCheck {
   readonly #options: BackgroundCheckOptions;
   readonly #stop = new AbortController();
@@ -96,7 +96,7 @@ export class BackgroundCheck {
     this.#stop.abort(new Error('this node is stopping'));
   }
 
-  /** Another node has sent its record. */
+  /** Adopts the progress record of another node if it is newer. */
   async receive(sent: unknown): Promise<void> {
     const record = parseCheckRecord(sent);
     if (record === null || !isLaterRecord(record, this.#record)) return;
@@ -105,7 +105,7 @@ export class BackgroundCheck {
     await this.#write(record);
   }
 
-  /** A person has compared all data, which is as good as a pass. */
+  /** Counts an operator's complete comparison as a pass. */
   async compared(summary: CheckSummary): Promise<void> {
     if (!isComplete(summary)) return;
     this.#pass?.stop.abort(new Error('all data was compared'));
@@ -124,7 +124,11 @@ export class BackgroundCheck {
         signal,
         onFindings,
         nodes: () => nodes(signal),
-        pacer: new Pacer({ clock, pieceMs, rest: (workedMs) => this.#rest(workedMs, signal) }),
+        pacer: new Pacer({
+          clock,
+          pieceMs: burstMs,
+          rest: (workedMs) => this.#rest(workedMs, signal),
+        }),
         wait: (ms) => this.#wait(ms, signal),
         onPass: (pass) => {
           signal.throwIfAborted();

@@ -22,7 +22,7 @@ export interface PassParts {
   readonly signal: AbortSignal;
   nodes(): readonly ComparedNode[];
   wait(ms: number): Promise<void>;
-  /** The pass could be continued from here. */
+  /** Receives each checkpoint from which the pass could resume. */
   onPass(pass: CheckPass): void;
   onProgress(progress: CheckProgress): void;
   onFindings(summary: CheckSummary): void;

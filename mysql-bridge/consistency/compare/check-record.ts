@@ -9,7 +9,7 @@ const passSchema = z.object({
     firstDone: z.number(),
     after: tableName.nullable(),
   }),
-  /** Inside the next table. */
+  /** The position inside the next table. */
   position: z
     .object({
       table: z.string(),
@@ -18,7 +18,7 @@ const passSchema = z.object({
       rows: z.number(),
     })
     .nullable(),
-  /** What the batches so far have found. */
+  /** The findings of the batches so far. */
   found: z
     .custom<CheckSummary>((found) => z.object({ outcome: z.string() }).safeParse(found).success)
     .nullable(),
@@ -35,7 +35,7 @@ const recordSchema = z.object({
   /** The objects that the last pass found different, or could not compare. */
   open: z.array(z.string()).readonly(),
   pass: passSchema.nullable(),
-  /** The work of one day in UTC, which is counted from 1970. */
+  /** The working time spent on one UTC day. Days are counted from 1970. */
   spent: z.object({ day: z.number(), ms: z.number() }),
 });
 

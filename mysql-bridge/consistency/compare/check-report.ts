@@ -1,23 +1,21 @@
 import type { TableName } from '../../formats/sql/table-sql.ts';
 import type { ObjectKind } from './core/definition-text.ts';
 
-/** Something that is not the same on all nodes; seen twice, at two places of the log. */
+/** An object that differs between nodes. It was seen twice, in two sets of read views. */
 export interface CheckDifference {
   readonly kind: ObjectKind;
   /** `shop.orders`, or the name of a schema or an account. */
   readonly name: string;
-  /** The parts of a table's name, which may contain dots. Release 0.2.0 does not send it. */
+  /** The parts of a table's name, which may contain dots. Version 0.2.0 does not send it. */
   readonly table?: TableName;
   readonly what: 'definition' | 'rows';
-  /**
-   * The first range of keys that differs, for people; null for definitions, and tables that have no
-   * key.
-   */
+  /** The first differing key range, as text; null for definitions and for tables without a key. */
   readonly keys: string | null;
   /**
-   * `followers-odd`: these followers differ from the primary and from most nodes, and are built
-   * anew. `primary-odd`: it is the primary that does. `undecided`: most nodes agree on nothing.
-   * Those two are left to a person.
+   * Which nodes have diverged ("odd"); `odd` lists them.
+   * - `followers-odd`: followers differ from the primary and the majority, and are repaired.
+   * - `primary-odd`: the primary differs from the majority. An operator decides.
+   * - `undecided`: there is no majority. An operator decides.
    */
   readonly verdict: 'followers-odd' | 'primary-odd' | 'undecided';
   readonly odd: readonly string[];
@@ -29,11 +27,11 @@ export interface CheckDifference {
   readonly isOnlyComputed?: boolean;
 }
 
-/** Not compared, and so not known to be equal. */
+/** An object or node that was not compared, and so is not known to be equal. */
 export interface NotCompared {
-  /** Null: all. */
+  /** The object; null for all objects. */
   readonly name: string | null;
-  /** Null: no node in particular. */
+  /** The node; null if the reason is not specific to one. */
   readonly node: string | null;
   readonly reason: string;
 }
@@ -50,15 +48,15 @@ export interface CheckReport {
   /** Wall clock, ISO 8601. */
   readonly startedAt: string;
   readonly endedAt: string;
-  /** Those that were compared. */
+  /** The nodes that were compared. */
   readonly nodes: readonly string[];
   readonly primary: string | null;
-  /** The last place in the log at which they were. */
+  /** The log index of the last read views. */
   readonly logIndex: number;
   readonly tables: readonly CheckedTable[];
   readonly differences: readonly CheckDifference[];
   readonly notCompared: readonly NotCompared[];
-  /** Nodes that were told to build their server anew, and what became of that. */
+  /** The nodes that were asked to rebuild their server, and their replies. */
   readonly rebuilds: readonly OrderedRebuild[];
   /** Replicas whose differing rows were replaced, and which were equal afterwards. */
   readonly repairs?: readonly RepairedNode[];
@@ -72,19 +70,19 @@ export interface RepairedNode {
 
 export interface OrderedRebuild {
   readonly node: string;
-  /** Null: it does. */
+  /** Why the node refused; null if it accepted. */
   readonly refusal: string | null;
   /** Why replacing rows was not enough, if that was tried. */
   readonly copyReason?: string;
 }
 
-/** The same without its tables: what `GET /status` tells. */
+/** The report without its list of tables, for `GET /status`. */
 export interface CheckSummary extends Omit<CheckReport, 'tables'> {
   readonly tableCount: number;
   readonly rowCount: number;
 }
 
-/** More is in the report of a `binraft check`. */
+/** The limit for a summary. `binraft check` reports all findings. */
 const findingsMax = 20;
 
 export function summaryOf({ tables, ...report }: CheckReport): CheckSummary {
@@ -125,7 +123,7 @@ export function joinSummaries(earlier: CheckSummary, later: CheckSummary): Check
 }
 
 export interface CheckProgress {
-  /** Of the work, 0 to 1, as far as it can be estimated. */
+  /** The estimated fraction of the work that is done, from 0 to 1. */
   readonly share: number;
   readonly doing: string;
 }
@@ -148,7 +146,7 @@ export function isComplete({ notCompared }: Pick<CheckReport, 'notCompared'>): b
   return notCompared.every(({ name }) => name !== null);
 }
 
-/** What differs in an object, in words. */
+/** Describes how an object differs. */
 export function detailOf({ what, keys, rows = [] }: CheckDifference): string {
   if (rows.length > 0) return rows.join('; ');
   if (what === 'definition') return 'its definition differs, or it is missing';

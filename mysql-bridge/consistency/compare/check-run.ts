@@ -24,7 +24,7 @@ import { RowCheck, type RowFindings, type RowPosition } from './row-check.ts';
 export interface CheckRunOptions {
   readonly nodes: readonly ComparedNode[];
   readonly clock: Clock;
-  /** Empty: everything. */
+  /** The objects to compare; empty for all. */
   readonly wanted: readonly WantedName[];
   /** In place of `wanted`: a part of what `listNames` has returned. */
   readonly names?: readonly ComparedName[];
@@ -37,9 +37,9 @@ export interface CheckRunOptions {
   readonly statementsAfter?: number;
   /** The columns that those statements have computed; null if they do not name the table. */
   readonly computedColumns?: (table: string) => readonly string[] | null;
-  /** Gives way to a comparison that a person asked for. */
+  /** A background comparison yields to one that an operator has started. */
   readonly isBackground: boolean;
-  /** Without it, the comparison never rests. */
+  /** Without a pacer, the comparison never pauses. */
   readonly pacer?: Pacer;
   /** The rows of this table are known to be equal up to here. */
   readonly resume?: RowPosition | null;
@@ -50,8 +50,8 @@ export interface CheckRunOptions {
 }
 
 /**
- * Compares all nodes, and answers with what was found. What cannot be compared is named in the
- * report; rejects only with the signal's reason.
+ * Compares all nodes, and returns the findings. The report also names what could not be compared.
+ * Rejects only with the signal's reason.
  */
 export async function runCheck(options: CheckRunOptions): Promise<CheckReport> {
   const { clock, scope, signal } = options;

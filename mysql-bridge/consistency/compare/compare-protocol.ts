@@ -6,7 +6,8 @@ import type { DefinitionDigests } from './core/match-definitions.ts';
 import type { Mentions } from './core/mentions.ts';
 import type { WantedName } from './core/wanted-names.ts';
 
-// What the node that runs a comparison asks of each node, itself included; over HTTP of the others.
+// The requests that the coordinator of a comparison sends to each node, itself included. Other
+// nodes receive them over HTTP.
 
 /**
  * How digests and checksums are computed. Nodes with different methods would find differences in
@@ -15,14 +16,12 @@ import type { WantedName } from './core/wanted-names.ts';
 export const compareMethod = 2;
 
 /**
- * Which questions a node knows. Release 0.2.0 names no revision: it lacks `progress`, `sample`,
- * `rows` and `repair`, and ignores the fields of a question that are new to it.
+ * Identifies the requests that a node supports. Version 0.2.0 names no revision: it lacks
+ * `progress`, `sample`, `rows` and `repair`, and ignores unknown fields.
  */
 export const compareRevision = 1;
 
-/**
- * A point of the log: what a server has executed there, and an index that is in it with all before.
- */
+/** A server's `gtid_executed`, and a log index up to which it includes every transaction. */
 export interface LogPoint {
   readonly gtids: string;
   readonly index: number;
@@ -36,7 +35,7 @@ export interface ListedObject extends TableName {
   readonly writtenMs?: number;
 }
 
-/** The whole table, or the names of some partitions. An empty list means that no row was. */
+/** The part of a table that was rewritten: all, or the named partitions, which may be none. */
 export type Rewritten = 'all' | readonly string[];
 
 export interface ObjectDigest extends ListedObject, DefinitionDigests {
@@ -48,9 +47,9 @@ export interface ObjectDigest extends ListedObject, DefinitionDigests {
 
 /** A table whose rows are compared. */
 export interface ComparedTable extends TableName {
-  /** Leaves out these columns, given in lower case, and all generated ones. 0.2.0 ignores it. */
+  /** Leaves out these lower-case columns, and all generated ones. Version 0.2.0 ignores it. */
   readonly ignoredColumns?: readonly string[];
-  /** Reads only these partitions. 0.2.0 ignores it. */
+  /** Reads only these partitions. Version 0.2.0 ignores it. */
   readonly partitions?: readonly string[];
 }
 
@@ -84,36 +83,35 @@ export type RowRepairStep =
     }
   | { readonly step: 'commit' };
 
-/** The answer to each question, by its name. */
+/** The response to each request, by the request's name. */
 export interface CompareAnswers {
   /**
-   * A new comparison begins, or the same one anew. A follower answers once it has applied what was
-   * committed.
+   * Starts or restarts a comparison. A follower responds once it has applied what was committed.
    */
   readonly begin: {
     readonly role: 'primary' | 'replica';
     readonly method?: number;
     readonly revision?: number;
   };
-  /** A number that changes while the node works on another question of this comparison. */
+  /** A number that changes while the node works on another request of this comparison. */
   readonly progress: { readonly work: number };
-  /**
-   * Of a follower: it is fed nothing new until it joins, or for a moment. What it has been fed so
-   * far.
-   */
+  /** Pauses a follower's feed until `join` or a timeout. Returns the GTIDs fed so far. */
   readonly hold: { readonly gtids: string };
-  /** Of the primary: opens its view, behind all that the others have been fed. */
+  /** Opens the primary's read view, once it has executed everything that the followers were fed. */
   readonly lead: LogPoint;
-  /** Of a follower: applies the log up to that place, and opens its view there. */
+  /** Makes a follower apply the log up to the primary's point, and open its read view there. */
   readonly join: Record<string, never>;
-  /** Of a follower that is read alone: opens its view at what is committed now. Not in 0.2.0. */
+  /** Opens a read view on a single follower, at what is committed now. Version 0.2.0 lacks it. */
   readonly view: LogPoint;
   readonly objects: { readonly objects: readonly ObjectDigest[] };
-  /** Null: fewer rows are left, or the table can only be read whole. */
+  /**
+   * The end of the next range. `key` is null if fewer rows are left, or the table has no usable
+   * key.
+   */
   readonly nextKey: {
     readonly key: Key | null;
     readonly columns: readonly string[];
-    /** Another text, another order of keys. */
+    /** Describes the key columns. If it changes, the order of the keys may have changed too. */
     readonly keyTypes: string;
   };
   readonly hash: { readonly rows: number; readonly text: string };
@@ -123,10 +121,7 @@ export interface CompareAnswers {
   /** `rows` is how many the repair has deleted or inserted so far, whichever is more. */
   readonly repair: { readonly rows: number };
   readonly end: Record<string, never>;
-  /**
-   * This node's server holds something else than the primary and most nodes: it is to be built
-   * anew.
-   */
+  /** Asks a node that differs from the primary and the majority to rebuild its server. */
   readonly rebuild: Record<string, never>;
   /** From the primary: this replica equals it in all that some statements have touched. */
   readonly verified: Record<string, never>;
@@ -149,7 +144,7 @@ interface CompareArguments {
   readonly hold: Record<string, never>;
   readonly lead: { readonly behind: readonly string[] };
   readonly join: LogPoint & {
-    /** The server is fed nothing more until this comparison ends or begins anew. */
+    /** The feed stays paused until this comparison ends or restarts. */
     readonly isPinned?: boolean;
   };
   readonly view: Record<string, never>;
@@ -175,7 +170,7 @@ interface CompareArguments {
   readonly rows: { readonly table: TableName; readonly range: RowRange; readonly offset: number };
   readonly repair: RowRepairStep;
   readonly end: Record<string, never>;
-  /** What differs. */
+  /** `names` are the objects that differ. */
   readonly rebuild: { readonly names: readonly string[] };
   /** The statements are those after one log index, up to another. */
   readonly verified: {
@@ -198,18 +193,18 @@ export type CompareName = keyof CompareAnswers;
 export type CompareRequest<Name extends CompareName = CompareName> = {
   readonly [Each in Name]: {
     readonly name: Each;
-    /** Of one comparison. */
+    /** The id of the comparison. */
     readonly session: string;
     readonly with: CompareArguments[Each];
   };
 }[Name];
 
-/** How an answer travels. */
+/** The wire format of a response. */
 export type CompareReply =
   | { readonly answer: CompareAnswers[CompareName] }
   | { readonly fault: { readonly kind: CompareFaultKind; readonly message: string } };
 
-/** A node that can be asked. Rejects with CompareError. */
+/** A node that takes part in a comparison. Requests reject with CompareError. */
 export interface ComparedNode {
   readonly id: string;
   /** With `stop`, the answer is awaited until that aborts, and has no other time limit. */
@@ -225,10 +220,10 @@ export function objectKey({ kind, schema, name }: ListedObject): string {
   return JSON.stringify([kind, schema, name]);
 }
 
-/** Null when the node has carried out the order. */
-export async function faultOf(order: Promise<unknown>): Promise<CompareError | null> {
+/** Returns the CompareError of a failed request, or null if the request succeeded. */
+export async function faultOf(request: Promise<unknown>): Promise<CompareError | null> {
   try {
-    await order;
+    await request;
     return null;
   } catch (thrown) {
     if (thrown instanceof CompareError) return thrown;

@@ -43,35 +43,37 @@ const unpolledMsMax = scaledDeadline(20_000);
 const sampleRows = 100;
 const packetBytesMin = 1024 * 1024;
 
-/** What the answers depend on is the same on every server, whatever anybody has set. */
+/** Session settings that make the results independent of each server's global settings. */
 const settings: readonly string[] = [
   definitionSettingsSql,
   `SET SESSION lc_time_names = 'en_US', transaction_isolation = 'REPEATABLE-READ', autocommit = ON,
     lock_wait_timeout = 1, sql_big_selects = ON, information_schema_stats_expiry = 0`,
 ];
-/** Keys that MySQL made itself are hidden otherwise. Since 8.0.30. */
+/** MySQL 8.0.30 and later can hide generated invisible primary keys. */
 const showGeneratedKeys = 'SET SESSION show_gipk_in_create_table_and_information_schema = ON';
 const unknownVariable = 1193;
 
 const tooLong = 3024;
 const interrupted = 1317;
 /**
- * Definition changed, unknown column, no such table, no such index, lock, deadlock, no such
- * savepoint (a lost connection), no such partition.
+ * Errors that are worth a retry: definition changed, unknown column, no such table, no such index,
+ * lock timeout, deadlock, no such savepoint (a lost connection), no such partition.
  */
-const passingErrors: ReadonlySet<number> = new Set([
+const transientErrors: ReadonlySet<number> = new Set([
   1412, 1054, 1146, 1176, 1205, 1213, 1305, 1735,
 ]);
 
-/** One comparison as it is on one server: a consistent view, and definitions as they are now. */
+/**
+ * One server's side of a comparison. It reads rows in a consistent view, and current definitions.
+ */
 export class CompareSession {
   readonly #reads: WatchedReads;
   readonly #view: SqlConnection;
   readonly #facts: SqlConnection;
   #plans = new Map<string, TablePlan>();
   /**
-   * The server's numbers for both connections. One that was lost is made again, without its view
-   * and its settings.
+   * The ids of both connections. They reveal a reconnect, which loses the read view and the
+   * settings.
    */
   #threads = '';
 
@@ -86,7 +88,7 @@ export class CompareSession {
     return this.#reads.progress;
   }
 
-  /** `isPolling`: see the question `begin`. */
+  /** For `isPolling`, see the request `begin`. */
   async open(isPolling = false): Promise<void> {
     for (const connection of [this.#view, this.#facts]) {
       for (const sql of settings) await this.#ask(connection, sql);
@@ -109,7 +111,7 @@ export class CompareSession {
     return GtidSet.parse(textOf(row, 'executed').replaceAll(/\s/g, ''));
   }
 
-  /** False at the timeout. */
+  /** Returns false if the timeout passes first. */
   async waitForExecuted(gtids: GtidSet, waitMs: number): Promise<boolean> {
     if (gtids.isEmpty) return true;
     const [row] = await this.#facts
@@ -123,7 +125,7 @@ export class CompareSession {
     return textOf(row, 'is_late') === '0';
   }
 
-  /** A view of what is committed in the engine at this moment; an earlier one ends. */
+  /** Opens a read view of what InnoDB has committed now, and ends the previous one. */
   async openView(): Promise<void> {
     this.#plans = new Map();
     await this.#ask(this.#view, 'START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY');
@@ -178,9 +180,9 @@ export class CompareSession {
       const isOtherKey = from !== null && keyTypes !== (expectedTypes ?? keyTypes);
       const [row] = isOtherKey ? [] : await ask(nextKeySql(plan, from, rows));
       if (row === undefined) return { key: null, columns, keyTypes };
-      const key = columns.map((_, place) => ({
-        raw: textOf(row, `k${place}`),
-        shown: textOf(row, `s${place}`),
+      const key = columns.map((_, at) => ({
+        raw: textOf(row, `k${at}`),
+        shown: textOf(row, `s${at}`),
       }));
       return { key, columns, keyTypes };
     });
@@ -226,8 +228,8 @@ export class CompareSession {
   }
 
   /**
-   * Reads a table in the view. Its metadata lock is released after each question, as `mysqldump`
-   * does it, and the question ends early if another session waits for that lock. Rejects with
+   * Reads a table in the view. Its metadata lock is released after each request, as `mysqldump`
+   * does, and the request ends early if another session waits for that lock. Rejects with
    * CompareError.
    */
   async reading<Answer>(
@@ -280,7 +282,7 @@ export class CompareSession {
   }
 }
 
-/** What a server has refused, as a CompareError. */
+/** Converts a server's error into a CompareError. */
 export function compareFaultOf(thrown: unknown): unknown {
   if (thrown instanceof CompareError) return thrown;
   if (thrown instanceof UnknownTypeError) {
@@ -292,6 +294,6 @@ export function compareFaultOf(thrown: unknown): unknown {
     const message = 'somebody waits for a table, and is let in front';
     return new CompareError('moment', message, { cause: thrown });
   }
-  const isPassing = number === null || number === tooLong || passingErrors.has(number);
-  return new CompareError(isPassing ? 'moment' : 'never', messageOf(thrown), { cause: thrown });
+  const isTransient = number === null || number === tooLong || transientErrors.has(number);
+  return new CompareError(isTransient ? 'moment' : 'never', messageOf(thrown), { cause: thrown });
 }

@@ -14,7 +14,7 @@ import {
 import { type Answer, type CheckVerdict, judge, judgeByPrimary } from './core/judge.ts';
 import type { Pacer } from './pacer.ts';
 
-/** Old row versions are kept for an open view. */
+/** Views are renewed after this long, because an open view prevents InnoDB's purge. */
 const viewMsMax = 5_000;
 const pauseMs = 500;
 const giveWayMs = 1_000;
@@ -26,7 +26,7 @@ const faultsMax: Readonly<Record<CompareFaultKind, number>> = {
   moment: 12,
 };
 const attemptsMax = 40;
-/** A question may take any time, as long as some node makes progress within this one. */
+/** A request may take any time, as long as some node makes progress within this interval. */
 const stallMs = scaledDeadline(60_000);
 
 export interface NodeAnswer<Name extends CompareName> {
@@ -34,7 +34,7 @@ export interface NodeAnswer<Name extends CompareName> {
   readonly answer: CompareAnswers[Name];
 }
 
-/** Views of all nodes' servers at one place of the log. */
+/** Read views on the servers of all nodes, at the same log index. */
 export class ComparedViews {
   readonly #nodes: readonly ComparedNode[];
   readonly #clock: Clock;
@@ -44,19 +44,19 @@ export class ComparedViews {
   readonly #faults = new Map<string, number>();
   readonly #missing = new Map<string, string>();
   readonly #pacer: Pacer | undefined;
-  /** The nodes that know every question of this version. */
+  /** The nodes that support every request of this version. */
   readonly #current = new Set<string>();
   #primary: ComparedNode | null = null;
-  #place: LogPoint | null = null;
+  #point: LogPoint | null = null;
   #openedMs = 0;
   #index = 0;
 
   constructor(options: {
     readonly nodes: readonly ComparedNode[];
     readonly clock: Clock;
-    /** Waits while a person compares. */
+    /** A background comparison waits while an operator's comparison runs. */
     readonly isBackground: boolean;
-    /** Otherwise the majority of the nodes is right. */
+    /** Whether replicas are compared with the primary. Otherwise the majority is right. */
     readonly isPrimaryRight: boolean;
     readonly pacer?: Pacer;
     readonly signal: AbortSignal;
@@ -85,34 +85,34 @@ export class ComparedViews {
 
   /** What the servers have executed in the open views; null while there are none. */
   get gtids(): string | null {
-    return this.#place?.gtids ?? null;
+    return this.#point?.gtids ?? null;
   }
 
   get primary(): string {
     return this.#primary?.id ?? '';
   }
 
-  /** Of the newest views, open or not. */
+  /** The log index of the newest views, even if they are closed. */
   get index(): number {
     return this.#index;
   }
 
-  /** Which of the nodes that gave these answers differ. */
+  /** Determines from these answers which nodes have diverged. */
   judge(answers: readonly Answer[]): CheckVerdict {
     const { primary } = this;
     if (this.#isPrimaryRight) return judgeByPrimary(answers, primary);
     return judge(answers, { primary, memberCount: this.#nodes.length });
   }
 
-  /** Opens views unless there are some, and not for too long. */
+  /** Opens new views unless recent ones are open. */
   async ensure(): Promise<void> {
     const isYoung = this.#clock.monotonicMs() - this.#openedMs < viewMsMax;
-    if (this.#place === null || !isYoung) await this.renew();
+    if (this.#point === null || !isYoung) await this.renew();
   }
 
   /**
-   * Opens new views, at a later place if anything was committed since. Rejects when fewer than two
-   * nodes are left, or none is primary for long. The replica `pinned` stays at that place.
+   * Opens new views at the current log index. Rejects if fewer than two nodes are left, or there is
+   * no primary for too long. The replica `pinned` stays at that index.
    */
   async renew(pinned?: string): Promise<void> {
     let reason = 'no node is primary';
@@ -130,7 +130,7 @@ export class ComparedViews {
       }
       await this.close();
       const isGivingWay = this.#isBackground && isBusy;
-      // However long a person's comparison takes: this one can wait.
+      // Waiting for an operator's comparison does not count as an attempt.
       if (isGivingWay) attempt -= 1;
       await this.#clock.delay(isGivingWay ? giveWayMs : pauseMs, { signal: this.#signal });
       this.#pacer?.discount(this.#clock.monotonicMs() - begunMs);
@@ -139,23 +139,23 @@ export class ComparedViews {
     throw new CompareError('never', this.present.length < 2 ? few : reason);
   }
 
-  /** Runs `work` on open views, and again on new ones after a fault that may pass. */
+  /** Runs `work` on open views, and retries it on new ones after a transient fault. */
   async persist<Result>(work: () => Promise<Result>, triesMax = 8): Promise<Result> {
     await this.ensure();
     for (let tries = 1; ; tries += 1) {
       try {
         return await work();
       } catch (thrown) {
-        const mayPass = thrown instanceof CompareError && thrown.kind !== 'never';
-        if (!mayPass || tries === triesMax) throw thrown;
+        const isTransient = thrown instanceof CompareError && thrown.kind !== 'never';
+        if (!isTransient || tries === triesMax) throw thrown;
       }
       await this.renew();
     }
   }
 
   async close(): Promise<void> {
-    this.#place = null;
-    // Who does not hear it ends by itself a little later.
+    this.#point = null;
+    // A node that misses this request ends the comparison at its idle timeout.
     await Promise.allSettled(this.present.map((node) => node.ask('end', {})));
   }
 
@@ -197,13 +197,13 @@ export class ComparedViews {
     const behind = held.map(({ answer }) => answer.gtids);
     const [led] = await this.#each([primary], (node) => node.ask('lead', { behind }));
     if (led === undefined) throw new CompareError('moment', 'no node is primary');
-    const place = led.answer;
+    const point = led.answer;
     await this.#each(followers, (node) =>
-      node.ask('join', { ...place, ...(node.id === pinned && { isPinned: true }) }),
+      node.ask('join', { ...point, ...(node.id === pinned && { isPinned: true }) }),
     );
     this.#primary = primary;
-    this.#place = place;
-    this.#index = place.index;
+    this.#point = point;
+    this.#index = point.index;
     this.#openedMs = this.#clock.monotonicMs();
     this.#faults.clear();
   }
@@ -218,7 +218,9 @@ export class ComparedViews {
     throw new CompareError('never', `${node.id} runs an older version`);
   }
 
-  /** All answers, or the first fault. A node that fails too often is left out from then on. */
+  /**
+   * Returns all answers, or throws the first fault. A node that fails too often is then left out.
+   */
   async #each<Result>(
     nodes: readonly ComparedNode[],
     ask: (node: ComparedNode, stop: AbortSignal) => Promise<Result>,
@@ -226,8 +228,8 @@ export class ComparedViews {
     const settled = await this.#settle(nodes, ask);
     const answers: { node: string; answer: Result }[] = [];
     let fault: CompareError | null = null;
-    for (const [place, result] of settled.entries()) {
-      const node = nodes[place]?.id ?? '';
+    for (const [at, result] of settled.entries()) {
+      const node = nodes[at]?.id ?? '';
       if (result.status === 'fulfilled') {
         answers.push({ node, answer: result.value });
         continue;
@@ -272,8 +274,8 @@ export class ComparedViews {
   }
 
   #blame(node: string, fault: CompareError): void {
-    // About a table, not about a node: no view is open while nodes are gathered.
-    if (this.#place !== null && fault.kind === 'never') return;
+    // While views are open, a permanent fault concerns a table and not the node.
+    if (this.#point !== null && fault.kind === 'never') return;
     if (this.#isBackground && fault.kind === 'busy') return;
     const faults = (this.#faults.get(node) ?? 0) + 1;
     this.#faults.set(node, faults);

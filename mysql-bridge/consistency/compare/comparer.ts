@@ -19,11 +19,11 @@ import type { FeedValve } from './feed-valve.ts';
 import { readPage } from './row-pages.ts';
 import type { TablespaceAges } from './tablespace-ages.ts';
 
-/** The dump of a primary, which can keep commits waiting. */
+/** The primary's intake, which can delay commits by withholding their acks. */
 export interface AckHold {
-  /** No ack is sent until the function that this answers with is called. */
+  /** Withholds all acks until the returned function is called. */
   holdAcks(): () => void;
-  /** Whether the engine has committed all that an ack was sent for. */
+  /** Whether InnoDB has committed every acked transaction. */
   hasCommittedAcked(executed: GtidSet): boolean;
 }
 
@@ -47,19 +47,21 @@ export interface ComparerParts {
   repairProgress(): number;
   /** The present comparison has ended, and so must its repair. */
   onEnd(): void;
-  /** These three carry out the orders that follow a comparison. They throw CompareError. */
+  /** These three handle the requests that follow a comparison. They throw CompareError. */
   onOutvoted(names: readonly string[]): Promise<void>;
-  onVerified(order: CompareRequest<'verified'>['with']): void;
-  onReseed(order: CompareRequest<'reseed'>['with']): Promise<void>;
+  onVerified(request: CompareRequest<'verified'>['with']): void;
+  onReseed(request: CompareRequest<'reseed'>['with']): Promise<void>;
 }
 
-/** Whoever compares asks more often, and nobody's view must outlive him. */
+/**
+ * A comparison ends after this long without a request, so that no view outlives its coordinator.
+ */
 const idleMsMax = scaledDeadline(30_000);
-/** For an applier to come to where it is wanted. */
+/** How long the applier may take to reach the requested GTIDs. */
 const applyMsMax = scaledDeadline(4_000);
 /**
- * Commits wait so long at most for a view of the primary, and are left alone for a moment when that
- * was not enough.
+ * Commits wait at most this long for the primary's view to open. After a failed attempt they run
+ * freely for `ackPauseMs`.
  */
 const ackHoldMs = 50;
 const ackPauseMs = 100;
@@ -73,9 +75,9 @@ interface Comparison {
 }
 
 /**
- * A node's part in comparisons, one at a time. It opens a view of its server at an exact place of
- * the log: a follower is fed up to there and no further, and a primary gets no ack for some
- * milliseconds, so that nothing commits while the view is opened.
+ * Serves this node's side of comparisons, one at a time. It opens a read view at an exact log
+ * index. On a follower it pauses the feed at that index. On a primary it withholds acks for a few
+ * milliseconds, so that nothing commits while the view opens.
  */
 export class Comparer {
   readonly #parts: ComparerParts;
@@ -87,7 +89,7 @@ export class Comparer {
     this.#parts = parts;
   }
 
-  /** Never rejects for what is expected: a fault is an answer. */
+  /** Returns an expected failure as a reply, instead of rejecting. */
   async reply(request: CompareRequest): Promise<CompareReply> {
     // A new primary that keeps asking must not keep the comparison of a dead one alive.
     const isOfCurrent = (): boolean => this.#current?.id === request.session;
@@ -162,7 +164,7 @@ export class Comparer {
     }
   }
 
-  /** A person does not wait for what runs by itself. */
+  /** An operator's comparison preempts a background one. */
   async #begin(
     id: string,
     { isBackground, method, isPolling = false }: CompareRequest<'begin'>['with'],
@@ -181,7 +183,7 @@ export class Comparer {
     this.#current = { id, isBackground, isPolling, session };
     try {
       await session.open(isPolling);
-      // Nobody is held while another one is far behind.
+      // Catch up first, so that no replica is paused while another one lags far behind.
       if (role === 'replica')
         await this.#catchUp(session, valve.committed, isPolling && !isBackground);
       return { role, method, revision: compareRevision };
@@ -192,7 +194,10 @@ export class Comparer {
     }
   }
 
-  /** Only a person waits for a slow replica, because no other comparison can run meanwhile. */
+  /**
+   * Only an operator's comparison waits for a slow replica, because it blocks all other
+   * comparisons.
+   */
   async #catchUp(session: CompareSession, gtids: GtidSet, isPatient: boolean): Promise<void> {
     if (!isPatient) return await this.#apply(session, gtids);
     let before = await session.executed();
@@ -232,9 +237,9 @@ export class Comparer {
   }
 
   /**
-   * A commit is in the engine a moment before its GTID is told. With no ack on its way and all
-   * acked ones told, what the view shows is what was told: null when that did not come about in
-   * time.
+   * Opens the primary's view and returns its exact GTID set, or null after a timeout. InnoDB
+   * commits a transaction shortly before its GTID appears in `gtid_executed`. The two agree once
+   * acks are withheld and every acked GTID has appeared.
    */
   async #openQuietly(session: CompareSession): Promise<GtidSet | null> {
     const { clock } = this.#parts;

@@ -7,10 +7,10 @@ import { matchDefinitions } from './core/match-definitions.ts';
 import { noMentions } from './core/mentions.ts';
 
 /**
- * Definitions are read as they are now, each a little later than the others: what changes meanwhile
- * looks odd, once.
+ * Definitions are read outside the read view, at slightly different times on each node. A
+ * concurrent change can thus appear as a difference, so they are read up to this many times.
  */
-const looksMax = 6;
+const attemptsMax = 6;
 
 /** A table that is defined alike on all nodes, so that its rows can be compared. */
 export interface AlikeTable extends TableName {
@@ -24,18 +24,18 @@ export interface DefinitionFindings {
   readonly tables: readonly AlikeTable[];
 }
 
-interface OddDefinition {
+interface DivergedDefinition {
   readonly object: ObjectDigest;
   readonly verdict: CheckVerdict;
-  /** What each node has. */
+  /** The digests of all nodes. */
   readonly texts: string;
   readonly doubt: string | null;
   readonly seenAt: readonly number[];
 }
 
 /**
- * A difference counts when it is the same behind a later place of the log, which all nodes have
- * come to by then.
+ * Compares the definitions of these objects. A difference counts only if it is unchanged after all
+ * nodes have caught up to new views.
  */
 export async function compareDefinitions(options: {
   readonly views: ComparedViews;
@@ -46,23 +46,23 @@ export async function compareDefinitions(options: {
   readonly signal: AbortSignal;
 }): Promise<DefinitionFindings> {
   const { views, signal } = options;
-  let earlier: ReadonlyMap<string, OddDefinition> = new Map();
-  for (let look = 1; ; look += 1) {
+  let earlier: ReadonlyMap<string, DivergedDefinition> = new Map();
+  for (let attempt = 1; ; attempt += 1) {
     signal.throwIfAborted();
     const answers = await views.persist(() => readAll(views, options));
     const objects = allObjects(answers);
-    const odd = oddOnes(answers, objects, views);
+    const diverged = divergedDefinitions(answers, objects, views);
     const confirmed = new Map(
-      [...odd].flatMap(([id, one]) => {
+      [...diverged].flatMap(([id, one]) => {
         const before = earlier.get(id);
         const isSame = before?.texts === one.texts;
         return isSame ? [[id, { ...one, seenAt: [...before.seenAt, ...one.seenAt] }]] : [];
       }),
     );
-    if (confirmed.size === odd.size || look === looksMax) {
-      return findings({ answers, objects, odd, confirmed });
+    if (confirmed.size === diverged.size || attempt === attemptsMax) {
+      return findings({ answers, objects, odd: diverged, confirmed });
     }
-    earlier = odd;
+    earlier = diverged;
     await views.renew();
   }
 }
@@ -92,31 +92,37 @@ function allObjects(answers: Answers): ReadonlyMap<string, ObjectDigest> {
   return new Map(all.map((object) => [objectKey(object), object]));
 }
 
-function oddOnes(
+function divergedDefinitions(
   answers: Answers,
   objects: ReadonlyMap<string, ObjectDigest>,
   views: ComparedViews,
-): ReadonlyMap<string, OddDefinition> {
+): ReadonlyMap<string, DivergedDefinition> {
   const known = answers.map(({ node, answer }) => ({
     node,
     digests: new Map(answer.objects.map((object) => [objectKey(object), object])),
   }));
-  const odd = new Map<string, OddDefinition>();
+  const diverged = new Map<string, DivergedDefinition>();
   for (const [id, object] of objects) {
     const { texts, doubt } = matchDefinitions(known.map(({ digests }) => digests.get(id)));
     const each = known.map(({ node }, at) => ({ node, text: texts[at] ?? '' }));
     const verdict = views.judge(each);
     if (verdict.kind === 'equal' && each[0]?.text !== 'unread') continue;
-    odd.set(id, { object, verdict, doubt, texts: JSON.stringify(each), seenAt: [views.index] });
+    diverged.set(id, {
+      object,
+      verdict,
+      doubt,
+      texts: JSON.stringify(each),
+      seenAt: [views.index],
+    });
   }
-  return odd;
+  return diverged;
 }
 
 function findings(facts: {
   readonly answers: Answers;
   readonly objects: ReadonlyMap<string, ObjectDigest>;
-  readonly odd: ReadonlyMap<string, OddDefinition>;
-  readonly confirmed: ReadonlyMap<string, OddDefinition>;
+  readonly odd: ReadonlyMap<string, DivergedDefinition>;
+  readonly confirmed: ReadonlyMap<string, DivergedDefinition>;
 }): DefinitionFindings {
   const { answers, objects, odd, confirmed } = facts;
   const differences: CheckDifference[] = [];
@@ -132,7 +138,7 @@ function findings(facts: {
     } else if (doubt !== null) {
       notCompared.push({ name, node: null, reason: doubt });
     } else {
-      const places = confirmed.get(id)?.seenAt ?? seenAt;
+      const indexes = confirmed.get(id)?.seenAt ?? seenAt;
       const what = 'definition';
       differences.push({
         kind: object.kind,
@@ -142,7 +148,7 @@ function findings(facts: {
         keys: null,
         verdict: verdict.kind,
         odd: verdict.odd,
-        seenAt: places,
+        seenAt: indexes,
       });
     }
   }

@@ -50,8 +50,8 @@ async function readDefinition(
   const { kind, schema, name } = object;
   if (kind === 'schema')
     return { shown: [await show(ask, kind, `CREATE DATABASE ${quoteName(schema)}`)], details: [] };
-  const place = `${quoteName(schema)}.${quoteName(name)}`;
-  const text = await show(ask, kind, `CREATE ${kind.toUpperCase()} ${place}`);
+  const qualifiedName = `${quoteName(schema)}.${quoteName(name)}`;
+  const text = await show(ask, kind, `CREATE ${kind.toUpperCase()} ${qualifiedName}`);
   const details = kind === 'table' ? await readTableDetails(ask, object, text) : [];
   return { shown: [text], details };
 }
@@ -73,7 +73,9 @@ async function readAccounts(ask: SqlAsk, mysqlVersion: string): Promise<readonly
   return digests;
 }
 
-/** No such schema, table, routine, trigger, event, account: gone since the list was read. */
+/**
+ * The errors for a schema, table, routine, trigger, event or account that was dropped meanwhile.
+ */
 const goneErrors: ReadonlySet<number> = new Set([1049, 1146, 1305, 1360, 1539, 1141, 1396, 3162]);
 
 /**

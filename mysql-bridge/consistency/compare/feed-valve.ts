@@ -6,19 +6,19 @@ import type { RaftStatus } from '../../../raft/raft-api.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { DumpLedger } from '../../replication/source/dump-stream.ts';
 
-/** Whoever held it may be gone, and a server must not fall behind for it. */
+/** A pause ends after this long, in case the coordinator of the comparison is gone. */
 const holdMsMax = scaledDeadline(5_000);
 
-type Standing = Pick<RaftStatus, 'role'> & { readonly term: number };
+type RoleAndTerm = Pick<RaftStatus, 'role'> & { readonly term: number };
 
 /**
- * What this node's own server is fed from the log. Held at an index it gets nothing behind that
- * one: once it has applied all, its data stands exactly there, with its applier running, and no
- * lock taken. A node that leads lets everything through, as its server is to be primary.
+ * The feed from the log to the local server, which can be paused at a log index. The server's data
+ * then stops exactly at that index, without stopping the applier or taking a lock. A leader ignores
+ * the pause, because its server must become the primary.
  */
 export class FeedValve implements DumpLedger {
   readonly #ledger: DumpLedger & { readonly committed: GtidSet };
-  readonly #raft: { readonly status: Standing };
+  readonly #raft: { readonly status: RoleAndTerm };
   readonly #clock: Clock;
   readonly #listeners = new Set<(ledgerIndex: LogIndex) => void>();
   #heldAt: LogIndex | null = null;
@@ -28,7 +28,7 @@ export class FeedValve implements DumpLedger {
 
   constructor(parts: {
     readonly ledger: DumpLedger & { readonly committed: GtidSet };
-    readonly raft: { readonly status: Standing };
+    readonly raft: { readonly status: RoleAndTerm };
     readonly clock: Clock;
   }) {
     this.#ledger = parts.ledger;
@@ -47,7 +47,7 @@ export class FeedValve implements DumpLedger {
     return this.#ledger.committed;
   }
 
-  /** From now on nothing new is fed. Answers with all that has been, or will be soon. */
+  /** Pauses the feed at the current index, and returns the GTIDs up to that index. */
   hold(): GtidSet {
     this.#heldAt = this.#ledger.ledgerIndex;
     this.#heldInTerm = this.#raft.status.term;
@@ -57,27 +57,27 @@ export class FeedValve implements DumpLedger {
     return this.#ledger.committed;
   }
 
-  /** Lets everything through up to this index; never takes back what was let through. */
+  /** Moves the pause forward to this index, but never backward. */
   advanceTo(index: number): void {
     if (this.#heldAt === null) return;
     this.#heldAt = logIndex(Math.max(this.#heldAt, index));
     this.#wake();
   }
 
-  /** The present hold, if there is one, lasts until `release`. */
+  /** Removes the timeout of the current pause, which then lasts until `release`. */
   pin(): void {
     this.#stopTimer();
     this.#isPinned = true;
   }
 
-  /** Whether nothing has passed since the hold that was pinned. */
+  /** Whether the feed has stayed paused since `pin`. */
   get isPinned(): boolean {
     const { role, term } = this.#raft.status;
     const hasLed = role === 'leader' || term !== this.#heldInTerm;
     return this.#isPinned && this.#heldAt !== null && !hasLed;
   }
 
-  /** Idempotent. */
+  /** Resumes the feed if it is paused. */
   release(): void {
     this.#stopTimer();
     if (this.#heldAt === null) return;

@@ -17,11 +17,11 @@ export interface KeepOrder
 }
 
 /** `binraft repair --keep`: repairs every replica that differs from the primary, or is stuck. */
-export async function keepPrimary(order: KeepOrder): Promise<CheckReport> {
-  const { primary, stuck } = order;
-  const nodes = order.nodes.filter(({ id }) => !stuck.includes(id));
+export async function keepPrimary(request: KeepOrder): Promise<CheckReport> {
+  const { primary, stuck } = request;
+  const nodes = request.nodes.filter(({ id }) => !stuck.includes(id));
   const report = await runCheck({
-    ...order,
+    ...request,
     nodes,
     scope: wholeScope,
     wanted: [],
@@ -31,18 +31,18 @@ export async function keepPrimary(order: KeepOrder): Promise<CheckReport> {
     const message = `nothing was replaced, because the comparison with ${primary} did not finish; run the command again`;
     throw new OperationalError('ADMIN_REFUSED', message, { retryable: true });
   }
-  const fromIndex = Math.max(order.appliedIndex, report.logIndex);
+  const fromIndex = Math.max(request.appliedIndex, report.logIndex);
   const reason = `an operator chose to keep the data of ${primary}`;
   const reseed = { primary, reason, after: 0, fromIndex, isChosen: true };
-  const serverCount = order.nodes.length;
-  const orders = new RepairOrders({ ...order, nodes, serverCount, isBackground: false });
+  const serverCount = request.nodes.length;
+  const repairs = new RepairOrders({ ...request, nodes, serverCount, isBackground: false });
   // The log may not reproduce the chosen data.
   if (report.differences.length > 0)
-    await order.copies?.forbidReplay({ first: fromIndex, last: fromIndex });
-  for (const node of order.nodes) {
+    await request.copies?.forbidReplay({ first: fromIndex, last: fromIndex });
+  for (const node of request.nodes) {
     const own = report.differences.filter(({ odd }) => odd.includes(node.id));
     if (own.length > 0 || stuck.includes(node.id))
-      await orders.repair(node.id, own, () => node.ask('reseed', reseed));
+      await repairs.repair(node.id, own, () => node.ask('reseed', reseed));
   }
-  return { ...report, ...orders.report };
+  return { ...report, ...repairs.report };
 }

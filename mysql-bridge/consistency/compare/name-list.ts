@@ -5,7 +5,7 @@ import { type ComparedName, compareNames, nameKey } from './core/compared-name.t
 import type { Mentions } from './core/mentions.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
 
-/** What there is to compare on any node, in order; and the wanted names that no node has. */
+/** Lists the objects of all nodes in order, and the wanted names that no node has. */
 export async function listNames(
   views: ComparedViews,
   wanted: readonly WantedName[],

@@ -12,7 +12,7 @@ import type { SqlAsk } from './table-shape.ts';
 
 const ownSchemas = "('mysql', 'information_schema', 'performance_schema', 'sys')";
 
-/** Every server makes these for itself, with a password of its own. */
+/** Each server creates these accounts itself, with its own passwords, so they are not compared. */
 const ownAccounts: ReadonlySet<string> = new Set([
   'binraft@localhost',
   'binraft@127.0.0.1',

@@ -2,13 +2,13 @@ import type { Clock } from '../../../base/clock.ts';
 
 export interface PacerOptions {
   readonly clock: Clock;
-  /** So much work is done in one piece. Each rest costs new read views. */
+  /** The length of a burst of work. Each pause costs new read views. */
   readonly pieceMs: number;
-  /** Settles when the next piece may begin. */
+  /** Resolves when the next burst may begin. */
   readonly rest: (workedMs: number) => Promise<void>;
 }
 
-/** Divides a comparison into pieces of work, with a rest after each. */
+/** Throttles a comparison into bursts of work, with a pause after each. */
 export class Pacer {
   readonly #options: PacerOptions;
   #begunMs: number;
@@ -29,12 +29,12 @@ export class Pacer {
     return new Pacer({ clock, pieceMs: 3000, rest });
   }
 
-  /** This time was spent waiting, and earns no rest. */
+  /** Excludes time spent waiting from the length of the burst. */
   discount(waitedMs: number): void {
     this.#begunMs += waitedMs;
   }
 
-  /** Rests if a piece is done. No view stays open over a rest. */
+  /** Pauses if the burst is over. The views are closed first. */
   async pause(views: { close(): Promise<void> }): Promise<void> {
     const { clock, pieceMs, rest } = this.#options;
     const workedMs = clock.monotonicMs() - this.#begunMs;

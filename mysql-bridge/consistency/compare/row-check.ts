@@ -8,7 +8,7 @@ import { type CheckVerdict, isSameVerdict } from './core/judge.ts';
 import { RangeSize } from './core/range-size.ts';
 import { keyText, namedRowsMax, nameRows } from './row-names.ts';
 
-/** In a row, without anything compared in between. */
+/** A table is given up after this many consecutive failures. */
 const troublesMax = 8;
 
 export interface RowFindings {
@@ -28,21 +28,21 @@ export interface RowPosition {
   readonly rows: number;
 }
 
-interface Look {
+interface RangeResult {
   readonly verdict: CheckVerdict;
-  /** On the primary. */
+  /** The number of rows on the primary. */
   readonly rows: number;
 }
 
 type Step =
   | { readonly kind: 'compared' | 'end' }
-  /** Worth another try, unless it `isLasting`. */
+  /** A failure, which is retried unless it `isLasting`. */
   | { readonly kind: 'trouble'; readonly reason: string; readonly isLasting: boolean };
 
 /**
- * Compares the rows of one table, range by range along its key. What differs is narrowed down to
- * the first row, and looked at again at a later place of the log: only what is found twice is a
- * difference.
+ * Compares the rows of one table, range by range along its key. A differing range is narrowed down
+ * to its first differing row, and compared again in new views. Only a difference that is found
+ * twice counts.
  */
 export class RowCheck {
   readonly #views: ComparedViews;
@@ -119,7 +119,7 @@ export class RowCheck {
     const begunMs = this.#clock.monotonicMs();
     const upTo = await this.#nextKey(this.#after, this.#size.rows);
     const range = { after: this.#after, upTo };
-    const { verdict, rows } = await this.#look(range);
+    const { verdict, rows } = await this.#compareRange(range);
     if (verdict.kind !== 'equal' && this.#wouldAdd(verdict.odd))
       return await this.#confirm(await this.#narrow(range, rows));
     this.#rows += rows;
@@ -129,13 +129,13 @@ export class RowCheck {
   }
 
   /** Whether a difference on these nodes would add to what is known. */
-  #wouldAdd(odd: readonly string[]): boolean {
+  #wouldAdd(diverged: readonly string[]): boolean {
     const known = this.#difference;
     if (known === null || (known.rows?.length ?? 0) < namedRowsMax) return true;
-    return odd.some((id) => !known.odd.includes(id));
+    return diverged.some((id) => !known.odd.includes(id));
   }
 
-  async #look(range: RowRange): Promise<Look> {
+  async #compareRange(range: RowRange): Promise<RangeResult> {
     const answers = await this.#views.askAll('hash', { table: this.#table, range });
     const texts = answers.map(({ node, answer }) => ({ node, text: answer.text }));
     const { primary } = this.#views;
@@ -145,7 +145,7 @@ export class RowCheck {
     };
   }
 
-  /** A range that differs and has at most one row of the primary. */
+  /** Bisects a differing range until it has at most one row on the primary. */
   async #narrow(whole: RowRange, rowsInIt: number): Promise<RowRange> {
     let range = whole;
     let rows = rowsInIt;
@@ -154,9 +154,9 @@ export class RowCheck {
       const middle = await this.#nextKey(range.after, half);
       if (middle === null) break;
       const lower = { after: range.after, upTo: middle };
-      const { verdict, rows: found } = await this.#look(lower);
+      const { verdict, rows: found } = await this.#compareRange(lower);
       const isHere = verdict.kind !== 'equal';
-      // Rows with one key in common are not divided.
+      // Rows with the same key cannot be split.
       if (isHere && found >= rows) break;
       range = isHere ? lower : { after: middle, upTo: range.upTo };
       rows = isHere ? found : rows - found;
@@ -165,10 +165,10 @@ export class RowCheck {
   }
 
   async #confirm(range: RowRange): Promise<Step> {
-    const { verdict: first } = await this.#look(range);
+    const { verdict: first } = await this.#compareRange(range);
     const firstIndex = this.#views.index;
     await this.#views.renew();
-    const { verdict } = await this.#look(range);
+    const { verdict } = await this.#compareRange(range);
     if (verdict.kind === 'equal' || !isSameVerdict(first, verdict)) {
       const reason = 'it differs, each time in another way';
       return { kind: 'trouble', reason, isLasting: false };
@@ -194,7 +194,9 @@ export class RowCheck {
     return { kind: goesOn ? 'compared' : 'end' };
   }
 
-  /** Another key than before, as the table was changed: everything is compared anew. */
+  /**
+   * Returns the end of the next range. If the table's key has changed, the comparison starts over.
+   */
   async #nextKey(from: Key | null, rows: number): Promise<Key | null> {
     const request = { table: this.#table, after: from, rows, keyTypes: this.#keyTypes };
     const { key, columns, keyTypes } = await this.#views.askPrimary('nextKey', request);

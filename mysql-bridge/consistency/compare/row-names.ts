@@ -45,7 +45,10 @@ interface Row {
   }[];
 }
 
-/** The lowest next key of any node. Only servers can order keys: it ends the emptiest range. */
+/**
+ * Finds the lowest next key of any node. Only servers can order keys, so it takes the key whose
+ * range has the fewest rows.
+ */
 async function nextRow(
   views: ComparedViews,
   table: ComparedTable,

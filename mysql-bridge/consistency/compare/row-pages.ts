@@ -20,7 +20,7 @@ import { readWrittenColumns, type SqlAsk } from './table-shape.ts';
 const pageRowsMax = 5000;
 /** As SQL, a page is about twice as long. Servers may accept statements of only 1 MiB. */
 const pageBytesMax = 256 * 1024;
-/** What a value needs beside its bytes, as in `_utf8mb4 X''`. */
+/** The overhead of one value as SQL, as in `_utf8mb4 X''`. */
 const valueBytes = 8;
 const rowMiBMax = 4;
 

@@ -9,7 +9,7 @@ import type { SqlAsk } from './table-shape.ts';
 
 /** Nothing waits for the inventory. Without it, the rows of an altered table are compared. */
 const inventoryTimeoutMs = scaledDeadline(600_000);
-/** The ids of dropped tables stay until the next inventory, which is taken after so many. */
+/** The ids of dropped tables stay until the next inventory, which follows this many new ids. */
 const newIdsMax = 100_000;
 
 /** The data dictionary has an index on these names. */
@@ -21,7 +21,7 @@ const sharedTablesSql = `SELECT NAME AS name, CONCAT('table ', TABLE_ID) AS id
 const hasSharedSql = `SELECT NOT @@innodb_file_per_table OR EXISTS (SELECT 1
   FROM information_schema.INNODB_TABLESPACES_BRIEF WHERE SPACE_TYPE = 'General') AS has_shared`;
 
-/** What was on the server at one time, and what has appeared since. */
+/** The tablespace ids at one log index, and those that have appeared since. */
 interface Inventory {
   readonly index: number;
   readonly ids: ReadonlySet<string>;
@@ -29,14 +29,14 @@ interface Inventory {
   readonly seenAt: Map<string, number>;
 }
 
-interface Place {
+interface PartitionStorage {
   readonly partition: string;
   readonly id: string | undefined;
 }
 
 /**
- * Knows since when InnoDB has stored each table in its present place. A statement that rewrites a
- * table or a partition gives it a new tablespace, or in a shared tablespace a new table id.
+ * Detects which tables were rewritten after a log index. A statement that rewrites a table or a
+ * partition gives it a new tablespace, or in a shared tablespace a new table id.
  */
 export class TablespaceAges {
   readonly #connect: () => SqlConnection;
@@ -49,7 +49,7 @@ export class TablespaceAges {
     this.#lastIndex = parts.lastIndex;
   }
 
-  /** Call it whenever a server has started, because its data may be another. Never rejects. */
+  /** Call this after each start of the server, whose data may have been replaced. Never rejects. */
   async takeInventory(): Promise<void> {
     this.forget();
     const connection = this.#connect();
@@ -74,7 +74,10 @@ export class TablespaceAges {
     this.#inventory = null;
   }
 
-  /** What of each table may have been rewritten after this log index; undefined if unknown. */
+  /**
+   * Returns which part of each table may have been rewritten after this index; undefined if
+   * unknown.
+   */
   async rewrittenAfter(
     index: number,
     tables: readonly TableName[],
@@ -89,29 +92,33 @@ export class TablespaceAges {
     };
     const all: (Rewritten | undefined)[] = [];
     for (const table of tables)
-      all.push(this.#judge(inventory, index, await placesOf(ask, table, readShared)));
+      all.push(this.#rewrittenOf(inventory, index, await storageOf(ask, table, readShared)));
     if (inventory.seenAt.size > newIdsMax) void this.takeInventory();
     return all;
   }
 
-  #judge(inventory: Inventory, index: number, places: readonly Place[]): Rewritten | undefined {
-    const rewritten = places.filter(({ id }) => {
+  #rewrittenOf(
+    inventory: Inventory,
+    index: number,
+    partitions: readonly PartitionStorage[],
+  ): Rewritten | undefined {
+    const rewritten = partitions.filter(({ id }) => {
       if (id === undefined || inventory.ids.has(id)) return id === undefined;
       const seenAt = inventory.seenAt.get(id) ?? this.#lastIndex();
       inventory.seenAt.set(id, seenAt);
       return seenAt > index;
     });
-    if (rewritten.length === places.length) return 'all';
+    if (rewritten.length === partitions.length) return 'all';
     return inventory.index > index ? undefined : rewritten.map(({ partition }) => partition);
   }
 }
 
-/** One place for each partition or subpartition, or one for the whole table. */
-async function placesOf(
+/** Returns one storage id for each partition or subpartition, or one for the whole table. */
+async function storageOf(
   ask: SqlAsk,
   table: TableName,
   readShared: () => Promise<readonly SqlRow[]>,
-): Promise<readonly Place[]> {
+): Promise<readonly PartitionStorage[]> {
   const whole = `${table.schema}/${table.name}`;
   const partitions = await ask(`SELECT PARTITION_NAME AS part, SUBPARTITION_NAME AS subpart
     FROM information_schema.PARTITIONS WHERE ${isTableSql(table)}`);

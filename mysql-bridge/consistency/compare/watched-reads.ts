@@ -9,7 +9,7 @@ import type { SqlRow } from '../../replication/server/sql-session.ts';
 const timeoutMs = scaledDeadline(10_000);
 /** The longest delay that a timer takes. The node that asked ends a statement that has stalled. */
 const endlessMs = 2 ** 31 - 1;
-/** A statement of ours blocks a change of its table for about this long. */
+/** A comparison blocks DDL on its table for about this long. */
 const pollMs = 300;
 
 /** Runs statements whose duration grows with the data, and watches them from another connection. */

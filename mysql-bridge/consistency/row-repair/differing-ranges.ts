@@ -8,7 +8,7 @@ import { RangeSize } from '../compare/core/range-size.ts';
 /** The most rows that one repair replaces. A failover to the replica waits for their rollback. */
 export const repairedRowsMax = 250_000;
 const rangeRowsMax = 1000;
-/** After so many ranges, each further one may have one more row. */
+/** The minimum size of a range grows by one row each time that this many ranges were found. */
 const rangesPerRow = 20;
 
 export interface DifferingTable extends TableName {
@@ -23,7 +23,7 @@ export interface DifferingRange {
   readonly odd: readonly string[];
   /** The primary's checksum. */
   readonly checksum: string;
-  /** On the server that has the most. */
+  /** The highest row count of any server. */
   readonly rows: number;
 }
 
@@ -70,14 +70,14 @@ export class RangeFinder {
   async #search(table: DifferingTable): Promise<void> {
     const { views, clock, onRange } = this.#options;
     const size = new RangeSize();
-    let place: { readonly after: Key | null; readonly keyTypes: string } | null = null;
+    let position: { readonly after: Key | null; readonly keyTypes: string } | null = null;
     let wanted = size.rows;
-    /** The rows of the differing ranges that directly precede `place`. */
+    /** The rows of the differing ranges that directly precede `position`. */
     let runRows = 0;
     for (;;) {
       onRange(table);
       const begunMs = clock.monotonicMs();
-      const { found, keyTypes } = await views.persist(() => this.#next(table, place, wanted));
+      const { found, keyTypes } = await views.persist(() => this.#next(table, position, wanted));
       const isEqual = found.odd.length === 0;
       // Larger ranges replace some equal rows too, and take fewer requests when many differ.
       const least = Math.max(runRows, Math.ceil((this.#found.length + 1) / rangesPerRow));
@@ -89,7 +89,7 @@ export class RangeFinder {
       if (!isEqual) await this.#add(found);
       if (found.range.upTo === null) return;
       if (wanted === size.rows) size.took(clock.monotonicMs() - begunMs);
-      place = { after: found.range.upTo, keyTypes };
+      position = { after: found.range.upTo, keyTypes };
       runRows = isEqual ? 0 : runRows + wanted;
       wanted = Math.min(size.rows, 2 * wanted);
     }
@@ -97,13 +97,13 @@ export class RangeFinder {
 
   async #next(
     table: DifferingTable,
-    place: { readonly after: Key | null; readonly keyTypes: string } | null,
+    position: { readonly after: Key | null; readonly keyTypes: string } | null,
     rows: number,
   ): Promise<{ readonly found: DifferingRange; readonly keyTypes: string }> {
-    const after = place?.after ?? null;
-    const request = { table, ...place, after, rows };
+    const after = position?.after ?? null;
+    const request = { table, ...position, after, rows };
     const { key, keyTypes } = await this.#options.views.askPrimary('nextKey', request);
-    if (place !== null && keyTypes !== place.keyTypes)
+    if (position !== null && keyTypes !== position.keyTypes)
       throw new CompareError('moment', `the key of ${nameOf(table)} was changed`);
     return { found: (await this.#compare(table, { after, upTo: key })).found, keyTypes };
   }

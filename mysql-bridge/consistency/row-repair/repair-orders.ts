@@ -9,7 +9,7 @@ import { type RowRepairOptions, repairRows, rowTablesOf } from './repair-rows.ts
 
 type Options = Omit<RowRepairOptions, 'replicas' | 'tables'>;
 
-/** Repairs replica after replica: by rows where that is enough, and otherwise by a copy. */
+/** Repairs replicas one at a time: by rows where that is enough, and otherwise by a copy. */
 export class RepairOrders {
   readonly #options: Options;
   readonly #repairs: RepairedNode[] = [];
@@ -27,11 +27,14 @@ export class RepairOrders {
     };
   }
 
-  /** `differences` is empty for a replica that could not be compared. A null order is not sent. */
+  /**
+   * `differences` is empty for a replica that could not be compared. `requestCopy` returns null if
+   * it has sent no request.
+   */
   async repair(
     node: string,
     differences: readonly CheckDifference[],
-    orderCopy: () => Promise<unknown> | null,
+    requestCopy: () => Promise<unknown> | null,
   ): Promise<void> {
     const options = this.#options;
     const tables = rowTablesOf(differences, () => options.primary !== undefined);
@@ -39,9 +42,9 @@ export class RepairOrders {
     if (result?.kind === 'repaired') this.#repairs.push(...result.repairs);
     else if (result?.kind === 'kept') this.#rebuilds.push({ node, refusal: result.reason });
     else {
-      const order = orderCopy();
-      if (order === null) return;
-      const refusal = (await faultOf(order))?.message ?? null;
+      const request = requestCopy();
+      if (request === null) return;
+      const refusal = (await faultOf(request))?.message ?? null;
       this.#rebuilds.push({ node, refusal, ...(result && { copyReason: result.reason }) });
     }
   }
@@ -52,17 +55,17 @@ export async function repairOutvoted(
   differences: readonly CheckDifference[],
   options: Omit<Options, 'primary' | 'serverCount'>,
 ): Promise<RepairOrders['report']> {
-  const orders = new RepairOrders({ ...options, serverCount: options.nodes.length });
+  const repairs = new RepairOrders({ ...options, serverCount: options.nodes.length });
   const outvoted = differences.filter(({ verdict }) => verdict === 'followers-odd');
   // One rebuild at a time. The node knows whether it has done so before, and waits for its turn.
   const rebuild = (node: ComparedNode, names: readonly string[]): Promise<unknown> | null =>
-    orders.report.rebuilds.some(({ refusal }) => refusal === null)
+    repairs.report.rebuilds.some(({ refusal }) => refusal === null)
       ? null
       : node.ask('rebuild', { names });
   for (const node of options.nodes) {
     const own = outvoted.filter(({ odd }) => odd.includes(node.id));
     const names = own.map(({ name }) => name);
-    if (own.length > 0) await orders.repair(node.id, own, () => rebuild(node, names));
+    if (own.length > 0) await repairs.repair(node.id, own, () => rebuild(node, names));
   }
-  return orders.report;
+  return repairs.report;
 }

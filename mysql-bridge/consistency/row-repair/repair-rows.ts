@@ -103,7 +103,7 @@ class RowRepair {
       await this.#views.renew(node);
       const rows = await this.#confirmed(node, ranges)
         .then((confirmed) => this.#replace(node, confirmed))
-        .catch(passingFault);
+        .catch(transientFault);
       if (!(rows instanceof CompareError)) return rows;
       if (attempt < attemptsMax) continue;
       // Only a failure among healthy nodes is a reason for a copy.
@@ -164,7 +164,7 @@ class RowRepair {
   }
 }
 
-function passingFault(thrown: unknown): CompareError {
+function transientFault(thrown: unknown): CompareError {
   if (thrown instanceof CompareError && thrown.kind !== 'never') return thrown;
   throw thrown;
 }

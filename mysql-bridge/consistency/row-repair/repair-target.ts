@@ -18,7 +18,7 @@ type Begin = Extract<RowRepairStep, { readonly step: 'begin' }>;
 
 export interface RepairTargetParts {
   readonly raft: { readonly status: Pick<RaftStatus, 'id' | 'leaderId' | 'term'> };
-  /** Another object after each start of the server; null while none runs. */
+  /** Returns a new object after each start of the server, and null while none runs. */
   admin(): Admin | null;
   isReplica(): boolean;
   readonly copies: Pick<CopySource, 'distrust'> | undefined;
@@ -32,7 +32,7 @@ export interface RepairTargetParts {
 const idleMsMax = scaledDeadline(30_000);
 const retryMs = 200;
 
-/** A replica's part in row repairs, one at a time. */
+/** Runs a replica's side of row repairs, one at a time. */
 export class RepairTarget {
   readonly #parts: RepairTargetParts;
   #current: OpenRepair | null = null;
@@ -104,12 +104,12 @@ class OpenRepair {
 
   constructor(
     parts: RepairTargetParts,
-    order: { readonly session: string; readonly begin: Begin; readonly admin: Admin },
+    request: { readonly session: string; readonly begin: Begin; readonly admin: Admin },
   ) {
     this.#parts = parts;
-    this.session = order.session;
-    this.#begin = order.begin;
-    this.#admin = order.admin;
+    this.session = request.session;
+    this.#begin = request.begin;
+    this.#admin = request.admin;
     this.#term = parts.raft.status.term;
     this.transaction = parts.openTransaction();
   }
@@ -181,13 +181,13 @@ class OpenRepair {
     logger.warn('rows-repaired', { primary, tables: tables.map(nameOf), rows: this.rows });
     await this.#admin.syncToDisk();
     await copies?.distrust(clock.wallMs());
-    if (unexplained.length > 0) await note?.add(unexplained.map(notedName), clock.wallMs());
+    if (unexplained.length > 0) await note?.add(unexplained.map(historyName), clock.wallMs());
   }
 
   /** If the same table differs again without a cause, the fault is not only in its rows. */
   async #refuseRepetition(): Promise<void> {
     const { clock, note, raft } = this.#parts;
-    const names = this.#begin.unexplained.flatMap((name) => [name, notedName(name)]);
+    const names = this.#begin.unexplained.flatMap((name) => [name, historyName(name)]);
     const earlier = names.length === 0 ? null : await note?.earlierOf(names, clock.wallMs());
     if (!earlier) return;
     throw new CompareError('never', `${raft.status.id} was repaired for ${earlier} before`);
@@ -204,7 +204,9 @@ class OpenRepair {
   }
 }
 
-/** A table's own name in the note stands for a rebuild. */
-function notedName(table: string): string {
+/**
+ * The name of a row repair in the rebuild history, where the bare table name stands for a rebuild.
+ */
+function historyName(table: string): string {
   return `the rows of ${table}`;
 }

@@ -28,7 +28,7 @@ export interface RowTransaction {
   /** Grows with each statement. */
   readonly progress: number;
   /** Refuses unless the server has executed exactly `gtids`, and SQL can repair these tables. */
-  begin(order: { readonly gtids: string; readonly tables: readonly TableName[] }): Promise<void>;
+  begin(request: { readonly gtids: string; readonly tables: readonly TableName[] }): Promise<void>;
   /** Saves the rows of a range, deletes them, and returns their number. */
   delete(table: TableName, range: RowRange): Promise<number>;
   insert(table: TableName, page: RowPage): Promise<void>;
@@ -56,7 +56,7 @@ const deletedRowsMax = 10_000;
 const textMiBMax = 512;
 
 const openingSql: readonly string[] = [
-  // The monitor condemns a server on which it sees any session turn the binlog off.
+  // Hide this session: the monitor marks a server for rebuild if it sees the binlog turned off.
   `UPDATE performance_schema.threads SET INSTRUMENTED = 'NO', HISTORY = 'NO'
     WHERE PROCESSLIST_ID = CONNECTION_ID()`,
   'SET SESSION sql_log_bin = OFF',
@@ -91,7 +91,7 @@ export class SqlRowTransaction implements RowTransaction {
     await this.#connection.open({ timeoutMs });
     this.#threadId = this.#connection.threadId;
     for (const sql of openingSql) await this.#ask(sql);
-    await this.#expectSamePlace();
+    await this.#expectSameGtids();
     for (const table of tables) {
       const shape = await readTableShape(this.#ask, table);
       if (shape === null) throw new CompareError('moment', `${nameOf(table)} does not exist`);
@@ -130,7 +130,7 @@ export class SqlRowTransaction implements RowTransaction {
 
   /** Whatever the applier gets after this check waits for the locks of the transaction. */
   async commit(): Promise<void> {
-    await this.#expectSamePlace();
+    await this.#expectSameGtids();
     await this.#ask('COMMIT');
   }
 
@@ -159,7 +159,7 @@ export class SqlRowTransaction implements RowTransaction {
     }
   };
 
-  async #expectSamePlace(): Promise<void> {
+  async #expectSameGtids(): Promise<void> {
     const [row] = await this.#ask('SELECT @@GLOBAL.gtid_executed AS executed');
     const executed = GtidSet.parse(textOf(row, 'executed').replaceAll(/\s/g, ''));
     if (executed.equals(this.#gtids) && this.#parts.isPinned()) return;
@@ -179,7 +179,7 @@ export class SqlRowTransaction implements RowTransaction {
   }
 }
 
-/** What would make SQL statements do something that the checksums of the rows do not show. */
+/** Finds a feature of the table whose side effects the row checksums would not show. */
 async function obstacleOf(ask: SqlAsk, table: TableName): Promise<string | null> {
   const triggers = await ask(`SELECT 1 FROM information_schema.TRIGGERS
     WHERE EVENT_OBJECT_SCHEMA = ${textSql(table.schema)}

@@ -5,7 +5,7 @@ import { canHaveCaused, isTouched } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';
 import type { Dispute, VerificationFinding, VerifiedPeer } from './verification-status.ts';
 
-// The primary's list of differences for which it has ordered no reseed.
+// The primary's list of differences for which it has requested no reseed.
 
 /** The list is part of a node's status. The comparison before any reseed finds the others again. */
 const disputesMax = 100;

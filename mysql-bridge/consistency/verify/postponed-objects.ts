@@ -4,7 +4,7 @@ import { effectsOn, isTouched, mentionsOf } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';
 import type { VerificationFinding } from './verification-status.ts';
 
-/** An object that nobody changes, and that cannot be compared this often, is left to a person. */
+/** An unchanged object is reported to the operator after this many failed comparisons. */
 const attemptsMax = 3;
 
 interface Postponed {

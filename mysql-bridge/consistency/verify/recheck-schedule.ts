@@ -5,12 +5,12 @@ import type { RetriedRows } from './core/retried-rows.ts';
 import { mentionsOf } from './statement-causes.ts';
 import type { Dispute, VerificationFinding } from './verification-status.ts';
 
-/** The tables may be large, so the rest is a multiple of the time that the last recheck took. */
-const restFactorAfterNews = 4;
+/** The tables may be large, so the pause is a multiple of the time that the last recheck took. */
+const restFactorAfterChange = 4;
 const restFactor = 50;
 const restMsMin = 30_000;
 
-/** What the primary compares although no statement has touched it. */
+/** The objects that the primary compares although no statement has touched them. */
 export interface Recheck {
   readonly disputes: readonly Dispute[];
   readonly retried: RetriedRows | null;
@@ -25,7 +25,8 @@ export class RecheckSchedule {
   isDue({ disputes, retried, situation }: Recheck, nowMs: number): boolean {
     if (disputes.length === 0 && retried === null) return false;
     const { endedMs, tookMs } = this.#last;
-    if (situation !== this.#last.situation) return nowMs - endedMs >= tookMs * restFactorAfterNews;
+    if (situation !== this.#last.situation)
+      return nowMs - endedMs >= tookMs * restFactorAfterChange;
     return nowMs - endedMs >= Math.max(restMsMin, tookMs * restFactor);
   }
 

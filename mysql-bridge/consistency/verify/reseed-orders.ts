@@ -67,7 +67,10 @@ export class ReseedOrders {
     return result.kind;
   }
 
-  /** `entries` include whatever has caused the differences. Returns the replicas that obey. */
+  /**
+   * Requests the reseeds, and returns the replicas that accept. `entries` include the cause of the
+   * differences.
+   */
   async send(
     disputes: readonly Dispute[],
     round: {
@@ -80,7 +83,7 @@ export class ReseedOrders {
     const { nodes, raft } = this.#parts;
     const { replicas, entries } = round;
     await this.#forbidReplay(disputes, replicas, entries);
-    const obeying: string[] = [];
+    const accepting: string[] = [];
     for (const replica of nodes(signal).filter(({ id }) => replicas.includes(id))) {
       const own = disputes.filter(({ odd }) => odd.includes(replica.id));
       if (own.length === 0) continue;
@@ -89,19 +92,19 @@ export class ReseedOrders {
       const what = isExplained
         ? 'a statement left it different from the primary'
         : 'it differs from the primary';
-      const order = {
+      const request = {
         primary: raft.status.id,
         reason: `${what} in ${names.slice(0, namesShownMax).join(', ')}`,
         // A difference that nothing explains may be of any age.
         after: isExplained ? Math.min(round.after, entries.first - 1) : 0,
         fromIndex: entries.last,
       };
-      const fault = await faultOf(replica.ask('reseed', order));
-      if (fault === null) obeying.push(replica.id);
+      const fault = await faultOf(replica.ask('reseed', request));
+      if (fault === null) accepting.push(replica.id);
       if (fault?.kind === 'never')
         for (const name of names) this.#incurable.add(`${replica.id} ${name}`);
     }
-    return obeying;
+    return accepting;
   }
 
   /**

@@ -5,7 +5,7 @@ import { rulings } from '../../replication/repair/core/verdict.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
 import type { Dispute } from './verification-status.ts';
 
-const noteSchema = z.object({
+const stateSchema = z.object({
   version: z.literal(1),
   verifiedIndex: z.number(),
   reseed: z
@@ -33,7 +33,7 @@ const noteSchema = z.object({
     .nullish(),
 });
 
-/** What a node must remember of verification and repair across restarts. */
+/** The state of verification and repair that a node keeps on disk across restarts. */
 export class VerificationNote {
   verifiedIndex = 0;
   reseed: ReseedWish | null = null;
@@ -59,12 +59,12 @@ export class VerificationNote {
       const text = await this.#file.read();
       this.verifiedIndex = lastIndex;
       if (text === null) return;
-      const note = noteSchema.parse(JSON.parse(text));
-      this.verifiedIndex = note.verifiedIndex;
-      this.reseed = note.reseed;
-      this.retried = note.retried ?? null;
-      this.damage = note.damage ?? null;
-      this.disputes = note.disputes;
+      const stored = stateSchema.parse(JSON.parse(text));
+      this.verifiedIndex = stored.verifiedIndex;
+      this.reseed = stored.reseed;
+      this.retried = stored.retried ?? null;
+      this.damage = stored.damage ?? null;
+      this.disputes = stored.disputes;
     } catch {
       this.verifiedIndex = 0;
     }

@@ -10,7 +10,7 @@ import type { ComparedNode } from '../compare/compare-protocol.ts';
 import type { VerificationNote } from './verification-note.ts';
 import type { VerifiedPeer } from './verification-status.ts';
 
-/** What verification needs of the rest of a node. */
+/** The dependencies of verification on the rest of the node. */
 export interface VerificationParts {
   readonly raft: Pick<Raft, 'status'> & ReadableLog;
   readonly ledger: Pick<
@@ -23,7 +23,7 @@ export interface VerificationParts {
   readonly connect: () => SqlConnection;
   readonly mysqlVersion: string;
   readonly note: VerificationNote;
-  /** All other members that have a server, as each says now. */
+  /** Polls all other members that have a server. */
   readonly peers: () => Promise<readonly VerifiedPeer[]>;
   /** All members that have a server, this one included, for one comparison. */
   readonly nodes: (signal: AbortSignal) => readonly ComparedNode[];

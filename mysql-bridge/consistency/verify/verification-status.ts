@@ -3,11 +3,11 @@ import type { Ruling } from '../../replication/repair/core/verdict.ts';
 import type { CheckProgress } from '../compare/check-report.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
 
-/** A difference between the primary and replicas for which no reseed has been ordered. */
+/** A difference between the primary and replicas for which no reseed has been requested. */
 export interface Dispute {
   /** Such as `shop.orders`. */
   readonly name: string;
-  /** What differs in it, in words, with the keys of the first rows. */
+  /** A description of the difference, with the keys of the first rows. */
   readonly detail: string;
   /** The replicas that differ from the primary. */
   readonly odd: readonly string[];
@@ -25,11 +25,11 @@ export interface VerificationStatus {
   readonly reseed: ReseedWish | null;
   /** On the primary, why nothing can be verified now; otherwise null. */
   readonly pausedBecause: string | null;
-  /** On the primary, how far a long comparison is. Absent up to 0.2.0. */
+  /** On the primary, the progress of a long comparison. Version 0.2.0 and earlier omit it. */
   readonly progress?: CheckProgress | null;
   /** On the primary, what its last verification could neither confirm nor repair. */
   readonly findings: readonly VerificationFinding[];
-  /** What this node has found as the primary. This and `retried` are absent up to 0.2.0. */
+  /** The disputes that this node found as the primary. Version 0.2.0 omits this and `retried`. */
   readonly disputes?: readonly Dispute[];
   readonly retried?: RetriedRows | null;
 }

@@ -13,7 +13,7 @@ import type { VerificationParts } from './verification-parts.ts';
 import type { VerificationStatus } from './verification-status.ts';
 import { Verifier } from './verifier.ts';
 
-const lookMs = 200;
+const pollMs = 200;
 /** Progress that a crash loses is only verified again. */
 const saveMs = 10_000;
 /** In these states the server still has the data of a primary, and may become writable again. */
@@ -24,10 +24,10 @@ const primaryStates: readonly RoleState['kind'][] = [
   'resuming',
 ];
 
-/** A node's part in verifying DDL and account statements, in whatever role it is. */
+/** Runs this node's side of verifying DDL and account statements, as a primary or as a replica. */
 export class Verification {
   readonly #parts: VerificationParts;
-  readonly #note: VerificationNote;
+  readonly #saved: VerificationNote;
   readonly #statements: StatementLog;
   readonly #flusher: RedoFlusher;
   /** Callers of `verifyNow` that still wait. */
@@ -43,7 +43,7 @@ export class Verification {
 
   constructor(parts: VerificationParts) {
     this.#parts = parts;
-    this.#note = parts.note;
+    this.#saved = parts.note;
     this.#statements = new StatementLog({ log: parts.raft, clock: parts.clock }, 0);
     this.#flusher = new RedoFlusher(parts);
   }
@@ -53,15 +53,15 @@ export class Verification {
     const verifier = this.#primary?.verifier;
     const runs = [...(verifier?.postponed ?? []), ...this.#statements.runs];
     return {
-      verifiedIndex: this.#note.verifiedIndex,
+      verifiedIndex: this.#saved.verifiedIndex,
       unverifiedStatements: runs.reduce((sum, { count }) => sum + count, 0),
       unverifiedSeconds: Math.floor((nowMs - (runs[0]?.seenMs ?? nowMs)) / 1000),
-      reseed: this.#note.reseed,
+      reseed: this.#saved.reseed,
       pausedBecause: verifier?.pausedBecause ?? null,
       progress: verifier?.progress ?? null,
       findings: verifier?.findings ?? [],
-      disputes: this.#note.disputes,
-      retried: this.#note.retried,
+      disputes: this.#saved.disputes,
+      retried: this.#saved.retried,
     };
   }
 
@@ -73,8 +73,8 @@ export class Verification {
   /** Must be called before the bridge is opened. */
   async open(): Promise<void> {
     const { bridge, ledger, raft } = this.#parts;
-    await this.#note.load(raft.status.lastIndex);
-    this.#setVerified(this.#note.verifiedIndex);
+    await this.#saved.load(raft.status.lastIndex);
+    this.#setVerified(this.#saved.verifiedIndex);
     ledger.onEntries((entries) => {
       const before = this.#statements.runs.at(-1);
       this.#statements.take(entries);
@@ -83,7 +83,7 @@ export class Verification {
     bridge.onState(({ kind }) => this.#onState(kind));
     this.#isOpen = true;
     await this.#save();
-    this.#running = this.#keepLooking();
+    this.#running = this.#pollLoop();
   }
 
   async close(): Promise<void> {
@@ -111,7 +111,7 @@ export class Verification {
    * on disk when the promise settles, unless the disk fails. Never rejects.
    */
   async compareRetried(index: number, tables: readonly TableName[] | null): Promise<void> {
-    this.#note.retried = joinRetriedRows([this.#note.retried, retriedRowsOf(index, tables)]);
+    this.#saved.retried = joinRetriedRows([this.#saved.retried, retriedRowsOf(index, tables)]);
     await this.#save();
   }
 
@@ -134,15 +134,15 @@ export class Verification {
   }
 
   /** The primary has found this server equal to its own. Rejects with CompareError. */
-  verified(order: CompareRequest<'verified'>['with']): void {
-    const { primary, after: from, upTo, retriedUpTo = 0, hasDisputes } = order;
+  verified(request: CompareRequest<'verified'>['with']): void {
+    const { primary, after: from, upTo, retriedUpTo = 0, hasDisputes } = request;
     this.#expectReplicaOf(primary);
-    if (from > this.#note.verifiedIndex) {
+    if (from > this.#saved.verifiedIndex) {
       throw new CompareError('moment', `the data of ${this.#parts.raft.status.id} is new`);
     }
-    this.#setVerified(Math.max(this.#note.verifiedIndex, upTo));
-    if ((this.#note.retried?.last ?? 0) <= retriedUpTo) this.#note.retried = null;
-    if (hasDisputes === true) this.#note.disputes = [];
+    this.#setVerified(Math.max(this.#saved.verifiedIndex, upTo));
+    if ((this.#saved.retried?.last ?? 0) <= retriedUpTo) this.#saved.retried = null;
+    if (hasDisputes === true) this.#saved.disputes = [];
     this.#savedMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -163,12 +163,12 @@ export class Verification {
     }
     // A server that was rebuilt, or lost transactions in a crash, executes statements again.
     if (before === 'starting' && state === 'joining') {
-      const kept = Math.min(this.#note.verifiedIndex, bridge.status.appliedIndex);
+      const kept = Math.min(this.#saved.verifiedIndex, bridge.status.appliedIndex);
       this.#setVerified(Math.max(kept, this.#originIndex));
       this.#savedMs = Number.NEGATIVE_INFINITY;
     }
     // Disputes are about the data that was replaced.
-    if (before === 'rebuilding' && state === 'undecided') this.#note.disputes = [];
+    if (before === 'rebuilding' && state === 'undecided') this.#saved.disputes = [];
     if (primaryStates.includes(state)) {
       this.#primary ??= { verifier: null, stop: new AbortController() };
     } else {
@@ -176,19 +176,19 @@ export class Verification {
       this.#primary = null;
       this.#flusher.disconnect();
       // The next primary takes up the objects that this one has postponed.
-      if (this.#note.postponedAfter !== null) this.#setVerified(this.#note.postponedAfter);
-      this.#note.postponedAfter = null;
+      if (this.#saved.postponedAfter !== null) this.#setVerified(this.#saved.postponedAfter);
+      this.#saved.postponedAfter = null;
     }
   }
 
-  async #keepLooking(): Promise<void> {
+  async #pollLoop(): Promise<void> {
     const { clock, logger } = this.#parts;
     const { signal } = this.#closing;
     while (!signal.aborted) {
       const primary = this.#primary;
       try {
-        await clock.delay(lookMs, { signal });
-        await this.#look();
+        await clock.delay(pollMs, { signal });
+        await this.#poll();
       } catch (thrown) {
         endOnAssertion(thrown);
         if (signal.aborted || primary !== this.#primary) continue;
@@ -198,16 +198,16 @@ export class Verification {
     }
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { bridge, clock, ledger, raft } = this.#parts;
     if (raft.status.isRemoved) return;
     const committed = Math.min(ledger.ledgerIndex, raft.status.commitIndex);
     await this.#statements.readUpTo(committed, this.#closing.signal);
     if (this.#state === 'replica' || this.#state === 'primary') {
-      // Rows arrive as rows, so there is nothing to verify up to the next statement.
+      // Row events need no verification, so everything before the next statement is verified.
       const next = this.#statements.runs[0]?.first ?? this.#statements.index + 1;
       const reached = Math.min(next - 1, bridge.status.appliedIndex);
-      if (reached > this.#note.verifiedIndex) this.#setVerified(reached);
+      if (reached > this.#saved.verifiedIndex) this.#setVerified(reached);
     }
     if (clock.monotonicMs() - this.#savedMs >= saveMs) await this.#save();
     const primary = this.#primary;
@@ -219,14 +219,14 @@ export class Verification {
   }
 
   #setVerified(index: number): void {
-    this.#note.verifiedIndex = index;
+    this.#saved.verifiedIndex = index;
     this.#statements.beginAfter(index);
   }
 
   async #save(): Promise<void> {
     const { clock, logger } = this.#parts;
     this.#savedMs = clock.monotonicMs();
-    await this.#note
+    await this.#saved
       .save()
       .catch((thrown: unknown) =>
         logger.warn('verification-failed', { reason: messageOf(thrown) }),

@@ -27,9 +27,9 @@ import type { VerificationFinding, VerifiedPeer } from './verification-status.ts
 const quietMs = 500;
 const batchMsMax = 10_000;
 /** How often replicas are asked while statements wait, and while none do. */
-const busyLookMs = 1000;
-const idleLookMs = 5000;
-/** A round is followed by a rest this many times as long, up to a maximum. */
+const busyPollMs = 1000;
+const idlePollMs = 5000;
+/** A round is followed by a pause this many times as long, up to a maximum. */
 const restFactor = 4;
 const restMsMax = 30_000;
 /** The part of the time in which rows are read. */
@@ -52,12 +52,12 @@ interface Round {
 }
 
 /**
- * On the primary, for as long as it is one: compares what statements have touched with the
- * replicas, and tells each replica that it is verified or must be reseeded.
+ * Runs on the primary. It compares the objects that statements have touched with the replicas, and
+ * tells each replica that it is verified or must be reseeded.
  */
 export class Verifier {
   readonly #parts: VerificationParts;
-  readonly #note: VerificationNote;
+  readonly #saved: VerificationNote;
   readonly #statements: StatementLog;
   /**
    * Replicas that must be compared after this log index, however far they say they are verified.
@@ -65,8 +65,8 @@ export class Verifier {
   readonly #owed = new Map<string, number>();
   readonly #postponed = new PostponedObjects();
   readonly #rechecks = new RecheckSchedule();
-  readonly #orders: ReseedOrders;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  readonly #reseeds: ReseedOrders;
+  #polledMs = Number.NEGATIVE_INFINITY;
   #restUntilMs = 0;
   /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
   #rowsReadUpTo = 0;
@@ -76,9 +76,9 @@ export class Verifier {
 
   constructor(parts: VerificationParts, statements: StatementLog) {
     const { note } = parts;
-    this.#orders = new ReseedOrders(parts);
+    this.#reseeds = new ReseedOrders(parts);
     this.#parts = parts;
-    this.#note = note;
+    this.#saved = note;
     this.#statements = statements;
     // Others may have been verified against the former primary further than this node was.
     if (statements.runs.length > 0)
@@ -96,7 +96,7 @@ export class Verifier {
   }
 
   get findings(): readonly VerificationFinding[] {
-    return [...disputeFindings(this.#note.disputes), ...this.#findings].slice(0, namesShownMax);
+    return [...disputeFindings(this.#saved.disputes), ...this.#findings].slice(0, namesShownMax);
   }
 
   get postponed(): readonly StatementRun[] {
@@ -105,53 +105,54 @@ export class Verifier {
 
   recheck(): void {
     this.#rechecks.hasten();
-    this.#lookedMs = Number.NEGATIVE_INFINITY;
+    this.#polledMs = Number.NEGATIVE_INFINITY;
   }
 
   /**
-   * Called several times a second; `isUrgent` skips all pauses. Answers whether another look could
-   * verify more of what was known before. The signal aborts when this node stops being the primary.
+   * Called several times a second; `isUrgent` skips all pauses. Returns whether another poll could
+   * verify more of the statements known so far. The signal aborts when this node stops being the
+   * primary.
    */
   async look(isUrgent: boolean, signal: AbortSignal): Promise<boolean> {
     const { clock, mysqlVersion, raft } = this.#parts;
     if (!isUrgent && !this.#isDue()) return true;
     const begunMs = clock.monotonicMs();
     const known = this.#statements.runs.at(-1)?.last ?? 0;
-    this.#lookedMs = begunMs;
+    this.#polledMs = begunMs;
     const peers = await this.#parts.peers();
     signal.throwIfAborted();
-    this.#note.disputes = gatherDisputes(this.#note.disputes, raft.status.id, peers);
-    // Alone, there is nobody to compare with.
+    this.#saved.disputes = gatherDisputes(this.#saved.disputes, raft.status.id, peers);
+    // A single server has nothing to be compared with.
     if (peers.length === 0) {
       this.#advance(this.#statements.index);
-      this.#note.retried = null;
+      this.#saved.retried = null;
     }
     this.#pausedBecause = pauseReason(peers, mysqlVersion);
     if (this.#pausedBecause !== null || !peers.some(mayBeCompared)) return false;
     const round = await this.#plan(peers, signal);
-    if (round === null) return this.#note.verifiedIndex < known;
+    if (round === null) return this.#saved.verifiedIndex < known;
     await this.#run(round);
     const nowMs = clock.monotonicMs();
     this.#restUntilMs = nowMs + Math.min(restMsMax, (nowMs - begunMs) * restFactor);
-    return this.#note.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id));
+    return this.#saved.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id));
   }
 
   #isDue(): boolean {
     const nowMs = this.#parts.clock.monotonicMs();
     const [oldest, newest] = [this.#statements.runs.at(0), this.#statements.runs.at(-1)];
-    const sinceMs = nowMs - this.#lookedMs;
+    const sinceMs = nowMs - this.#polledMs;
     if (nowMs < this.#restUntilMs) return false;
     if (oldest === undefined || newest === undefined) {
-      return sinceMs >= (this.#owed.size > 0 ? 2 * busyLookMs : idleLookMs);
+      return sinceMs >= (this.#owed.size > 0 ? 2 * busyPollMs : idlePollMs);
     }
-    if (sinceMs < busyLookMs) return false;
+    if (sinceMs < busyPollMs) return false;
     return nowMs - newest.seenMs >= quietMs || nowMs - oldest.seenMs >= batchMsMax;
   }
 
   /** Null when no replica both needs a round and is ready for one. */
   async #plan(peers: readonly VerifiedPeer[], signal: AbortSignal): Promise<Round | null> {
     const { bridge, clock, raft } = this.#parts;
-    const own = this.#note.verifiedIndex;
+    const own = this.#saved.verifiedIndex;
     const recheck = this.#recheckOf(peers);
     const isRecheckDue = this.#rechecks.isDue(recheck, clock.monotonicMs());
     if (isRecheckDue)
@@ -194,7 +195,7 @@ export class Verifier {
   }
 
   #recheckOf(peers: readonly VerifiedPeer[]): Recheck {
-    const { disputes } = this.#note;
+    const { disputes } = this.#saved;
     const comparable = peers.filter(mayBeCompared);
     const retried = this.#retriedOf(comparable);
     const situation = JSON.stringify([[...retried], disputes.map(({ name }) => name)]);
@@ -203,7 +204,7 @@ export class Verifier {
 
   #retriedOf(peers: readonly VerifiedPeer[]): ReadonlyMap<string, RetriedRows | null> {
     const others = peers.map(({ id, told }) => [id, told?.verification?.retried ?? null] as const);
-    return new Map([[this.#parts.raft.status.id, this.#note.retried], ...others]);
+    return new Map([[this.#parts.raft.status.id, this.#saved.retried], ...others]);
   }
 
   #withEscapedRows(run: StatementRun): StatementRun {
@@ -225,9 +226,9 @@ export class Verifier {
     const report = await this.#compare(round, scope);
     if (report === null || this.#needsMoreReplicas(round, report)) return;
     if (recheck !== null) this.#rechecks.done(recheck, begunMs, clock.monotonicMs());
-    await this.#judge(round, report, scope);
+    await this.#recordDisputes(round, report, scope);
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
-    const { disputes } = this.#note;
+    const { disputes } = this.#saved;
     const isRepairDue =
       mayReseed(disputes) &&
       disputes.some(({ name }) => report.differences.some((one) => one.name === name));
@@ -277,40 +278,40 @@ export class Verifier {
     return isBrokenOff(report) ? null : report;
   }
 
-  /** A difference is judged by all replicas that can answer. They join the next round. */
+  /** A difference is classified with all replicas that can answer. They join the next round. */
   #needsMoreReplicas({ peers, replicas }: Round, report: CheckReport): boolean {
     if (report.differences.length === 0) return false;
     const others = peers
       .filter(mayBeCompared)
       .map(({ id }) => id)
       .filter((id) => !replicas.includes(id) && !this.#owed.has(id));
-    this.#owe(others, this.#note.verifiedIndex);
+    this.#owe(others, this.#saved.verifiedIndex);
     return others.length > 0;
   }
 
   /** Updates the disputes. They are on disk before any replica is told that it is verified. */
-  async #judge(round: Round, report: CheckReport, scope: StatementScope): Promise<void> {
-    if (report.differences.length === 0 && this.#note.disputes.length === 0) return;
+  async #recordDisputes(round: Round, report: CheckReport, scope: StatementScope): Promise<void> {
+    if (report.differences.length === 0 && this.#saved.disputes.length === 0) return;
     // A replica may have retried a transaction during the comparison.
     const retried = this.#retriedOf(await this.#parts.peers());
     round.signal.throwIfAborted();
-    this.#note.disputes = updateDisputes(this.#note.disputes, {
-      report: this.#orders.curable(report),
+    this.#saved.disputes = updateDisputes(this.#saved.disputes, {
+      report: this.#reseeds.curable(report),
       covers: mentionTest(scope.allRows),
       statements: round.statements,
       later: this.#laterThan(round),
       retried,
     });
-    await this.#note.save();
+    await this.#saved.save();
     round.signal.throwIfAborted();
   }
 
   /** Replaces the differing rows if that is enough. The next round verifies them again. */
   async #repair(round: Round, report: CheckReport): Promise<void> {
-    const { disputes } = this.#note;
+    const { disputes } = this.#saved;
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     const begunMs = this.#parts.clock.monotonicMs();
-    const result = await this.#orders
+    const result = await this.#reseeds
       .repairRows(disputes, report, {
         ...round,
         replicas,
@@ -327,9 +328,9 @@ export class Verifier {
     if (result === 'repaired') this.#rechecks.hasten();
   }
 
-  /** The log entries among which is whatever has caused the disputes. */
+  /** The range of log entries that contains the cause of the disputes. */
   #causesOf({ upTo, statements, peers }: Round): ReplayBarrier {
-    const { disputes } = this.#note;
+    const { disputes } = this.#saved;
     const retried = joinRetriedRows([...this.#retriedOf(peers).values()]);
     const last = Math.max(statements?.last ?? 0, retried?.last ?? 0) || upTo;
     const causes = [
@@ -345,19 +346,19 @@ export class Verifier {
     const { after, upTo, signal } = round;
     const report = await this.#compare(round, wholeScope);
     if (report === null) return;
-    await this.#judge(round, report, wholeScope);
-    const { disputes } = this.#note;
+    await this.#recordDisputes(round, report, wholeScope);
+    const { disputes } = this.#saved;
     if (!mayReseed(disputes)) return;
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     // The new data is compared too.
     this.#owe(replicas, after);
-    const obeying = await this.#orders.send(
+    const accepting = await this.#reseeds.send(
       disputes,
       { replicas, after, entries: this.#causesOf(round) },
       signal,
     );
-    this.#note.disputes = disputes.filter(({ odd }) => odd.some((id) => !obeying.includes(id)));
-    if (obeying.length > 0) this.#advance(upTo);
+    this.#saved.disputes = disputes.filter(({ odd }) => odd.some((id) => !accepting.includes(id)));
+    if (accepting.length > 0) this.#advance(upTo);
   }
 
   #postpone(round: Round, report: CheckReport): void {
@@ -369,26 +370,26 @@ export class Verifier {
       statements === null
         ? []
         : this.#postponed.update(report, { after, statements }, this.#laterThan(round));
-    this.#note.postponedAfter = this.#postponed.after;
+    this.#saved.postponedAfter = this.#postponed.after;
     const unchecked = round.recheck ? recheckFindings(round.recheck, report) : [];
-    this.#findings = [...this.#orders.findings(report), ...givenUp, ...unchecked];
+    this.#findings = [...this.#reseeds.findings(report), ...givenUp, ...unchecked];
   }
 
   async #confirm(round: Round, replicas: readonly string[], isEqual: boolean): Promise<void> {
     const { nodes, raft } = this.#parts;
     const { after, upTo, peers, recheck, signal } = round;
-    const own = this.#note.retried;
+    const own = this.#saved.retried;
     // If the primary has retried too, only an absent server may have run the original.
     const isSettled = isEqual && (own === null || replicas.length === peers.length);
     const retriedUpTo = isSettled ? Math.min(upTo, recheck?.retried?.last ?? 0) : 0;
-    const order = { primary: raft.status.id, after, upTo, retriedUpTo, hasDisputes: true };
+    const request = { primary: raft.status.id, after, upTo, retriedUpTo, hasDisputes: true };
     for (const replica of nodes(signal).filter(({ id }) => replicas.includes(id))) {
-      if ((await faultOf(replica.ask('verified', order))) !== null) continue;
+      if ((await faultOf(replica.ask('verified', request))) !== null) continue;
       signal.throwIfAborted();
       this.#owed.delete(replica.id);
       this.#advance(upTo);
     }
-    if (own !== null && own.last <= retriedUpTo) this.#note.retried = null;
+    if (own !== null && own.last <= retriedUpTo) this.#saved.retried = null;
     if (this.#postponed.after !== null) this.#owe(replicas, upTo);
   }
 
@@ -401,8 +402,8 @@ export class Verifier {
   }
 
   #advance(index: number): void {
-    this.#note.verifiedIndex = Math.max(this.#note.verifiedIndex, index);
-    this.#statements.beginAfter(this.#note.verifiedIndex);
+    this.#saved.verifiedIndex = Math.max(this.#saved.verifiedIndex, index);
+    this.#statements.beginAfter(this.#saved.verifiedIndex);
   }
 }
 

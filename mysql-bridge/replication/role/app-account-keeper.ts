@@ -8,7 +8,7 @@ const retryMs = 5000;
 
 export type KeptAccounts = Pick<BridgeOptions, 'appAccount' | 'administrator'>;
 
-/** Sees to it that a primary has the accounts of the settings, however often that takes. */
+/** Creates or updates the configured accounts on a primary, and retries until that succeeds. */
 export class AppAccountKeeper {
   readonly #prepare: BridgeOptions['prepare'];
   readonly #clock: Clock;
@@ -30,17 +30,17 @@ export class AppAccountKeeper {
     this.#isReady = this.#accounts.length === 0;
   }
 
-  /** They exist, or none is configured; known on a primary only. */
+  /** Whether the accounts exist, or none is configured. Only a primary knows this. */
   get isReady(): boolean {
     return this.#isReady;
   }
 
-  /** Why they could not be made yet; null when that was not tried, or worked. */
+  /** The error of the last attempt; null if it succeeded or there was none. */
   get fault(): string | null {
     return this.#fault;
   }
 
-  /** For the next `ensure`. */
+  /** Sets the accounts for the next `ensure`. */
   replace(accounts: KeptAccounts): void {
     this.#accounts = listOf(accounts);
   }
@@ -51,7 +51,7 @@ export class AppAccountKeeper {
       await replica?.previewAppAccount(account).catch(() => undefined);
   }
 
-  /** `primary` answers its connections while that server is the primary, else null. */
+  /** `primary` returns the server's connections while it is the primary, and null otherwise. */
   ensure(primary: () => ServerAdmin | null): void {
     const admin = primary();
     if (admin === null) return;
@@ -68,7 +68,7 @@ export class AppAccountKeeper {
         this.#isReady = false;
         this.#fault = messageOf(thrown);
         this.#logger.warn('app-account-failed', { reason: this.#fault });
-        // Of another primary, its own promotion takes care.
+        // Retry only on the same server. A later promotion calls `ensure` itself.
         after(this.#clock, retryMs, () => {
           if (primary() === admin) this.ensure(primary);
         });

@@ -10,7 +10,7 @@ import { ApplierPolicy, type Remedy, type Standstill } from './core/applier-poli
 import { judgeApplierFailure, type Trust } from './core/server-trust.ts';
 import { reseedText, standstillText } from './core/standstill-text.ts';
 
-/** A server that follows, as it was last seen. */
+/** The last observed state of a replicating server. */
 export interface FollowingServer {
   readonly admin: ServerAdmin;
   readonly executed: GtidSet;
@@ -26,18 +26,18 @@ export interface ApplierCareOptions {
   readonly followAgain: (admin: ServerAdmin) => Promise<void>;
   /** The server must be restarted. */
   readonly onJudged: (trust: Trust) => void;
-  /** It stands still, or goes on. */
+  /** Called when replication stops or resumes. */
   readonly onChange: () => void;
 }
 
 /**
- * Looks after an applier that stopped with an error: retries the transaction, and reports to the
- * repair machine if it keeps failing. The server keeps running.
+ * Handles an applier that stopped with an error: retries the transaction, and reports to the repair
+ * machine if it keeps failing. The server keeps running.
  */
 export class ApplierCare {
   readonly #options: ApplierCareOptions;
   readonly #policy = new ApplierPolicy();
-  #isLooking = false;
+  #isPolling = false;
   #refusedGtid = '';
 
   constructor(options: ApplierCareOptions) {
@@ -48,12 +48,12 @@ export class ApplierCare {
     return this.#policy.standstill;
   }
 
-  /** In words, for `status`, beside what is wrong with replication by MySQL's own words. */
+  /** Returns the messages for `status`, merged with MySQL's own replication errors in `faults`. */
   complaintsWith(faults: readonly string[]): readonly string[] {
     const { standstill } = this;
     const { status, wish } = this.#options.repairs.current;
     if (standstill !== null) {
-      // MySQL says the same, and no way out of it.
+      // MySQL's message reports the same error, but without a remedy.
       const others = faults.filter((fault) => !isApplierError(fault));
       return [standstillText(standstill, status), ...others];
     }
@@ -63,7 +63,7 @@ export class ApplierCare {
     return [`its server is to be rebuilt, and waits: ${status.waitsFor}`, ...faults];
   }
 
-  /** What the server has executed by now. */
+  /** Clears the replication stop once the server has executed the failed transaction. */
   executed(executed: GtidSet): void {
     const { standstill } = this;
     if (standstill === null || !GtidSet.parse(standstill.gtid).subtract(executed).isEmpty) return;
@@ -73,28 +73,24 @@ export class ApplierCare {
     this.#options.onChange();
   }
 
-  /**
-   * There is another server, or will be: what the old one could not apply says nothing about it.
-   */
+  /** Forgets the failure, because the server's data is being replaced. */
   forget(): void {
     this.#policy.forget();
   }
 
-  /**
-   * The applier has stopped with an error, and is looked at again every two seconds. Never rejects.
-   */
+  /** Called every two seconds while the applier is stopped with an error. Never rejects. */
   look(): Promise<void> {
-    return this.#alone(() => this.#look());
+    return this.#exclusively(() => this.#poll());
   }
 
   /**
-   * The server has applied nothing since the last poll, although it is behind. A careful retry
-   * begins from here, without waiting for the next `look`. Never rejects.
+   * The server has applied nothing since the last poll, although it lags. A careful retry begins
+   * from here, without waiting for the next `poll`. Never rejects.
    */
   async stalled(): Promise<void> {
     const following = this.#options.server();
     if (following === null || this.#options.parts.replay === undefined) return;
-    await this.#alone(async () => {
+    await this.#exclusively(async () => {
       const failure = await this.#failureOf(following);
       if (failure !== null) await this.#retryCarefully(failure, following.admin);
     });
@@ -105,7 +101,8 @@ export class ApplierCare {
     const { parts, repairs, server, followAgain, onJudged } = this.#options;
     const { kind } = judgeApplierError(failure);
     if (server()?.admin !== admin) return false;
-    // The feed has sent SQL, and the channel only has to allow that. This is no standstill.
+    // The feed has sent SQL, and the channel only has to allow that. This is not a replication
+    // stop.
     if (failure.number === statementRefused) {
       await admin.applyAgain();
       return true;
@@ -124,20 +121,20 @@ export class ApplierCare {
     return true;
   }
 
-  async #alone(work: () => Promise<void>): Promise<void> {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+  async #exclusively(work: () => Promise<void>): Promise<void> {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
     try {
       await work();
     } catch (thrown) {
       endOnAssertion(thrown);
       this.#options.parts.logger.warn('applier-unknown', { reason: messageOf(thrown) });
     } finally {
-      this.#isLooking = false;
+      this.#isPolling = false;
     }
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { parts, repairs, server, onChange } = this.#options;
     const following = server();
     if (following === null) return;
@@ -154,7 +151,7 @@ export class ApplierCare {
       parts.logger.warn('applier-stands-still', { ...failure, isReplayed });
       onChange();
     }
-    this.#handOn(following.appliedIndex);
+    this.#abdicateIfBehind(following.appliedIndex);
     repairs.stuck(this.#policy.lasting);
     await this.#remedy(remedy, failure, admin);
   }
@@ -165,12 +162,12 @@ export class ApplierCare {
     if (trust.kind !== 'fine') {
       onJudged(trust);
     } else if (remedy === 'try-again') {
-      const judgement = judgeApplierError(failure);
-      await this.#tryAgain(admin, judgement.kind === 'server' ? judgement.plugin : null);
+      const errorKind = judgeApplierError(failure);
+      await this.#tryAgain(admin, errorKind.kind === 'server' ? errorKind.plugin : null);
     }
   }
 
-  /** Without a name it is the first that is missing: a server commits in the order of the log. */
+  /** If MySQL names no GTID, the first missing one has failed, because it commits in log order. */
   async #failureOf(following: FollowingServer): Promise<ApplierFailure | null> {
     const failure = await following.admin.applierFailure();
     if (failure === null || failure.gtid !== '') return failure;
@@ -192,10 +189,10 @@ export class ApplierCare {
   }
 
   /**
-   * A leader that cannot apply the log makes way for a member that has more of it. Without one it
-   * stays, and says why.
+   * A leader that cannot apply the log abdicates if another voter has applied more. Otherwise it
+   * stays, and reports the error.
    */
-  #handOn(appliedIndex: number): void {
+  #abdicateIfBehind(appliedIndex: number): void {
     const { raft } = this.#options.parts;
     const { role, peers } = raft.status;
     if (role !== 'leader') return;

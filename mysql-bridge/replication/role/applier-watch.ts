@@ -5,20 +5,20 @@ import type { BridgeParts, ClientGate, ServerAdmin } from './bridge-parts.ts';
 import { ReaderHolds } from './core/reader-holds.ts';
 
 /**
- * An applier that stands still so long may wait for a reader. Asking whom costs the server more
- * than the rest of a look.
+ * An applier that stalls for this long may be blocked by a reader. Finding that reader costs the
+ * server more than the rest of a poll.
  */
-const standstillMsMin = 500;
+const stallMsMin = 500;
 const askEveryMs = 500;
-/** For the proxy to say why, before the server closes the connection. */
-const farewellMs = 100;
+/** The time that the proxy gets to send its error, before the server closes the connection. */
+const graceMs = 100;
 
 export interface ApplierWatchOptions {
   readonly gate: Pick<ClientGate, 'endReaders'>;
   readonly backlog: BridgeParts['backlog'];
   readonly clock: Clock;
   readonly logger: Logger;
-  /** For so long a reader may hold up the applier. */
+  /** How long a reader may block the applier. */
   readonly readerHoldMs: number;
 }
 
@@ -36,13 +36,13 @@ export class ApplierWatch {
     this.#options = options;
   }
 
-  /** What this server would need to apply before it could be the primary. */
+  /** How long this server would need to apply its backlog before a promotion. */
   get takeOverMs(): number {
     const { backlog, clock } = this.#options;
     return this.#pace.takeOverMs(backlog.costs, clock.monotonicMs());
   }
 
-  /** In words, who holds up the applier; null: nobody. */
+  /** Describes the session that has blocked the applier longest; null if there is none. */
   get heldBy(): string | null {
     const [hold] = this.#holds.all;
     if (hold === undefined) return null;
@@ -61,7 +61,7 @@ export class ApplierWatch {
   async pollReaders(admin: ServerAdmin): Promise<void> {
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    if (this.#pace.standstillMs(nowMs) < standstillMsMin) {
+    if (this.#pace.standstillMs(nowMs) < stallMsMin) {
       this.#holds.look([], { nowMs, holdMs: 0 });
       return;
     }
@@ -74,11 +74,11 @@ export class ApplierWatch {
     this.#options.logger.warn('sessions-in-the-way-ended', { why: 'readerHoldMs', overdue });
     const connectionIds = overdue.map(({ connectionId }) => connectionId);
     this.#options.gate.endReaders(connectionIds);
-    await clock.delay(farewellMs);
+    await clock.delay(graceMs);
     await admin.killConnections(connectionIds);
   }
 
-  /** The server is another one, or begins anew. */
+  /** Resets the measurements, because the server is restarted or replaced. */
   forget(): void {
     this.#pace.forget();
     this.#holds.look([], { nowMs: 0, holdMs: 0 });

@@ -1,13 +1,11 @@
 import type { Clock } from '../../../base/clock.ts';
 
-/**
- * A question that took this much longer than its own time-out was paused with the whole process.
- */
+/** If a probe overruns its timeout by this much, the whole process was paused. */
 const pauseMs = 1000;
 
 /**
- * Asks, and asks once more when the answer is bad and this whole process was paused meanwhile: then
- * the timer fires before the answer that was waiting is read (HAZARDS N5, H29).
+ * Runs a probe, and repeats it once if it failed while this process was paused. After a pause, the
+ * timer fires before the waiting response is read (N5, H29).
  */
 export async function askUnpaused<Answer>(options: {
   readonly clock: Clock;

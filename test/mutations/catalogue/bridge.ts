@@ -344,7 +344,7 @@ export const bridgeMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'mysql-bridge/replication/role/bridge.ts',
-        find: 'if (condemned !== null) this.#tasks.feedCondemned(condemned);',
+        find: 'if (mark !== null) this.#tasks.feedCondemned(mark);',
         replace: '',
       },
       {

@@ -8,9 +8,9 @@ export interface ComparedName extends TableName {
   readonly writtenMs: number;
 }
 
-/** The definitions of so many objects are read in one request. */
+/** The number of objects whose definitions are read in one request. */
 export const namesPerRequest = 100;
-/** An object without rows takes about as long to compare as so many rows. */
+/** The fixed cost of comparing an object, expressed in rows. */
 const objectRows = 2000;
 
 /** The work of comparing these objects, in rows. */

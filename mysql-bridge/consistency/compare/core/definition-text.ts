@@ -1,4 +1,4 @@
-/** What definitions are compared of. An account is compared with its grants. */
+/** The kinds of objects whose definitions are compared. An account includes its grants. */
 export const objectKinds = [
   'schema',
   'table',
@@ -21,10 +21,10 @@ export interface CanonicalDefinition {
 }
 
 /**
- * A definition without what may differ between servers that hold the same: the next AUTO_INCREMENT
- * value, which a rolled back insert moves on the primary alone; how a column's collation is
- * spelled; whether an event is enabled; and the order of grants. Release 0.2.0 compares
- * digests of this text, so new rules belong in `canonicalDefinition`.
+ * Removes from a definition what may differ between servers with equal data: the next
+ * AUTO_INCREMENT value, which a rolled back insert moves on the primary alone; how a column's
+ * collation is spelled; whether an event is enabled; and the order of grants. Version 0.2.0
+ * compares digests of this text, so new rules belong in `canonicalDefinition`.
  */
 export function comparableText(kind: ObjectKind, text: string): string {
   switch (kind) {

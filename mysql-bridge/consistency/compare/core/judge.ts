@@ -1,4 +1,6 @@
-/** What one node answered. Equal answers are equal texts. */
+// Decides which nodes have diverged. Reports call those nodes "odd".
+
+/** One node's checksum or digest. Nodes with equal texts have equal data. */
 export interface Answer {
   readonly node: string;
   readonly text: string;
@@ -7,21 +9,21 @@ export interface Answer {
 export type CheckVerdict =
   | { readonly kind: 'equal' }
   /**
-   * Followers differ from the primary, and with the primary stand most members: they can be built
-   * anew.
+   * Followers differ from the primary, and the majority agrees with the primary. They can be
+   * repaired.
    */
   | { readonly kind: 'followers-odd'; readonly odd: readonly string[] }
   /**
-   * Most members agree with each other and not with the primary. A person decides: clients have
-   * seen what the primary holds.
+   * The majority differs from the primary. An operator decides, because clients have seen the
+   * primary's data.
    */
   | { readonly kind: 'primary-odd'; readonly odd: readonly string[] }
-  /** No answer is that of most members. */
+  /** No answer has a majority. */
   | { readonly kind: 'undecided'; readonly odd: readonly string[] };
 
 /**
- * Who is odd? `memberCount` counts the nodes that gave no answer too: of three members two that
- * differ say nothing about which of them is right.
+ * Finds the nodes that differ from the majority. `memberCount` includes nodes that did not answer:
+ * if only two of three members answer and they differ, neither is known to be right.
  */
 export function judge(
   answers: readonly Answer[],
@@ -30,11 +32,11 @@ export function judge(
   const groups = new Map<string, string[]>();
   for (const { node, text } of answers) groups.set(text, [...(groups.get(text) ?? []), node]);
   if (groups.size <= 1) return { kind: 'equal' };
-  const most = [...groups.values()].find((group) => group.length * 2 > memberCount);
+  const majority = [...groups.values()].find((group) => group.length * 2 > memberCount);
   const nodes = answers.map(({ node }) => node);
-  if (most === undefined) return { kind: 'undecided', odd: nodes };
-  const odd = nodes.filter((node) => !most.includes(node));
-  return { kind: most.includes(primary) ? 'followers-odd' : 'primary-odd', odd };
+  if (majority === undefined) return { kind: 'undecided', odd: nodes };
+  const odd = nodes.filter((node) => !majority.includes(node));
+  return { kind: majority.includes(primary) ? 'followers-odd' : 'primary-odd', odd };
 }
 
 /** Which replicas differ from the primary? That does not say who is right. */

@@ -11,7 +11,7 @@ export interface CanonicalDigests {
 export interface DefinitionDigests {
   /** The digest of the text as MySQL prints it; null when that could not be read. */
   readonly digest: string | null;
-  /** Release 0.2.0 neither sends nor reads this. */
+  /** Version 0.2.0 neither sends nor reads this. */
   readonly canonical?: CanonicalDigests;
 }
 
@@ -24,7 +24,7 @@ export interface DefinitionMatch {
 
 /** `all` has undefined for a server that lacks the object. */
 export function matchDefinitions(all: readonly (DefinitionDigests | undefined)[]): DefinitionMatch {
-  // A node of release 0.2.0 has the same definition as a newer node that prints the same text.
+  // Version 0.2.0 sends no canonical digests. Borrow those of a node that prints the same text.
   const canonicals = all.map(
     (one) =>
       one?.canonical ??

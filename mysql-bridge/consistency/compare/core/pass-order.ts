@@ -7,7 +7,7 @@ import { type ComparedName, compareNames, nameKey, namesPerRequest } from './com
 export interface PassOrder {
   /** These come first. All others follow in the order of their names. */
   readonly first: readonly TableName[];
-  /** So many of `first` are done. */
+  /** The number of finished objects in `first`. */
   readonly firstDone: number;
   /** The last of the others that is done. */
   readonly after: TableName | null;

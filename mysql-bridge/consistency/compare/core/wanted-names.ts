@@ -3,7 +3,7 @@ import type { TableName } from '../../../formats/sql/table-sql.ts';
 /** A schema with all that is in it, or one table. */
 export interface WantedName {
   readonly schema: string;
-  /** Null: all. */
+  /** Null stands for the whole schema. */
   readonly name: string | null;
 }
 
@@ -20,7 +20,7 @@ export function parseWantedName(text: string): WantedName | null {
   return schema === undefined ? null : { schema, name: name ?? null };
 }
 
-/** No name at all wants everything. */
+/** An empty list matches every object. */
 export function isWanted(wanted: readonly WantedName[], { schema, name }: TableName): boolean {
   return (
     wanted.length === 0 ||

@@ -1,8 +1,9 @@
 import { utf8 } from '../../../../base/bytes.ts';
 import { SqlLexer, type SqlToken } from '../../../formats/sql/sql-lexer.ts';
 
-// What a statement lets each server work out by itself. Unlike its scope, this errs on the side of
-// naming too little: a difference that nothing explains is left to the majority or to an operator.
+// Finds the columns whose values each server computes itself during a DDL statement. Unlike the
+// statement's scope, this errs on the side of naming too little: a difference that nothing explains
+// is left to the majority or to an operator.
 
 /** Names are in lower case, and without their schema. */
 export interface StatementEffect {
