@@ -33,7 +33,7 @@ export function renderCheck(report: CheckReport, options: { readonly colours: bo
     ...report.rebuilds.map(({ node, refusal }) =>
       refusal === null
         ? `  ${node} rebuilds its server from the log; its old data is kept in mysql/data.previous`
-        : `  ${node} is not rebuilt: ${refusal}; manual repair is needed, see docs/operating/check.md`,
+        : `  ${node} is not rebuilt: ${refusal}; manual repair is needed, see docs/operating/repair.md`,
     ),
   ];
   return [...table, ...lines.flatMap((line) => wrap(line, '    '))].join('\n');

@@ -110,7 +110,7 @@ test('every page of docs/ is linked from the README or from the index of the man
 test('the figures of the README are those of docs/performance.md', () => {
   const [, section = ''] = read('README.md').split(/^## Figures$/m);
   const table = section.slice(0, section.search(/^## /m));
-  const figures = namesOf(table, /(?<![\w.])(\d+(?:\.\d+| ms))/g);
+  const figures = namesOf(table, /(?<![\w.])([\d.]+(?:\/s| ms)|\d+\.\d+)/g);
   const page = read('docs/performance.md');
   expect(figures.length).toBeGreaterThan(5);
   expect(figures.filter((figure) => !page.includes(figure))).toEqual([]);

@@ -4,7 +4,6 @@ import { bulkMeasures } from './bulk-measures.ts';
 import { changesMeasures } from './changes-measures.ts';
 import { actionCosts, terabyteCosts } from './data-growth-tables.ts';
 import { flowContenders, flowMeasure } from './flow-plan.ts';
-import { lastRelease } from './last-release.ts';
 import {
   far,
   loopback,
@@ -51,7 +50,13 @@ const writers: Labels = {
   semisync: 'semi-sync, default relay log',
   single: 'one MySQL, no replication',
 };
-/** The ratios that the README shows too. */
+/** The loads that the README shows. */
+const headlineLoads: readonly (readonly [test: string, profile: Profile, sessions: number])[] = [
+  [insert, loopback, 1],
+  [insert, loopback, 16],
+  [insert, near, 16],
+  [readWrite, loopback, 16],
+];
 const mainRatios: readonly (readonly [test: string, profile: Profile, peer: string])[] = [
   [insert, loopback, group],
   [insert, near, group],
@@ -84,6 +89,7 @@ export const pageTables: readonly PageTable[] = [
   { name: 'failover', comparison: 'failover', make: writeGaps },
   { name: 'switchover', comparison: 'switchover', make: idleSessionGaps },
   { name: 'flow', comparison: 'flow', make: slowedReplicas },
+  { name: 'headline', comparison: 'commit', make: headline },
   { name: 'ratios', comparison: 'commit', make: ratios },
   { name: 'inserts', comparison: 'commit', make: speeds(insert, writers) },
   { name: 'transactions', comparison: 'commit', make: speeds(readWrite, writers) },
@@ -133,6 +139,19 @@ function slowedSpeeds(test: string): (samples: Samples) => Table {
   };
 }
 
+function headline(samples: Samples): Table {
+  return {
+    headers: ['load', 'sessions', 'binraft', 'Group Replication'],
+    rows: headlineLoads.map(([test, profile, x]) => {
+      const measure = measureUnder(test, profile);
+      const rates = ['binraft', group].map(
+        (contender) => `${medianText(samples, { contender, measure, x }, 'throughput')}/s`,
+      );
+      return [measureUnder(loads[test] ?? test, profile), String(x), ...rates];
+    }),
+  };
+}
+
 function ratios(samples: Samples): Table {
   const xs = sessionCounts(samples, insert);
   const cell = (measure: string, peer: string, x: number): string => {
@@ -169,7 +188,6 @@ function bulkWork(samples: Samples): Table {
   const { large, load } = bulkMeasures;
   const labels: Labels = {
     binraft: '**binraft**',
-    [lastRelease.name]: `binraft ${lastRelease.version}`,
     [group]: 'Group Replication',
   };
   const xs = sessionCounts(samples, load);
@@ -187,19 +205,12 @@ function bulkWork(samples: Samples): Table {
 
 function writeGaps(samples: Samples): Table {
   return {
-    headers: [
-      'event',
-      'median',
-      'longest',
-      `median of version ${lastRelease.version}`,
-      'times measured',
-    ],
+    headers: ['event', 'median', 'longest', 'times measured'],
     rows: Object.entries(faults).map(([measure, label]) => {
       const series = { contender: 'binraft', measure, x: 0 };
       const times = pooledDistribution(samples, series).reduce((sum, [, count]) => sum + count, 0);
       const gaps = [0.5, 1].map((share) => `${quantileText(samples, series, share)} ms`);
-      const before = quantileText(samples, { ...series, contender: lastRelease.name }, 0.5);
-      return [label, ...gaps, `${before} ms`, String(times)];
+      return [label, ...gaps, String(times)];
     }),
   };
 }

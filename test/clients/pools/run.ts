@@ -1,13 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
-import { replaceSection } from '../../../bench/core/page-section.ts';
-import { markdownTable } from '../../../bench/core/report.ts';
 import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
 import { defaultCacheDirectory } from '../../../tools/install/find-mysql.ts';
 import { renderTable } from '../../../tools/text/table.ts';
@@ -23,7 +20,6 @@ import { Application, type PoolClient, poolClients, type Request } from './appli
 // What the connection pools of four drivers see behind HAProxy, in planned work and in failures.
 // Exits with status 1 if a promise of the manual is broken, and with 2 if a program is missing.
 // `npm run test:pools -- [--switchovers 20] [--no-install] [--only-install] [--messages]`
-// With `--update-manual`, a run that passes writes its table into `docs/developing/drivers.md`.
 
 const { values } = parseArgs({
   allowNegative: true,
@@ -32,13 +28,11 @@ const { values } = parseArgs({
     install: { type: 'boolean', default: true },
     'only-install': { type: 'boolean', default: false },
     messages: { type: 'boolean', default: false },
-    'update-manual': { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '15500' },
   },
 });
 const port = Number(values['base-port']);
 const partitionMs = 8000;
-const page = new URL('../../../docs/developing/drivers.md', import.meta.url);
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const words = { retry: 'not executed', lost: 'disconnected', unknown: 'unknown' } as const;
 
@@ -135,11 +129,7 @@ function report(seen: readonly (readonly Request[])[][], stored: ReadonlySet<str
   const faults = [...wrong, ...forbidden];
   const errors = values.messages ? all.filter(({ told }) => told !== 'ok') : [];
   for (const { id, told, message } of [...errors, ...faults]) print(`${id} ${told} ${message}`);
-  if (faults.length > 0) return 1;
-  if (!values['update-manual']) return 0;
-  const section = `${markdownTable({ headers, rows })}\n\n${total}`;
-  writeFileSync(page, replaceSection(readFileSync(page, 'utf8'), 'pools', section));
-  return 0;
+  return faults.length > 0 ? 1 : 0;
 }
 
 function summaryOf(requests: readonly Request[]): string {
