@@ -1,12 +1,12 @@
 /**
- * A broken invariant: our bug or corrupt memory. Never caught; the process ends, the other nodes go
- * on.
+ * A broken invariant, which means a bug or corrupt memory. It is never caught: the process exits,
+ * and the other nodes continue.
  */
 export class AssertionFailure extends Error {
   override readonly name = 'AssertionFailure';
 }
 
-/** States what must hold. Never used on what a peer, a client or MySQL sent: that is refused. */
+/** Checks an invariant. Never use it on input from a peer, a client or MySQL: refuse that. */
 export function assert(condition: boolean, claim: string): asserts condition {
   if (!condition) throw new AssertionFailure(claim);
 }

@@ -1,6 +1,6 @@
 import { assert } from './assert.ts';
 
-/** First in, first out, with a maximum: `push` says no when full, and nothing is lost silently. */
+/** A FIFO queue with a maximum length. */
 export class BoundedQueue<Item> {
   readonly #items: (Item | undefined)[] = [];
   readonly #lengthMax: number;
@@ -15,7 +15,7 @@ export class BoundedQueue<Item> {
     return this.#items.length - this.#head;
   }
 
-  /** False, and nothing is kept, when the queue is full. */
+  /** Returns false, and does not add the item, if the queue is full. */
   push(item: Item): boolean {
     if (this.length >= this.#lengthMax) return false;
     this.#items.push(item);
@@ -27,7 +27,7 @@ export class BoundedQueue<Item> {
     const item = this.#items[this.#head];
     this.#items[this.#head] = undefined;
     this.#head += 1;
-    // Copying only once half is waste keeps the cost per item constant.
+    // Copying only when half of the array is unused keeps the cost per item constant.
     if (this.#head * 2 >= this.#items.length) {
       this.#items.splice(0, this.#head);
       this.#head = 0;

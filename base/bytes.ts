@@ -1,14 +1,11 @@
 import { assert } from './assert.ts';
 
-/**
- * Input that is shorter than it claims, or a number past what we can carry. Decoders turn it into a
- * value.
- */
+/** The input is truncated, or a number in it is out of range. Decoders catch this error. */
 export class BytesError extends Error {
   override readonly name = 'BytesError';
 }
 
-// A byte order mark in front is part of the text: a value of an application may begin with one.
+// A leading byte order mark is kept, because an application's value may begin with one.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
 
@@ -57,14 +54,14 @@ export function bytesEqual(left: Uint8Array, right: Uint8Array): boolean {
   return true;
 }
 
-// Numbers of 64 bits pass through here. All others are read and written byte by byte: a `DataView`
-// of its own costs a reader or writer more than the few fields of most records.
+// Scratch space for 64-bit numbers. Smaller numbers are read and written byte by byte, because
+// creating a `DataView` costs more than handling the few fields of most records.
 const wide = new Uint8Array(8);
 const wideView = new DataView(wide.buffer);
 
 /**
- * Reads little-endian fields in order, as MySQL writes them. Each read is bounds-checked and throws
- * `BytesError`; a decoder catches it at its boundary and answers with a value.
+ * Reads little-endian fields in order, as MySQL writes them. A read past the end throws
+ * `BytesError`, which a decoder catches and turns into its return value.
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
@@ -108,7 +105,7 @@ export class ByteReader {
 
   u64(): bigint {
     const at = this.#take(8);
-    for (let place = 0; place < 8; place += 1) wide[place] = this.#byteAt(at + place);
+    for (let index = 0; index < 8; index += 1) wide[index] = this.#byteAt(at + index);
     return wideView.getBigUint64(0, true);
   }
 
@@ -142,7 +139,7 @@ export class ByteReader {
     throw new BytesError(`0xff at offset ${this.#offset - 1} is no length`);
   }
 
-  /** Bytes behind a length-encoded length. */
+  /** Reads a length-encoded integer, and then that many bytes. */
   lengthEncodedBytes(): Uint8Array {
     const length = this.lengthEncodedInteger();
     if (length === null)
@@ -181,7 +178,7 @@ export class ByteReader {
  */
 const inlineBytesMax = 64;
 
-/** How many bytes `ByteWriter.lengthEncodedInteger` takes for it: the shortest form there is. */
+/** The number of bytes that `ByteWriter.lengthEncodedInteger` writes for this value. */
 export function lengthEncodedIntegerBytes(value: number | bigint): number {
   if (value < 0xfb) return 1;
   if (value <= 0xffff) return 3;
@@ -229,7 +226,7 @@ export class ByteWriter {
   u64(value: bigint): this {
     const at = this.#reserve(8);
     wideView.setBigUint64(0, value, true);
-    for (let place = 0; place < 8; place += 1) this.#bytes[at + place] = wide[place] ?? 0;
+    for (let index = 0; index < 8; index += 1) this.#bytes[at + index] = wide[index] ?? 0;
     return this;
   }
 
@@ -266,28 +263,25 @@ export class ByteWriter {
     return this.#shortAscii(text) ? this : this.lengthEncodedBytes(utf8(text));
   }
 
-  /**
-   * What was written, a copy when it is short, else a view; the writer must not be used afterwards.
-   */
+  /** Returns the written bytes. The writer must not be used afterwards. */
   finish(): Uint8Array {
-    // A view would move the bytes out of their array, into an allocation of their own: a copy of so
-    // few is cheaper.
+    // A view of a small array makes V8 move its bytes off the heap. Copying them is cheaper.
     return this.#length <= inlineBytesMax
       ? this.#bytes.slice(0, this.#length)
       : this.#bytes.subarray(0, this.#length);
   }
 
   /**
-   * False, with nothing written, unless the text is as most names and numbers are: then an encoder
-   * costs more than its work.
+   * The fast path for short ASCII text, where a `TextEncoder` costs more than the encoding. Returns
+   * false, with nothing written, for any other text.
    */
   #shortAscii(text: string): boolean {
     if (text.length > inlineBytesMax) return false;
     const start = this.#length;
     let at = this.#reserve(1 + text.length);
     this.#bytes[at] = text.length;
-    for (let place = 0; place < text.length; place += 1) {
-      const code = text.charCodeAt(place);
+    for (let index = 0; index < text.length; index += 1) {
+      const code = text.charCodeAt(index);
       if (code > 0x7f) {
         this.#length = start;
         return false;
@@ -298,7 +292,7 @@ export class ByteWriter {
     return true;
   }
 
-  /** Makes room first: it may replace the buffer, so call it before touching that. */
+  /** Returns the offset to write at. It may replace `#bytes`, so call it before reading that. */
   #reserve(length: number): number {
     const at = this.#length;
     const needed = at + length;

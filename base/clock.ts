@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Time as an argument. Shells take a `Clock`; cores count ticks. */
+/** The source of time, which tests can replace. Pure state machines count ticks instead. */
 export interface Clock {
   /** Milliseconds on the monotonic clock, fractional; comparable only within one machine boot. */
   monotonicMs(): number;

@@ -1,7 +1,7 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { crc32 as vectorCrc32 } from '@node-rs/crc32';
 
-/** From this length on, the processor's vector instructions make up for the dearer call. */
+/** From this length on, the SIMD implementation makes up for its higher cost per call. */
 const vectorBytesMin = 256;
 
 /**

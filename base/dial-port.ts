@@ -2,15 +2,12 @@ import { connect } from 'node:net';
 import { codeOf, messageOf } from './errors.ts';
 import { lookupHost } from './host-resolver.ts';
 
-/** What becomes of a connection to a port. */
+/** The result of an attempt to connect to a port. */
 export interface PortAnswer {
   readonly port: number;
-  /**
-   * `closed`: the host answers, and nobody listens there. `silent`: nothing comes back, or nothing
-   * leads there.
-   */
+  /** `closed`: the connection was refused. `silent`: it timed out, or the host is unreachable. */
   readonly kind: 'open' | 'closed' | 'silent';
-  /** Of one that is not open, in words. */
+  /** The error message; empty if the port is open. */
   readonly reason: string;
 }
 

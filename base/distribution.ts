@@ -4,12 +4,12 @@
  */
 export type Distribution = readonly (readonly [value: number, count: number])[];
 
-/** Of single values, in any order. */
+/** Counts single values, which may be in any order. */
 export function distributionOf(values: readonly number[]): Distribution {
   return pooled([values.map((value) => [value, 1] as const)]);
 }
 
-/** All values of several distributions together. */
+/** Merges several distributions. */
 export function pooled(parts: readonly Distribution[]): Distribution {
   const counts = new Map<number, number>();
   for (const [value, count] of parts.flat()) counts.set(value, (counts.get(value) ?? 0) + count);
@@ -21,8 +21,8 @@ export function countOf(distribution: Distribution): number {
 }
 
 /**
- * A point per value: which share of all values does not exceed it. For a chart of at most
- * `pointsMax` points.
+ * The cumulative distribution for a chart, thinned out to about `pointsMax` points. `share` is the
+ * fraction of all values that do not exceed `value`.
  */
 export function cumulative(
   distribution: Distribution,
@@ -36,7 +36,7 @@ export function cumulative(
   for (const [index, [value, count]] of distribution.entries()) {
     seen += count;
     const share = seen / total;
-    // The first and the last are always there: they are the range.
+    // The minimum and the maximum are always included.
     const isEnd = index === 0 || index === distribution.length - 1;
     if (!isEnd && share - shown < stepMin) continue;
     points.push({ value, share });

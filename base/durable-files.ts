@@ -1,12 +1,12 @@
 import { open, rename, rm, writeFile } from 'node:fs/promises';
 
-/** A rename survives a power loss only once its folder is on disk. */
+/** A rename survives a power loss only after its directory has been synced. */
 export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
+  const directory = await open(path, 'r');
   try {
-    await folder.sync();
+    await directory.sync();
   } finally {
-    await folder.close();
+    await directory.close();
   }
 }
 
@@ -17,9 +17,9 @@ export async function syncFile(path: string): Promise<void> {
 }
 
 /**
- * Puts a text in place of a file whole or not at all, for its owner alone. It is durable but for
- * its name, which `syncFolder` takes care of. Each attempt writes a new file: after a failed sync
- * the pages of the old one may count as written although they are not.
+ * Replaces a file atomically, with mode 0600. The content is durable on return, but the rename
+ * needs `syncDirectory`. Each attempt writes a new file, because after a failed sync the kernel may
+ * mark pages as clean that never reached the disk.
  */
 export async function replaceFile(path: string, text: string | Uint8Array): Promise<void> {
   const unfinished = `${path}.unfinished`;

@@ -1,4 +1,3 @@
-/** What an operational error carries besides its message. */
 export interface OperationalErrorOptions {
   /** The same call may succeed later, unchanged, and repeating it cannot do harm. */
   readonly retryable?: boolean;

@@ -2,8 +2,8 @@ import { AssertionFailure } from './assert.ts';
 import { OperationalError } from './errors.ts';
 
 /**
- * Why a process ends of its own will, with the exit status of each. Statuses are stable: a
- * supervisor may act on them. Documented in docs/reference/errors.md.
+ * The reasons for which a process exits by itself, each with its exit status. The statuses are
+ * stable, because a supervisor may act on them. See docs/reference/errors.md.
  */
 export const FatalReason = {
   CONFIG_INVALID: 10,
@@ -25,7 +25,7 @@ export const FatalReason = {
 } as const;
 export type FatalReason = keyof typeof FatalReason;
 
-/** An environment this process cannot run in. Caught once, in the composition root, which exits. */
+/** The process cannot run in this environment. Only the top level catches this, and exits. */
 export class FatalError extends OperationalError {
   override readonly name = 'FatalError';
   readonly exitStatus: number;
@@ -37,8 +37,8 @@ export class FatalError extends OperationalError {
 }
 
 /**
- * For whoever takes whatever was thrown for something that passes: a broken invariant among it is
- * thrown once more, where nobody catches it, and ends the process.
+ * Call this in a `catch` that treats every error as temporary. It rethrows an `AssertionFailure` as
+ * an uncaught exception, which ends the process.
  */
 export function endOnAssertion(thrown: unknown): void {
   if (!(thrown instanceof AssertionFailure)) return;

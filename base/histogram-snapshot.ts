@@ -1,25 +1,22 @@
 import { nearestRank } from './nearest-rank.ts';
 
-/**
- * What a histogram of durations had counted at one moment, as plain data. Buckets that are empty
- * are left out.
- */
+/** The counts of a `LatencyHistogram` as plain data, without its empty buckets. */
 export interface HistogramSnapshot {
   readonly count: number;
   readonly sumUs: number;
-  /** Ascending: the microsecond that a bucket ends before, and how many durations are in it. */
+  /** The exclusive upper bound and the count of each bucket, in ascending order. */
   readonly buckets: readonly (readonly [endUs: number, count: number])[];
 }
 
 /**
- * The duration that this share of all did not exceed, by the end of its bucket: never too small,
- * and too large by at most a sixteenth and a microsecond. Null when nothing was counted.
+ * Returns a quantile as the upper bound of its bucket. It is never too small, and too large by at
+ * most a sixteenth plus a microsecond. Null if the histogram is empty.
  */
 export function quantileUs({ buckets }: HistogramSnapshot, share: number): number | null {
   return nearestRank(buckets, share);
 }
 
-/** How many were shorter than this; exact where a bucket ends, as at every power of two. */
+/** Counts the durations below `us`. Exact at a bucket boundary, such as any power of two. */
 export function countBelow(snapshot: HistogramSnapshot, us: number): number {
   let below = 0;
   for (const [endUs, count] of snapshot.buckets) {
@@ -29,7 +26,7 @@ export function countBelow(snapshot: HistogramSnapshot, us: number): number {
   return below;
 }
 
-/** What was counted between two snapshots of one histogram. */
+/** Returns the difference between two snapshots of one histogram. */
 export function countedBetween(
   before: HistogramSnapshot,
   after: HistogramSnapshot,

@@ -39,7 +39,7 @@ export class HostResolver {
     this.#clock = clock;
   }
 
-  /** For the `remember` of another process. */
+  /** The cached addresses, which another process can pass to its `remember`. */
   get known(): KnownAddresses {
     return [...this.#known];
   }
@@ -50,7 +50,7 @@ export class HostResolver {
     if (this.#known.size > namesMax) this.#known.delete(oldest);
   }
 
-  /** For a connection. A name without known addresses waits as long as DNS takes. Never rejects. */
+  /** A name without cached addresses waits as long as DNS takes. Never rejects. */
   async resolve(host: string): Promise<Resolution> {
     if (this.#known.has(host)) return await this.resolveWithin(host, connectionWaitMs);
     return this.#resolution(host, await this.#lookupOf(host).fault);

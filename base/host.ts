@@ -5,22 +5,22 @@ export function isHost(text: string): boolean {
   return isIP(text) !== 0 || (/^[\w.-]+$/.test(text) && URL.canParse(`http://${text}`));
 }
 
-/** Where the machine itself reaches who listens on this host. */
+/** The address at which this machine reaches its own listener that is bound to `host`. */
 export function ownAddress(host: string): string {
   const loopbacks: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' };
   return loopbacks[plainHost(host)] ?? host;
 }
 
-/** The same text for all ways to write one address or name. */
+/** Normalizes an address or a host name, so that all its spellings compare equal. */
 export function plainHost(host: string): string {
   const inUrl = isIP(host) === 6 ? `[${host}]` : host;
-  // An address with a zone, as in `fe80::1%eth0`, is in no URL.
+  // A URL cannot contain an address with a zone, such as `fe80::1%eth0`.
   return URL.canParse(`http://${inUrl}`)
     ? new URL(`http://${inUrl}`).hostname.replace(/^\[(.*)\]$/, '$1')
     : host.toLowerCase();
 }
 
-/** What `addressText` wrote, or a port alone; null when it is neither. */
+/** Parses `host:port`, `[host]:port` or a port alone. Returns null for anything else. */
 export function readAddress(
   text: string,
 ): { readonly host: string | null; readonly port: number } | null {

@@ -1,6 +1,6 @@
 import { plainHost } from './host.ts';
 
-/** Null for what is not four numbers. */
+/** Returns an IPv4 address as a number, or null if the text is not such an address. */
 export function ipv4Number(text: string): number | null {
   const parts = text.split('.');
   if (parts.length !== 4 || !parts.every((part) => /^\d{1,3}$/.test(part))) return null;
@@ -18,7 +18,7 @@ export function ipv6Bytes(address: string): Uint8Array {
   return Uint8Array.from(Buffer.from(digits, 'hex'));
 }
 
-/** An address of a socket without its zone; an IPv4 one as such, also where it comes as IPv6. */
+/** Removes the zone from a socket's address, and converts an IPv4-mapped address to IPv4. */
 export function plainAddress(address: string): string {
   const [withoutZone = ''] = address.toLowerCase().split('%');
   const mapped = withoutZone.replace(/^::ffff:(?=\d+\.)/, '');

@@ -3,7 +3,7 @@ const quote = 0x22;
 const backslash = 0x5c;
 const zero = 0x30;
 
-/** JSON text as it is written, in UTF-8. Joining strings would take three times as long. */
+/** Builds JSON text directly in UTF-8. Joining strings would take three times as long. */
 export class JsonBytes {
   /** How many bytes are written. Lowering it takes bytes back. */
   length = 0;
@@ -73,7 +73,7 @@ export class JsonBytes {
     const old = this.#buffer;
     const isGrown = old.length > usualBytes;
     const rest = old.subarray(count, this.length);
-    // A buffer that has grown for one large event leaves with it.
+    // A buffer that has grown for one large event is handed to the caller, and not reused.
     const taken = isGrown ? old.subarray(0, count) : Buffer.from(old.subarray(0, count));
     if (isGrown) this.#buffer = Buffer.allocUnsafe(Math.max(usualBytes, rest.length));
     this.length = rest.copy(this.#buffer);

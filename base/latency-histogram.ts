@@ -1,13 +1,13 @@
 import type { HistogramSnapshot } from './histogram-snapshot.ts';
 
-// Buckets of whole microseconds, as in HdrHistogram: each power of two is cut into 16 of equal
-// width, so a bucket is at most a sixteenth of what it holds wide, from microseconds to an hour.
-// Below 16 µs a bucket is one microsecond.
+// Buckets of whole microseconds, as in HdrHistogram. Each power of two is divided into 16 equal
+// buckets, so the relative error is at most a sixteenth, from microseconds to an hour. Below 16 µs
+// a bucket is one microsecond wide.
 
 const subBucketBits = 4;
 const subBuckets = 1 << subBucketBits;
 const microsMax = 0xffff_ffff;
-/** Exponents 4 to 31, behind the first 16 buckets. */
+/** The first 16 buckets, and 16 for each of the exponents 4 to 31. */
 const bucketCount = subBuckets + (32 - subBucketBits) * subBuckets;
 const sumCell = bucketCount;
 const cells = bucketCount + 1;
@@ -18,7 +18,7 @@ const cells = bucketCount + 1;
  * halves.
  */
 export class LatencyHistogram {
-  /** Memory of one. */
+  /** The size of one histogram in memory. */
   static readonly bytes: number = 2 * cells * Int32Array.BYTES_PER_ELEMENT;
 
   readonly #low: Int32Array;
@@ -29,10 +29,7 @@ export class LatencyHistogram {
     this.#high = new Int32Array(buffer, offset + LatencyHistogram.bytes / 2, cells);
   }
 
-  /**
-   * What is negative counts as 0, as two clocks may give it; what is longer than an hour and eleven
-   * minutes as that.
-   */
+  /** Durations are clamped to between 0 and 71 minutes. Two clocks can give a negative one. */
   recordMs(ms: number): void {
     const micros = ms > 0 ? Math.min(Math.floor(ms * 1000), microsMax) : 0;
     this.#add(bucketOf(micros), 1);
@@ -57,8 +54,8 @@ export class LatencyHistogram {
   }
 
   /**
-   * Between the two halves of an addition a count is off by 2³²; that is read once in four thousand
-   * million times, if at all.
+   * A read between the two halves of a carry is off by 2³². That can happen only at the instant
+   * when the low half overflows.
    */
   #read(cell: number): number {
     const high = Atomics.load(this.#high, cell) >>> 0;
@@ -72,7 +69,7 @@ function bucketOf(micros: number): number {
   return (shift << subBucketBits) + (micros >>> shift);
 }
 
-/** The first microsecond behind the bucket. */
+/** The exclusive upper bound of a bucket, in microseconds. */
 function endOf(bucket: number): number {
   if (bucket < subBuckets) return bucket + 1;
   const shift = (bucket >> subBucketBits) - 1;

@@ -1,18 +1,15 @@
 import type { Distribution } from './distribution.ts';
 
 /**
- * Values within a step of each other count as one: finer than sysbench's histogram, and a few
- * hundred numbers whatever is measured.
+ * The ratio between neighbouring buckets. It is finer than that of sysbench's histogram, and gives
+ * a few hundred buckets for any measurement.
  */
 const stepFactor = 1.01;
 const stepLog = Math.log(stepFactor);
-/** What is shorter is counted as this long: a thousandth of the fastest sync. */
+/** Shorter latencies are rounded up to this, which is a thousandth of the fastest sync. */
 const shortestMs = 0.000_1;
 
-/**
- * Counts latencies as they come, in steps of one percent, at a cost that does not grow with their
- * number.
- */
+/** Counts latencies in steps of one percent, so that memory does not grow with their number. */
 export class LatencyRecorder {
   readonly #counts = new Map<number, number>();
   #count = 0;

@@ -18,9 +18,9 @@ const quantiles = [
 export function latencyBars(rows: readonly NamedLatencies[]): readonly string[] {
   const nameWidth = Math.max(0, ...rows.map(({ name }) => name.length));
   const bars = rows.flatMap((row) =>
-    quantiles.flatMap(({ name, share, mark }, place) => {
+    quantiles.flatMap(({ name, share, mark }, position) => {
       const ms = nearestRank(row.latenciesMs, share);
-      const label = `${(place === 0 ? row.name : '').padEnd(nameWidth)}  ${name.padEnd(15)}`;
+      const label = `${(position === 0 ? row.name : '').padEnd(nameWidth)}  ${name.padEnd(15)}`;
       return ms === null ? [] : [{ label, ms, mark }];
     }),
   );

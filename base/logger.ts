@@ -13,7 +13,7 @@ export interface Logger {
   child(fields: LogFields): Logger;
 }
 
-/** Says nothing: for tests, and for parts that are used without a node around them. */
+/** Logs nothing. It is for tests, and for components that run outside a node. */
 export const silentLogger: Logger = {
   debug() {},
   info() {},

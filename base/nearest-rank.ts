@@ -1,6 +1,6 @@
 /**
- * The smallest value that at least `share` of all values do not exceed (nearest rank): always a
- * value that is listed. `counts` says how often each was seen, ascending by value. Null of nothing.
+ * Returns a quantile by the nearest-rank method: the smallest listed value that at least `share` of
+ * all values do not exceed. `counts` must ascend by value. Null if it is empty.
  */
 export function nearestRank(
   counts: readonly (readonly [value: number, count: number])[],

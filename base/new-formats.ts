@@ -5,9 +5,9 @@
  */
 export const directoryFormats = {
   first: 1,
-  /** Release 0.2.0: the log has a journal, and the primary does not sync its commits. */
+  /** Version 0.2.0: the log has a journal, and the primary does not sync its commits. */
   withJournal: 2,
-  /** Release 0.3.0: the log is in segments, and may be compacted although there is no snapshot. */
+  /** Version 0.3.0: the log is in segments, and may be compacted although there is no snapshot. */
   withoutSnapshots: 3,
   newest: 3,
 } as const;

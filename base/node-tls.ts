@@ -12,22 +12,22 @@ import {
 //   tls.createServer(acceptOptions(() => credentials))               at the node that is called
 //   nodeOf(socket, isMember)                                         at both, before the first byte
 //
-// Credentials are text: a worker thread gets them by `postMessage`. They are replaced while a node
-// runs: keep no copy, ask for the current ones at each dial. `acceptOptions` asks by itself.
+// Credentials are strings, so that `postMessage` can pass them to a worker thread. They are renewed
+// while a node runs, so get the current ones for each connection, as `acceptOptions` does.
 
-/** What a node shows to other nodes, and verifies them by. All PEM. */
+/** A node's certificate and key, and the CAs that it trusts, all in PEM. */
 export interface NodeCredentials {
   readonly certificate: string;
   readonly key: string;
-  /** Whoever has a certificate of one of these is a node of the cluster. */
+  /** A certificate from any of these CAs identifies a node of the cluster. */
   readonly authorities: readonly string[];
 }
 
-/** For `tls.connect`, beside host and port. Whoever answers must be node `to`, wherever it runs. */
+/** Options for `tls.connect`. The server must prove that it is node `to`, whatever its host. */
 export function dialOptions(credentials: NodeCredentials, to: string): ConnectionOptions {
   return {
     secureContext: contextOf(credentials),
-    // Without a name, `acceptOptions` has nothing to show.
+    // `acceptOptions` supplies its certificate through SNI, so a name is required.
     servername: to,
     rejectUnauthorized: true,
     checkServerIdentity: (_host, { subject }) =>
@@ -36,24 +36,24 @@ export function dialOptions(credentials: NodeCredentials, to: string): Connectio
 }
 
 /**
- * For `tls.createServer` and `https.createServer`. Whoever has no certificate of this cluster never
- * becomes a `secureConnection`: `tlsClientError` tells of it.
+ * Options for `tls.createServer` and `https.createServer`. A client without a certificate of this
+ * cluster causes `tlsClientError`, and never `secureConnection`.
  */
 export function acceptOptions(current: () => NodeCredentials): TlsOptions {
   return {
     minVersion: 'TLSv1.3',
     requestCert: true,
     rejectUnauthorized: true,
-    // A resumed session would count by a certificate that nobody looks at again.
+    // A resumed session would skip the verification of the certificate.
     secureOptions: constants.SSL_OP_NO_TICKET,
-    // Asked at each handshake, so that renewed credentials count at once.
+    // This runs at each handshake, so renewed credentials take effect at once.
     SNICallback: (_name, callback) => callback(null, contextOf(current())),
   };
 }
 
 const contexts = new WeakMap<NodeCredentials, SecureContext>();
 
-/** To read keys takes longer than to dial: once for each credentials. */
+/** Contexts are cached, because parsing the keys takes longer than connecting. */
 function contextOf(credentials: NodeCredentials): SecureContext {
   const known = contexts.get(credentials);
   if (known !== undefined) return known;

@@ -7,7 +7,7 @@ export function ownAddresses(): readonly string[] {
     .map(({ address }) => address);
 }
 
-/** Those of loopback and of IPv6 too. */
+/** All addresses of this machine, including loopback and IPv6. */
 export function allOwnAddresses(): readonly string[] {
   return interfaces().map(({ address }) => address);
 }

@@ -44,7 +44,7 @@ export class PendingLogins {
     const key = keyOf(socket);
     // The client has reset that connection, or the system would not reuse its addresses.
     this.#close(this.#pending.get(key));
-    if (this.#pending.size >= this.#limits.connectionsMax) this.#makeRoom();
+    if (this.#pending.size >= this.#limits.connectionsMax) this.#evictOne();
     const network = networkOf(socket.remoteAddress ?? '');
     const pending: Pending = { key, socket, network, stopTimer: null };
     this.#pending.set(key, pending);
@@ -76,10 +76,10 @@ export class PendingLogins {
     for (const pending of this.#pending.values()) this.#close(pending);
   }
 
-  /** A connection that is being served gives way only after the silent ones of its client. */
-  #makeRoom(): void {
-    const crowd = largestCrowd(this.#pending.values(), ({ network }) => network);
-    this.#close(crowd.find(({ stopTimer }) => stopTimer !== null) ?? crowd[0]);
+  /** Closes a connection of the client that has the most: if possible, one not being served. */
+  #evictOne(): void {
+    const group = largestCrowd(this.#pending.values(), ({ network }) => network);
+    this.#close(group.find(({ stopTimer }) => stopTimer !== null) ?? group[0]);
   }
 
   #close(pending: Pending | undefined): void {
@@ -95,8 +95,8 @@ export class PendingLogins {
 }
 
 /**
- * The connections of the client that has the most, in their order. Making room among these keeps
- * one host from displacing the connections of another.
+ * Returns the connections of the client that has the most, in their order. Evicting one of these
+ * keeps a host from displacing the connections of another.
  */
 export function largestCrowd<Connection>(
   connections: Iterable<Connection>,
@@ -104,7 +104,7 @@ export function largestCrowd<Connection>(
 ): readonly Connection[] {
   return Map.groupBy(connections, clientOf)
     .values()
-    .reduce((largest, crowd) => (crowd.length > largest.length ? crowd : largest), []);
+    .reduce((largest, group) => (group.length > largest.length ? group : largest), []);
 }
 
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {

@@ -3,8 +3,8 @@ import { readdir, readFile, readlink } from 'node:fs/promises';
 const listenState = '0A';
 
 /**
- * Which process listens on a TCP port, as `pid 123 (mysqld --port …)`: from `/proc`, so on Linux
- * only, and only as far as this user may look. Null when it cannot be found.
+ * Finds the process that listens on a TCP port, as `pid 123 (mysqld)`. It reads `/proc`, so it
+ * returns null on systems other than Linux, and for processes that this user may not inspect.
  */
 export async function findPortOwner(port: number): Promise<string | null> {
   const inodes = new Set([
@@ -37,13 +37,13 @@ async function holdsSocket(pid: string, inodes: ReadonlySet<string>): Promise<bo
   return false;
 }
 
-/** The program alone: arguments may hold secrets (HAZARDS S2). */
+/** Returns only the program, because its arguments may contain secrets (HAZARDS S2). */
 async function commandOf(pid: string): Promise<string> {
   const [program = ''] = (await textOf(`/proc/${pid}/cmdline`)).split('\0');
   return program === '' ? '' : ` (${program})`;
 }
 
-// What vanishes or may not be read while we look is not there.
+// A path that has disappeared or cannot be read counts as empty.
 
 async function entriesOf(path: string): Promise<string[]> {
   return await readdir(path).catch(() => []);

@@ -1,4 +1,4 @@
-/** An identifier of SQL in backticks, which is valid under every `sql_mode`. */
+/** Quotes an SQL identifier with backticks, which are valid under every `sql_mode`. */
 export function quoteName(name: string): string {
   return `\`${name.replaceAll('`', '``')}\``;
 }

@@ -1,4 +1,4 @@
-/** Luck as an argument: whoever needs it is given one, seeded in tests. */
+/** The source of randomness. It is passed as an argument, so that tests can seed it. */
 export interface Random {
   /** A whole number in `[low, high)`. */
   below(low: number, high: number): number;

@@ -1,11 +1,11 @@
 const delayMsMin = 200;
 const delayMsMax = 10_000;
-/** A process that ran this long died of something new. */
+/** A process that ran this long is not in a crash loop. */
 const healthyRunMs = 30_000;
 
 /**
- * How long to wait before a process that died is started again: twice as long after each quick
- * death, little after a healthy run.
+ * The backoff before a crashed process is restarted. It doubles after each early crash, and is
+ * reset by a healthy run.
  */
 export class RestartDelay {
   #nextMs = delayMsMin;

@@ -3,21 +3,21 @@ import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import { messageOf } from './errors.ts';
 
-/** First byte of a TLS handshake (RFC 8446, 5.1). Nothing else that is spoken here begins so. */
+/** The first byte of a TLS handshake (RFC 8446, 5.1). No plaintext protocol here begins with it. */
 const tlsHandshake = 0x16;
-/** OpenSSL read something else than TLS. Its code is not always that of the error. */
+/** OpenSSL's messages for input that is not TLS. The error's `code` does not always show it. */
 const otherThanTls = /wrong version number|packet length too long|record layer failure/;
 
 export function beginsTls(bytes: Uint8Array): boolean {
   return bytes[0] === tlsHandshake;
 }
 
-/** Whether a handshake failed because the other side speaks no TLS. */
+/** Whether a handshake failed because the other side does not use TLS. */
 export function foundNoTls(thrown: unknown): boolean {
   return otherThanTls.test(messageOf(thrown));
 }
 
-/** What a port shows to clients, in PEM. */
+/** The certificate and key that a port presents to clients, in PEM. */
 export interface PortCertificate {
   readonly certificate: string;
   readonly key: string;
@@ -25,7 +25,7 @@ export interface PortCertificate {
   readonly clientAuthorities?: string;
 }
 
-/** A client may have no certificate, or a wrong one: look at `authorized` after the handshake. */
+/** A client may have no certificate, or a wrong one: check `authorized` after the handshake. */
 export function clientPortOptions({
   certificate,
   key,
@@ -38,24 +38,24 @@ export function clientPortOptions({
     ca: clientAuthorities,
     requestCert: true,
     rejectUnauthorized: false,
-    // A resumed session would count by a certificate that nobody looks at again.
+    // A resumed session would skip the verification of the certificate.
     secureOptions: constants.SSL_OP_NO_TICKET,
   };
 }
 
-/** Ends TLS on connections that somebody else has accepted. */
+/** Terminates TLS on connections that another server has accepted. */
 export class TlsAcceptor {
   readonly #server: Server;
   readonly #waiting = new Map<string, (secured: TLSSocket) => void>();
 
-  /** `onFailed`: a handshake came to nothing. */
+  /** `onFailed` is called when a handshake fails. */
   constructor(options: TlsOptions, onFailed: (error: Error, socket: TLSSocket) => void) {
     this.#server = createServer(options);
     this.#server.on('secureConnection', (secured) => this.#waiting.get(keyOf(secured))?.(secured));
     this.#server.on('tlsClientError', onFailed);
   }
 
-  /** Whatever was read of the handshake must be given back to the socket before. */
+  /** The caller must first `unshift` any bytes of the handshake that it has read. */
   accept(socket: Socket, onSecured: (secured: TLSSocket) => void): void {
     const key = keyOf(socket);
     this.#waiting.set(key, onSecured);

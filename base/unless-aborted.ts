@@ -1,6 +1,6 @@
 /**
- * Settles as `work` does, or rejects with the signal's reason as soon as it aborts; what `work`
- * then says is dropped.
+ * Settles as `work` does, or rejects with the signal's reason as soon as it aborts. A later result
+ * of `work` is ignored.
  */
 export async function unlessAborted<Result>(
   signal: AbortSignal,

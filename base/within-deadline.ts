@@ -1,8 +1,8 @@
 import type { Clock } from './clock.ts';
 
 /**
- * True once `work` is done, false when `ms` pass first; rejects as `work` does. What comes too late
- * is nobody's.
+ * Returns true once `work` is done, and false if `ms` pass first. Rejects as `work` does, but a
+ * rejection after the deadline is ignored.
  */
 export async function withinDeadline(
   work: Promise<void>,

@@ -2,7 +2,9 @@ import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:cryp
 import { isIP } from 'node:net';
 import { ipv6Bytes } from './ip-address.ts';
 
-/** Who signs certificates, or has one. */
+// Creates X.509 certificates, which Node's crypto module can only read.
+
+/** A name with its key pair. */
 export interface Signer {
   readonly name: CertificateName;
   readonly publicKey: KeyObject;
@@ -18,15 +20,15 @@ export interface CertificateName {
   readonly common: string;
 }
 
-/** A name as another certificate has it, DER. */
+/** A DER-encoded name, copied from another certificate. */
 export type EncodedName = Uint8Array;
 
-/** A new key of the kind that everybody here has. */
+/** Generates a P-256 key pair. */
 export function newKeys(): Pick<Signer, 'publicKey' | 'privateKey'> {
   return generateKeyPairSync('ec', { namedCurve: 'P-256' });
 }
 
-/** One with a name for people, and trusted by whoever is told to. */
+/** Generates a certificate authority with this common name. */
 export function newAuthority(common: string): Signer {
   return { name: { organization: 'binraft', common }, ...newKeys() };
 }
@@ -35,20 +37,19 @@ export function pemOf(privateKey: KeyObject): string {
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-/** When a certificate holds; to the second. */
+/** The validity period of a certificate. It is stored in whole seconds. */
 export interface Validity {
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-/** Whose certificate it is. */
 export interface CertificateOwner {
   readonly subject: CertificateName | EncodedName;
   readonly publicKey: KeyObject;
   readonly validity: Validity;
 }
 
-/** The end is that of RFC 5280, 4.1.2.5, for a certificate without one. */
+/** RFC 5280, 4.1.2.5 prescribes this end date for a certificate that does not expire. */
 export const withoutEnd: Validity = {
   fromMs: Date.UTC(2020, 0, 1),
   untilMs: Date.UTC(9999, 11, 31, 23, 59, 59),
@@ -72,49 +73,49 @@ const Tag = {
   extensions: 0xa3,
 } as const;
 const isTrue = der(Tag.boolean, Buffer.of(0xff));
-/** What a certificate may be used for: as a TLS server, and as a TLS client. */
+/** The extended key usages serverAuth and clientAuth. */
 const serverUse = objectId(0x2b, 6, 1, 5, 5, 7, 3, 1);
 const clientUse = objectId(0x2b, 6, 1, 5, 5, 7, 3, 2);
 const ecdsaWithSha256 = sequence(objectId(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
-/** The first year that `utcTime` cannot say (RFC 5280, 4.1.2.5). */
+/** The first year that `utcTime` cannot represent (RFC 5280, 4.1.2.5). */
 const utcTimeEnd = 2050;
 
-/** Of a key that signs the exchange of keys, and no certificates. */
-const keyExchange = [
+/** The extensions of a leaf certificate: it is not a CA, and its key usage is digitalSignature. */
+const leafExtensions = [
   extension(19, { isCritical: true }, sequence()),
   extension(15, { isCritical: true }, der(Tag.bits, Buffer.of(7, 0b1000_0000))),
 ];
 
 /**
- * The certificate of an authority, signed by itself or by one that vouches for it; PEM. It does not
- * expire: clients have it in files of their own.
+ * Creates a CA certificate in PEM, self-signed or cross-signed by `by`. It does not expire, because
+ * clients keep their own copies of it.
  */
 export function authorityCertificate(authority: Issuer, by: Issuer = authority): string {
   const { name: subject, publicKey } = authority;
   return certificate({ subject, publicKey, validity: withoutEnd }, by, [
     extension(19, { isCritical: true }, sequence(isTrue)),
-    // Signs certificates and lists of revoked ones.
+    // The key usages keyCertSign and cRLSign.
     extension(15, { isCritical: true }, der(Tag.bits, Buffer.of(1, 0b0000_0110))),
   ]);
 }
 
-/** The certificate of a TLS server that is reached by these names and addresses; PEM. */
+/** Creates a TLS server certificate in PEM for these host names and addresses. */
 export function serverCertificate(
   server: CertificateOwner,
   hosts: readonly string[],
   authority: Signer,
 ): string {
   return certificate(server, authority, [
-    ...keyExchange,
+    ...leafExtensions,
     extension(37, {}, sequence(serverUse)),
     extension(17, {}, sequence(...hosts.map(subjectAlternative))),
   ]);
 }
 
-/** The certificate of one that calls and is called, known by its name and not by its host; PEM. */
+/** Creates a PEM certificate for both client and server use. It has a subject, but no hosts. */
 export function peerCertificate(peer: CertificateOwner, authority: Issuer): string {
   return certificate(peer, authority, [
-    ...keyExchange,
+    ...leafExtensions,
     extension(37, {}, sequence(serverUse, clientUse)),
   ]);
 }
@@ -128,7 +129,7 @@ function certificate(
   const publicKey = owner.publicKey.export({ type: 'spki', format: 'der' });
   const toBeSigned = sequence(
     der(Tag.version, der(Tag.integer, Buffer.of(2))),
-    // Positive, and another one for each key and signer.
+    // The serial number is positive, and differs for each pair of key and issuer.
     der(Tag.integer, Buffer.of(1), serialOf(publicKey, authority).subarray(0, 15)),
     ecdsaWithSha256,
     distinguishedName(authority.name),
@@ -201,7 +202,7 @@ function digest(bytes: Buffer): Buffer {
   return createHash('sha256').update(bytes).digest();
 }
 
-/** `bytes`: as DER encodes it; the first stands for two numbers. */
+/** `bytes` are already DER-encoded, so the first one stands for two components. */
 function objectId(...bytes: readonly number[]): Buffer {
   return der(Tag.objectId, Buffer.from(bytes));
 }

@@ -8,37 +8,33 @@ import { alreadyFailed, entryTooLarge, notOpen, queueFull, writeFailure } from '
 import { entryPayloadBytesMax, queueBytesMax } from './limits.ts';
 import { LogOutline } from './log-outline.ts';
 
-/** What a store is asked to read, as in `LogStore.read`. */
+/** The argument of `LogStore.read`. */
 export interface ReadRange {
   readonly first: LogIndex;
   readonly last: LogIndex;
   readonly bytesMax: number;
 }
 
-/**
- * A batch with what it does to the log in front of it, known when it is accepted and not looked up
- * again.
- */
+/** A batch with its effect on the log, which is computed once, when the batch is accepted. */
 export interface AcceptedBatch {
   readonly batch: LogBatch;
-  /** The newest entry before the truncation of this batch, and the runs that it ends. */
+  /** The last index before this batch's truncation, and the term runs that it removes. */
   readonly lastIndexBefore: LogIndex;
   readonly endedRuns: readonly TermRun[];
   /**
-   * The oldest run once the snapshot of this batch took the place of what it covers; null without
-   * one, or when none is left.
+   * The oldest term run after this batch's compaction. Null if the batch does not compact the log,
+   * or leaves it empty.
    */
   readonly firstRun: TermRun | null;
   readonly begunRuns: readonly TermRun[];
 }
 
 /**
- * The part that every store has in common: which calls are taken, in which order they are written,
- * and when a read may start. It knows the log as it will be when all that was accepted is durable.
+ * The write queue that every log store shares. It decides which calls are accepted and when a read
+ * may start, and describes the log as it will be once all accepted batches are durable.
  *
- * One batch is written at a time, in the order of the calls. Raft merges what waits for the disk,
- * so here nothing is merged. The first failure is final: after a failed sync nobody knows what the
- * disk holds (HAZARDS R17).
+ * Batches are written one at a time, in the order of the calls. Raft has already merged them. The
+ * first failure is final, because after a failed sync the disk's content is unknown (HAZARDS R17).
  */
 export class AcceptedLog {
   readonly #outline: LogOutline;
@@ -50,7 +46,7 @@ export class AcceptedLog {
   #failure: OperationalError | null = null;
   #isClosed = false;
 
-  /** `carryOut` makes a batch durable, whole. One call at a time; a rejection ends the store. */
+  /** `carryOut` persists a batch atomically, one call at a time. A rejection fails the store. */
   constructor(opened: LogStoreState, carryOut: (accepted: AcceptedBatch) => Promise<void>) {
     this.#outline = new LogOutline(opened);
     this.#durableLastIndex = opened.lastIndex;
@@ -65,16 +61,13 @@ export class AcceptedLog {
     return this.#failure !== null;
   }
 
-  /** What every call must be refused with, or null while calls are taken. */
+  /** The error for every call once the store has failed or is closed; otherwise null. */
   get refusal(): OperationalError | null {
     if (this.#failure !== null) return alreadyFailed(this.#failure);
     return this.#isClosed ? notOpen() : null;
   }
 
-  /**
-   * A batch is refused before it changes anything, or it is valid behind all that was accepted
-   * before.
-   */
+  /** A refused batch changes nothing. An accepted batch is written after all earlier ones. */
   async write(batch: LogBatch): Promise<void> {
     const bytes = payloadBytesOf(batch);
     const refusal = oversized(batch) ?? this.refusal ?? this.#full(bytes);
@@ -95,9 +88,9 @@ export class AcceptedLog {
   }
 
   /**
-   * Calls `start` once the range is durable and the outline tells its terms, at the same instant:
-   * what `start` looks at before its first `await` is one state of the log. `last` is below
-   * `range.last` only if the range was truncated while the call waited.
+   * Calls `start` when the range is durable and the outline matches the disk, so `start` sees a
+   * consistent log until its first `await`. `last` is below `range.last` only if the range was
+   * truncated while the call waited.
    */
   async read<Result>(
     range: ReadRange,
@@ -122,20 +115,20 @@ export class AcceptedLog {
     return start(this.#outlineLast(range));
   }
 
-  /** Ends the store: what waits is rejected with the cause, every later call is refused. */
+  /** Fails the store: waiting calls are rejected with the cause, and later calls are refused. */
   fail(cause: OperationalError): void {
     this.#failure ??= cause;
   }
 
-  /** Takes no more calls; what was accepted is still written. Settles when nothing is under way. */
+  /** Refuses further calls, and waits until the accepted batches are written. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#latestWrite;
   }
 
   #isBeingWritten(range: ReadRange): boolean {
-    // While a truncation is under way the outline is ahead of the disk, and the disk may be ahead
-    // of its promise.
+    // During a truncation the outline is ahead of the disk, and the disk may change before the
+    // write's promise settles.
     return this.#truncationsWaiting > 0 || this.#durableLastIndex < this.#outlineLast(range);
   }
 
@@ -150,7 +143,7 @@ export class AcceptedLog {
     }
   }
 
-  /** A single batch above the maximum is let in alone, else it could never be. */
+  /** An empty queue accepts a batch above the maximum, which could otherwise never be written. */
   #full(bytes: number): OperationalError | null {
     const isFull = this.#bytesAccepted > 0 && this.#bytesAccepted + bytes > queueBytesMax;
     return isFull ? queueFull(this.#bytesAccepted, queueBytesMax) : null;
@@ -178,7 +171,7 @@ export class AcceptedLog {
   }
 }
 
-/** Whether entries are removed, and not only would be. */
+/** Whether the batch removes entries. A `truncateFrom` past the end of the log removes none. */
 export function truncates({ batch, lastIndexBefore }: AcceptedBatch): boolean {
   return batch.truncateFrom !== null && batch.truncateFrom <= lastIndexBefore;
 }

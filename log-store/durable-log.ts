@@ -69,7 +69,7 @@ export class DurableLog {
     return this.#state;
   }
 
-  /** Where the newest part of the log begins, which every open checks completely. */
+  /** The first index of the newest part of the log, which every open checks completely. */
   get recentFrom(): LogIndex {
     const { firstIndex, lastIndex, recheckFrom } = this.#state;
     const recent = this.#segments?.contents.index.indexBefore(
@@ -116,11 +116,11 @@ export class DurableLog {
   /** A `RecordSource`. */
   read(range: RecordRange): AsyncIterable<readonly Uint8Array[]> {
     const { engine } = this.#options.files;
-    const border = this.#segmentsFrom;
-    if (this.#segments === null || range.last < border) return readLevelRecords(engine, range);
-    if (range.first >= border) return this.#segments.read(range.first, range.last);
-    const older = readLevelRecords(engine, { ...range, last: logIndex(border - 1) });
-    return inTurn(older, this.#segments.read(border, range.last));
+    const boundary = this.#segmentsFrom;
+    if (this.#segments === null || range.last < boundary) return readLevelRecords(engine, range);
+    if (range.first >= boundary) return this.#segments.read(range.first, range.last);
+    const older = readLevelRecords(engine, { ...range, last: logIndex(boundary - 1) });
+    return inTurn(older, this.#segments.read(boundary, range.last));
   }
 
   /** No segment is removed while this read is under way. */
@@ -135,12 +135,12 @@ export class DurableLog {
 
   async bytesBehind(index: number): Promise<number> {
     const from = logIndex(Math.max(index + 1, this.#state.firstIndex));
-    const border = this.#segmentsFrom;
+    const boundary = this.#segmentsFrom;
     const inSegments = this.#segments?.contents.index.bytesFrom(from) ?? 0;
-    if (from >= border) return inSegments;
+    if (from >= boundary) return inSegments;
     return (
       inSegments +
-      (await bytesBetween(this.#options.files.engine, entryKey(from), entryKey(border)))
+      (await bytesBetween(this.#options.files.engine, entryKey(from), entryKey(boundary)))
     );
   }
 

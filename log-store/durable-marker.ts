@@ -13,21 +13,22 @@ import {
 } from './meta-codec.ts';
 
 /**
- * Two marks, each in a block of its own, written in turn: a write that tears one leaves the other.
+ * The file has two slots in separate blocks. They are written in turn, so a torn write leaves one
+ * of them intact.
  */
 const slotDistance = 4096;
 const slotCount = 2;
 const syncIntervalMs = 1000;
 
 /**
- * Says, outside the storage engine, which batch was last reported durable. The engine takes a
- * damaged end of its write-ahead log for an unfinished write and drops it without a word; only a
- * witness that lies elsewhere can tell that from a crash (Alagappan et al., Protocol-Aware
- * Recovery, FAST'18; HAZARDS R16, H25).
+ * Records, outside LevelDB and the segments, which batch was last reported durable. Recovery takes
+ * a damaged end of a log for an unfinished write, and drops it silently. Only a record in another
+ * file can distinguish such damage from a crash (Alagappan et al., Protocol-Aware Recovery,
+ * FAST'18; HAZARDS R16, H25).
  *
- * The mark is written after the batch is synced and before the batch is reported, but not synced
- * itself: after `kill -9` it is exact, after a loss of power it is at most `syncIntervalMs` old. It
- * is never ahead of what is durable.
+ * This high-water mark is written after the batch is synced and before it is acknowledged, but is
+ * itself synced only in the background. After `kill -9` it is exact, and after a power loss it is
+ * at most `syncIntervalMs` old. It is never ahead of the durable log.
  */
 export class DurableMarker {
   readonly #file: FileHandle;
@@ -39,7 +40,7 @@ export class DurableMarker {
     this.#file = file;
   }
 
-  /** Makes the file, durably: it is whole under its name, or it is not there. */
+  /** Creates the file atomically and durably. */
   static async create(path: string, mark: DurableMark): Promise<DurableMarker> {
     const unfinished = `${path}.new`;
     const file = await open(unfinished, 'w+');
@@ -54,9 +55,7 @@ export class DurableMarker {
     return new DurableMarker(file);
   }
 
-  /**
-   * Null if there is no such file. Rejects with LOG_STORE_CORRUPT if none of its marks is whole.
-   */
+  /** Returns null if the file is missing. Rejects with LOG_STORE_CORRUPT if no slot is intact. */
   static async open(
     path: string,
   ): Promise<{ readonly marker: DurableMarker; readonly mark: DurableMark } | null> {
@@ -72,8 +71,8 @@ export class DurableMarker {
   }
 
   /**
-   * Records the mark before it returns. A plain write of a few bytes to a cached page: a round trip
-   * through the thread pool would cost ten times as much.
+   * The write is synchronous. It puts a few bytes into a cached page, and a round trip through the
+   * thread pool would cost ten times as much.
    */
   write(mark: DurableMark): void {
     const position = (mark.sequence % slotCount) * slotDistance;

@@ -4,7 +4,7 @@ import { codeOf, messageOf, type OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { engineCause, logStoreCorrupt, readFailure, writeFailure } from './errors.ts';
 
-/** LevelDB through the level package, bytes in and out. */
+/** A LevelDB database with binary keys and values. */
 export type Engine = Level<Uint8Array, Uint8Array>;
 
 export type BatchOperation =
@@ -24,14 +24,14 @@ export const defaultEngineOptions: EngineOptions = {
 };
 
 /**
- * Tables are mapped into memory while open, and count as this process's. LevelDB keeps ten fewer
- * than this, of two to four megabytes each, and accepts no smaller number.
+ * Open tables are memory-mapped, and count towards this process's memory. LevelDB keeps ten fewer
+ * than this open, of two to four megabytes each, and does not accept a smaller number.
  */
 const openFilesMax = 74;
 const blockCacheBytes = 4 * 1024 * 1024;
 
 /**
- * Opens the engine or says why not: DATA_IN_USE, LOG_STORE_CORRUPT, DISK_FULL, DATA_NOT_WRITABLE,
+ * Opens LevelDB, or rejects with DATA_IN_USE, LOG_STORE_CORRUPT, DISK_FULL, DATA_NOT_WRITABLE or
  * LOG_STORE_FAILED.
  */
 export async function openEngine(
@@ -42,8 +42,7 @@ export async function openEngine(
     keyEncoding: 'view',
     valueEncoding: 'view',
     createIfMissing: options.mayCreate,
-    // A write costs its sync, not its bytes, and snappy would be paid on the way of every table and
-    // read.
+    // The sync dominates the cost of a write, and Snappy would slow every table write and read.
     compression: false,
     cacheSize: blockCacheBytes,
     writeBufferSize: options.writeBufferBytes,
@@ -78,7 +77,7 @@ export async function readValue<Value>(
   throw logStoreCorrupt({ index: null, reason });
 }
 
-/** Whether the folder holds anything a store has put there, however incomplete. */
+/** Whether the directory has any table or log file of LevelDB, even an incomplete one. */
 export async function holdsTables(directory: string): Promise<boolean> {
   try {
     const names = await readdir(directory);
@@ -113,7 +112,7 @@ function openFailure(directory: string, thrown: unknown): OperationalError {
   return writeFailure(thrown);
 }
 
-/** What LevelDB has beyond the interface that the level package shares with browsers. */
+/** LevelDB's methods that are missing from the portable types of the level package. */
 interface RangeFunctions {
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
   compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
@@ -125,8 +124,7 @@ export function bytesBetween(engine: Engine, start: Uint8Array, end: Uint8Array)
 }
 
 /**
- * Lets the engine give back the space of what was removed between these keys: by itself it may keep
- * it for long.
+ * Compacts a range to free the space of deleted keys, which LevelDB may otherwise keep for long.
  */
 export function reclaim(engine: Engine, start: Uint8Array, end: Uint8Array): Promise<void> {
   return rangeFunctions(engine).compactRange(start, end);

@@ -2,10 +2,7 @@ import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import type { LogIndex } from '../raft/core/types.ts';
 
-/**
- * Codes of this folder that are no reason to end the process; each has a row in
- * docs/reference/errors.md.
- */
+/** The log store's error codes that are not fatal. See docs/reference/errors.md. */
 export const LogStoreErrorCode = {
   compacted: 'LOG_STORE_COMPACTED',
   entryTooLarge: 'LOG_STORE_ENTRY_TOO_LARGE',
@@ -15,9 +12,8 @@ export const LogStoreErrorCode = {
 export type LogStoreErrorCode = (typeof LogStoreErrorCode)[keyof typeof LogStoreErrorCode];
 
 /**
- * Something that was durable is damaged or gone. The node must not vote any more and is rebuilt
- * from the others; nothing is repaired here, because only a quorum knows what the lost bytes were
- * (HAZARDS R16, H25).
+ * Durable data is damaged or missing. The node must stop voting, and be rebuilt from the others.
+ * Nothing is repaired locally, because only a quorum knows the lost bytes (HAZARDS R16, H25).
  */
 export function logStoreCorrupt(fault: {
   /** The entry concerned; null when the damage is not in an entry. */
@@ -25,15 +21,15 @@ export function logStoreCorrupt(fault: {
   readonly reason: string;
   readonly cause?: unknown;
 }): FatalError {
-  const place = fault.index === null ? 'the log store' : `log entry ${fault.index}`;
+  const subject = fault.index === null ? 'the log store' : `log entry ${fault.index}`;
   return new FatalError(
     'LOG_STORE_CORRUPT',
-    `${place} is damaged: ${fault.reason}; keep this folder for inspection and rebuild the node from the others`,
+    `${subject} is damaged: ${fault.reason}; keep this folder for inspection and rebuild the node from the others`,
     { cause: fault.cause },
   );
 }
 
-/** What a write or sync that failed means to its callers: the end of this store (HAZARDS R17). */
+/** Converts a failed write or sync to a fatal error. It is never retried (HAZARDS R17). */
 export function writeFailure(cause: unknown): OperationalError {
   if (cause instanceof OperationalError) return cause;
   const reason = messageOf(engineCause(cause));
@@ -58,10 +54,7 @@ export function writeFailure(cause: unknown): OperationalError {
   );
 }
 
-/**
- * What a failed read of the engine means: damage it found in its own files, or a disk that does not
- * answer.
- */
+/** Converts a failed read to a fatal error: corruption that LevelDB found, or an I/O error. */
 export function readFailure(index: LogIndex | null, cause: unknown): OperationalError {
   if (cause instanceof OperationalError) return cause;
   const reason = messageOf(engineCause(cause));
@@ -73,10 +66,7 @@ export function readFailure(index: LogIndex | null, cause: unknown): Operational
   });
 }
 
-/**
- * The answer to every call after a failed one. Damage keeps its name: it is what the operator must
- * know.
- */
+/** The error for every call after a failure. Corruption keeps its code, for the operator. */
 export function alreadyFailed(cause: OperationalError): OperationalError {
   if (cause.code === 'LOG_STORE_CORRUPT') return cause;
   return new FatalError(
@@ -105,10 +95,7 @@ export function queueFull(bytes: number, bytesMax: number): OperationalError {
   );
 }
 
-/**
- * The level package wraps what the storage engine said at open as `cause`; that one tells what
- * happened.
- */
+/** Unwraps LevelDB's own error, which the level package passes as `cause` when an open fails. */
 export function engineCause(thrown: unknown): unknown {
   const hasCause = thrown instanceof Error && thrown.cause !== undefined;
   return hasCause && codeOf(thrown)?.startsWith('LEVEL_') === true ? thrown.cause : thrown;

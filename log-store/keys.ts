@@ -5,8 +5,8 @@ import { type LogIndex, logIndex } from '../raft/core/types.ts';
  * like their numbers.
  *
  * ```text
- * 0x40             whose log this is, and its format
- * 0x48             the name of the disk that it is on
+ * 0x40             the cluster id, the node id and the format version
+ * 0x48             the disk id
  * 0x58             the checkpoint
  * 0x60 number:u64  the index of a full segment
  *
@@ -14,7 +14,7 @@ import { type LogIndex, logIndex } from '../raft/core/types.ts';
  * 0x10 index:u64   an entry
  * 0x20 index:u64   the first index of a term
  * 0x30             the state of the log, rewritten by every batch
- * 0x38             what takes the place of the entries that were compacted away
+ * 0x38             the snapshot record, which replaces the compacted entries
  * 0x50             the label of the journal
  * ```
  */
@@ -38,7 +38,7 @@ export interface KeyRange {
 
 export const entryKeys: KeyRange = wholeKind(entryKind);
 export const termRunKeys: KeyRange = wholeKind(termRunKind);
-/** Everything this format knows; a key outside is not ours. */
+/** Covers every key of the log store. */
 export const allKeys: KeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
 
 export function entryKey(index: LogIndex): Uint8Array {

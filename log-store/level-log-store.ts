@@ -19,7 +19,7 @@ import { defaultSegmentSizes, type SegmentSizes } from './segments/segment-log.t
 
 export interface LevelLogStoreOptions extends Partial<EngineOptions> {
   readonly segmentSizes?: SegmentSizes;
-  /** The store's own folder; made if it is missing. */
+  /** The store's own directory. It is created if it is missing. */
   readonly directory: string;
   readonly clusterId: string;
   readonly nodeId: NodeId;
@@ -72,7 +72,7 @@ interface LevelLogStoreParts extends LevelLogStoreOptions {
 /** The durable log: entries in segment files, and all else in LevelDB. */
 export class LevelLogStore implements LogStore {
   readonly opened: LogStoreState;
-  /** What this log is on, for Raft to tell others. */
+  /** The identity of this log's storage, which Raft reports to its peers. */
   readonly disk: Disk;
   /** The entries from here on were checked at open. The background check reads the others. */
   readonly checkedFrom: LogIndex;
@@ -82,7 +82,7 @@ export class LevelLogStore implements LogStore {
   readonly #reader: RecordReader;
   readonly #closing = new AbortController();
   readonly #scrubbing: Promise<void>;
-  /** Since the background check last asked. */
+  /** Whether a batch was written since the background check last asked. */
   #wasWritten = false;
   #closed: Promise<void> | null = null;
 
@@ -135,15 +135,12 @@ export class LevelLogStore implements LogStore {
     }
   }
 
-  /** About what the entries behind `index` take on disk. */
+  /** The approximate size on disk of the entries after `index`. */
   bytesBehind(index: number): Promise<number> {
     return this.#durable.bytesBehind(index);
   }
 
-  /**
-   * Settles when all that was accepted is durable, or has failed, and the folder is free for
-   * another opener.
-   */
+  /** Waits until each accepted batch is durable or has failed, and unlocks the directory. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -173,7 +170,7 @@ export class LevelLogStore implements LogStore {
     const startedMs = clock.monotonicMs();
     const pace = { clock, signal: this.#closing.signal, wasWritten: () => this.#takeWasWritten() };
     try {
-      // First, because the engine does not survive every damage that a read of records could meet.
+      // Tables come first, because reading a damaged table can crash LevelDB.
       await scrubTables(files.uncheckedTables, pace);
       await scrubRecords({
         ...pace,
@@ -181,7 +178,7 @@ export class LevelLogStore implements LogStore {
         last: checkedFrom,
         firstHeld: () => this.#log.outline.firstIndex,
         lastHeld: () => this.#log.outline.lastIndex,
-        checkPiece: async (piece) => (await this.#readRecords({ ...piece, countMin: 2 })).length,
+        checkPiece: async (chunk) => (await this.#readRecords({ ...chunk, countMin: 2 })).length,
       });
       const tookMs = Math.round(clock.monotonicMs() - startedMs);
       logger.info('log-store-checked', { upTo: checkedFrom, tookMs });

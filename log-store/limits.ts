@@ -1,10 +1,7 @@
 const mebibyte = 1024 * 1024;
 
-/**
- * Payload bytes of one entry. Large transactions are cut into fragments far below this long before
- * they get here.
- */
+/** The payload limit of one entry. Large transactions are split into much smaller fragments. */
 export const entryPayloadBytesMax: number = 64 * mebibyte;
 
-/** Payload bytes accepted and not yet durable. Raft's own windows end far earlier. */
+/** The limit on accepted payload that is not yet durable. Raft's own limits are far lower. */
 export const queueBytesMax: number = 512 * mebibyte;

@@ -4,9 +4,9 @@ import type { SnapshotMeta } from '../raft/core/snapshot.ts';
 import type { TermRun } from '../raft/core/term-runs.ts';
 import { type LogIndex, logIndex, type Term, term } from '../raft/core/types.ts';
 
-/** What an outline is made from; `lastIndex` is `firstIndex - 1` when no entry is held. */
+/** In an empty log, `lastIndex` is `firstIndex - 1`. */
 export interface OutlineState {
-  /** What the log begins behind; null when that is nothing. */
+  /** Describes the compacted entries; null if there are none. */
   readonly snapshot: SnapshotMeta | null;
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
@@ -64,7 +64,7 @@ export class LogOutline {
     };
   }
 
-  /** Forgets entries from `from` on; answers with the runs that ended thereby. */
+  /** Removes the entries from `from` on, and returns the term runs that this removes. */
   truncate(from: LogIndex): readonly TermRun[] {
     assert(
       from >= this.firstIndex,
@@ -76,9 +76,7 @@ export class LogOutline {
     return this.#termRuns.splice(kept);
   }
 
-  /**
-   * Forgets entries up to the last one the snapshot covers, whether the log reaches so far or not.
-   */
+  /** Removes the entries that the snapshot covers. The snapshot may end after the log does. */
   compact(snapshot: SnapshotMeta): void {
     const { last } = snapshot;
     assert(last.index >= this.#firstIndex, `entry ${last.index} was compacted away already`);
@@ -96,7 +94,7 @@ export class LogOutline {
     this.#termRuns[0] = { term: oldest.term, firstIndex: this.#firstIndex };
   }
 
-  /** Adds the next entry; answers with the run it begins, if it does. */
+  /** Adds the next entry. Returns the new term run if the entry begins one. */
   append(entry: Pick<Entry, 'term' | 'index'>): TermRun | null {
     const expected = this.#lastIndex + 1;
     assert(entry.index === expected, `entry ${entry.index} does not follow: ${expected} is next`);
@@ -112,7 +110,7 @@ export class LogOutline {
     return run;
   }
 
-  /** A copy of the part in `[first, last]`, which later changes do not reach. */
+  /** Returns a copy of `[first, last]`, which later changes do not affect. */
   part(first: LogIndex, last: LogIndex): LogOutline {
     const start = this.#runPosition(first);
     const end = last < first ? start : this.#runPosition(last) + 1;
@@ -129,7 +127,7 @@ export class LogOutline {
     return run.term;
   }
 
-  /** Where in the runs the one is that covers a held entry. */
+  /** Finds the position of the term run that contains this entry. */
   #runPosition(index: LogIndex): number {
     assert(index >= this.firstIndex && index <= this.#lastIndex, `entry ${index} is not held`);
     let low = 0;

@@ -1,9 +1,7 @@
 import { BytesError, concatBytes } from '../base/bytes.ts';
 import { checkMasked, VarintReader } from './table-codec.ts';
 
-/**
- * LevelDB's doc/log_format.md: records are cut into fragments that never cross a border of 32 KiB.
- */
+/** LevelDB splits records into fragments that never cross a 32 KiB boundary (doc/log_format.md). */
 const logBlockLength = 32 * 1024;
 const fragmentHeaderLength = 7;
 const fragment = { full: 1, first: 2, middle: 3, last: 4 } as const;
@@ -64,7 +62,7 @@ function applyEdit(edit: VarintReader, live: Set<number>): void {
   }
 }
 
-/** Whole records of a log file; one that the file ends in the midst of was never finished. */
+/** Yields the complete records of a log file. An unfinished last record is ignored. */
 function* logRecords(bytes: Uint8Array): Generator<Uint8Array> {
   let parts: Uint8Array[] = [];
   for (let offset = 0; offset + fragmentHeaderLength <= bytes.length; ) {

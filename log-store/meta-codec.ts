@@ -29,9 +29,9 @@ import {
  */
 export const formatVersions = {
   plain: 2,
-  /** A configuration names disks, or the log is compacted. */
+  /** A configuration contains disk ids, or the log is compacted. */
   withDisks: 3,
-  /** Written by release 0.2.0: the newest batches may be in a journal only. */
+  /** Version 0.2.0 wrote this format: the newest batches may be in a journal only. */
   withJournal: 4,
   /** New entries are in segment files. */
   withSegments: 5,
@@ -41,7 +41,7 @@ export function isKnownFormat(version: number): boolean {
   return Object.values(formatVersions).some((known) => known === version);
 }
 
-/** Whose log this is; written once, when the store is made. */
+/** The node and the cluster that the log belongs to, and its format. */
 export interface Identity {
   readonly formatVersion: number;
   readonly clusterId: string;
@@ -49,8 +49,8 @@ export interface Identity {
 }
 
 /**
- * The state of the log after a batch, rewritten whole by each: whichever batch is the newest found,
- * this is true of it.
+ * The state of the log after a batch. Each batch stores all of it, so it always matches the newest
+ * batch that recovery finds.
  */
 export interface StoredState {
   /** Number of the batch, from 1; 0 before the first. */
@@ -62,24 +62,24 @@ export interface StoredState {
   readonly lastChecksum: number;
   /** Entries that LevelDB holds from here on may have been in its write-ahead log alone. */
   readonly recheckFrom: LogIndex;
-  /** Where the newest membership entries stand, ascending, at most `membershipIndexesMax`. */
+  /** The indexes of the newest membership entries, ascending; at most `membershipIndexesMax`. */
   readonly membershipIndexes: readonly LogIndex[];
 }
 
 /**
- * Two would be enough for what Raft can truncate; the store does not lean on that. Fewer may be
- * left after a truncation, but then those of the log before it are not needed either.
+ * Raft truncates at most one membership entry, so two would do, but the store does not rely on
+ * that. A truncation may leave fewer, and the older ones are not needed then either.
  */
 export const membershipIndexesMax = 8;
 
-/** What takes the place of the entries before the first one held. */
+/** The record that replaces the compacted entries. */
 export interface StoredSnapshot {
   readonly meta: SnapshotMeta;
-  /** Checksum of the record that the first one held was written behind: where the chain goes on. */
+  /** The checksum of the last compacted record, from which the chain of checksums continues. */
   readonly checksum: number;
 }
 
-/** Newest batch that was reported durable, kept outside the engine. */
+/** The newest batch that was reported durable. See `DurableMarker`. */
 export interface DurableMark {
   readonly sequence: number;
   readonly term: Term;
@@ -184,7 +184,7 @@ export function writeSnapshot(body: ByteWriter, { meta, checksum }: StoredSnapsh
   const { last, membership } = meta;
   writeInteger(writeInteger(body, last.term), last.index);
   body.u32(checksum);
-  // No configuration stands at index 0, so it can stand for "as configured".
+  // No entry has index 0, so 0 means the initial members from node.yaml.
   writeInteger(body, membership?.index ?? 0);
   if (membership !== null) body.bytes(encodeMembership(membership.membership));
 }

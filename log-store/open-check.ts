@@ -6,8 +6,8 @@ import { chainStart, type DecodedRecord } from './record-codec.ts';
 import { checkChain, type RecordReader } from './record-reader.ts';
 
 /**
- * A piece of many small records outlives V8's young generation, and the heap of a process stays as
- * large as it once was.
+ * A larger chunk of small records would outlive V8's young generation, and the heap of a process
+ * does not shrink again.
  */
 const chunkBytesMax = 256 * 1024;
 
@@ -48,7 +48,7 @@ export async function checkEntries(
   }
 }
 
-/** The newest membership entries: the state says where they stand, so nothing is searched for. */
+/** Reads the newest membership entries, at the indexes that the state lists. */
 export async function readMemberships(
   reader: RecordReader,
   state: StoredState,
@@ -69,7 +69,7 @@ export async function readMemberships(
   return found;
 }
 
-/** The chain begins where the compacted part of it ended. */
+/** Checks that the first record continues the checksum chain of the compacted entries. */
 async function checkFirst(
   reader: RecordReader,
   expected: { readonly firstIndex: LogIndex; readonly baseChecksum: number },
@@ -82,7 +82,7 @@ async function checkFirst(
   throw logStoreCorrupt({ index: firstIndex, reason });
 }
 
-/** Every record to the end, in pieces, so that memory does not grow with the log. */
+/** Checks every record up to the end, in chunks, so that memory does not grow with the log. */
 async function checkTail(
   reader: RecordReader,
   range: { readonly from: LogIndex; readonly lastIndex: LogIndex },

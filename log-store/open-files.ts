@@ -39,13 +39,10 @@ import { SegmentFiles } from './segments/segment-files.ts';
 import { type Recovered, recoverSegments } from './segments/segment-recovery.ts';
 import { checkTablesBeforeOpen } from './table-check.ts';
 
-const engineFolder = 'level';
+const engineDirectoryName = 'level';
 const markerFile = 'durable-mark';
 
-/**
- * Of the tables' blocks, so many bytes are read before the engine opens; the background check reads
- * the others.
- */
+/** This many bytes of tables are checked before LevelDB opens, and the rest in the background. */
 const tableBytesMax = 64 * 1024 * 1024;
 
 export interface OpenFilesOptions {
@@ -55,7 +52,7 @@ export interface OpenFilesOptions {
   readonly engineOptions: EngineOptions;
 }
 
-/** What a log holds when it is opened. */
+/** The log as it was found at open. */
 export interface FoundLog {
   readonly state: StoredState;
   /** Null when nothing was compacted away. */
@@ -85,9 +82,9 @@ const emptyState: StoredState = {
 };
 
 /**
- * Opens or creates the engine and the mark, replays the newest batches, and checks that they are
- * this node's and agree. The mark is created last and before the first write: a directory without
- * it never had anything reported durable, or has lost it.
+ * Opens or creates LevelDB and the durable mark, replays the newest batches, and checks that they
+ * belong to this node and are consistent. The mark is created last, before the first write. So a
+ * directory without the mark has never reported a batch durable, or has lost the file.
  */
 export async function openFiles(options: OpenFilesOptions): Promise<OpenedFiles> {
   try {
@@ -99,7 +96,7 @@ export async function openFiles(options: OpenFilesOptions): Promise<OpenedFiles>
 }
 
 async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
-  const engineDirectory = join(options.directory, engineFolder);
+  const engineDirectory = join(options.directory, engineDirectoryName);
   const markerPath = join(options.directory, markerFile);
   const hadTables = await holdsTables(engineDirectory);
   const uncheckedTables = await checkTablesBeforeOpen(engineDirectory, tableBytesMax);
@@ -107,20 +104,19 @@ async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
   let marker = existing?.marker ?? null;
   let engine: Engine | null = null;
   try {
-    // The engine would take a folder without its list of tables for a new one, and delete the
-    // tables.
+    // LevelDB would take a directory without a manifest for a new one, and delete its tables.
     const mayCreate = existing === null && !hadTables;
     engine = await openEngine(engineDirectory, { ...options.engineOptions, mayCreate });
     if (existing === null) await createIfEmpty(engine, options);
     const identity = await readIdentity(engine, options);
     const found = await readLog(engine, { ...options, identity, mark: existing?.mark ?? null });
-    const disk = await readOrNameDisk(engine, found.state);
+    const disk = await readOrCreateDiskId(engine, found.state);
     marker ??= await makeMarker(markerPath, found.state);
     const { sequence, hardState, lastIndex } = found.state;
     marker.write({ sequence, term: hardState.term, lastIndex });
     return { ...found, engine, marker, identity, disk, uncheckedTables };
   } catch (thrown) {
-    // Whatever else goes wrong, the reason of the refusal is what must be told.
+    // An error while closing must not hide the original error.
     await Promise.allSettled([marker?.close(), engine?.close()]);
     throw thrown;
   }
@@ -159,8 +155,8 @@ async function makeMarker(path: string, state: StoredState): Promise<DurableMark
   return marker;
 }
 
-/** A log that has entries and no name for its disk was written before there were any. */
-async function readOrNameDisk(engine: Engine, { lastIndex }: StoredState): Promise<Disk> {
+/** Version 0.1.0a had no disk ids, so a log that has entries but no id is not a new disk. */
+async function readOrCreateDiskId(engine: Engine, { lastIndex }: StoredState): Promise<Disk> {
   const bytes = await readKey(engine, diskKey);
   if (bytes !== undefined) {
     const disk = decodeDisk(bytes);

@@ -3,7 +3,7 @@ import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex, term } from '../raft/core/types.ts';
 
 /**
- * How an entry lies on disk, all numbers little-endian:
+ * The format of an entry on disk. All numbers are little-endian:
  *
  * ```text
  *  0  u8   version, 1          8  u64  term
@@ -13,22 +13,22 @@ import { type LogIndex, logIndex, term } from '../raft/core/types.ts';
  *                             32  payload
  * ```
  *
- * The checksum of the record before makes a chain: a record that is whole, but stands where a later
- * write should have replaced it, does not fit its neighbour.
+ * The checksums form a chain. It detects a stale record: one that is intact, but that a later
+ * write should have replaced.
  */
 const recordVersion = 1;
 const headerLength = 32;
 const checksumOffset = 28;
 const kinds = Object.values(EntryKind);
 
-/** What stands in place of a checksum before the first entry. */
+/** The "previous checksum" of the first entry. */
 export const chainStart = 0;
 
-/** A smaller payload is copied behind its header, which is cheaper than handling two pieces. */
+/** A smaller payload is copied after its header, which is cheaper than handling two buffers. */
 const copiedBytesMax = 16 * 1024;
 
 export interface EncodedRecord {
-  /** The record is these bytes in a row. A large payload is among them as it is, not as a copy. */
+  /** The record is the concatenation of these buffers. A large payload is not copied. */
   readonly pieces: readonly Uint8Array[];
   readonly checksum: number;
 }
@@ -72,9 +72,7 @@ export function recordLengthAt(bytes: Buffer, offset: number): number {
   );
 }
 
-/**
- * Reads the record that was stored for `index`; damage of any kind is an answer, with its reason.
- */
+/** Decodes the record that was stored for `index`. Damage is returned, and never thrown. */
 export function decodeRecord(bytes: Uint8Array, index: LogIndex): RecordResult {
   if (bytes.length < headerLength) {
     return damaged(`the record has ${bytes.length} bytes, its header alone has ${headerLength}`);
@@ -93,8 +91,7 @@ export function decodeRecord(bytes: Uint8Array, index: LogIndex): RecordResult {
   if (stored !== checksum) {
     return damaged(`its checksum is ${hex(checksum)}, ${hex(stored)} was stored`);
   }
-  // Past the checksum this is what some process wrote: a newer version, or a record under a wrong
-  // key.
+  // The checksum is valid, so a mismatch below means a newer version, or a misplaced record.
   if (version !== recordVersion) return damaged(`record version ${version} is unknown here`);
   const kind = kinds.find((known) => known === view.getUint8(1));
   if (kind === undefined) return damaged(`entry kind ${view.getUint8(1)} is unknown here`);
@@ -117,10 +114,7 @@ export function decodeRecord(bytes: Uint8Array, index: LogIndex): RecordResult {
   };
 }
 
-/**
- * Without the methods of Node's `Buffer`, some of which mean something else than those of
- * `Uint8Array`.
- */
+/** Returns a plain view, because some methods of `Buffer` differ from those of `Uint8Array`. */
 function plainBytes(bytes: Uint8Array, offset: number): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + offset, bytes.length - offset);
 }

@@ -17,7 +17,7 @@ export interface RecordRange {
  */
 export type RecordSource = (range: RecordRange) => AsyncIterable<readonly Uint8Array[]>;
 
-/** Reads records, and checks all that can be known of them without a second copy of the log. */
+/** Reads records, and checks them as far as is possible without a second copy of the log. */
 export class RecordReader {
   readonly #source: RecordSource;
   readonly #outline: LogOutline;
@@ -28,8 +28,8 @@ export class RecordReader {
   }
 
   /**
-   * Consecutive records: none is missing, checksums hold, each stands in its place and term and
-   * fits the one before it. Rejects with LOG_STORE_CORRUPT, naming the first that does not.
+   * Reads consecutive records, and checks the checksum, index and term of each, and its link to the
+   * previous one. Rejects with LOG_STORE_CORRUPT for the first that is missing or wrong.
    */
   async range(range: RecordRange): Promise<DecodedRecord[]> {
     // Like the source, this sees the log as it is now, whatever is written during the read.
@@ -55,7 +55,7 @@ export class RecordReader {
     }
   }
 
-  /** The checksum of one record, whole but for its term: the outline may be ahead of the disk. */
+  /** Returns a record's checksum. Its term is not checked: the outline may be ahead of the disk. */
   async checksumAt(index: LogIndex): Promise<number> {
     try {
       const range = { first: index, last: index, bytesMax: 1, countMin: 1 };
@@ -73,7 +73,7 @@ interface StoredRecord {
   readonly value: Uint8Array;
 }
 
-/** What can be checked of a record without its neighbours. */
+/** The checks that do not need the neighbouring records. */
 function checkRecord(outline: LogOutline, stored: StoredRecord): DecodedRecord {
   const record = decode(stored);
   const { index } = stored;
@@ -88,7 +88,7 @@ function checkRecord(outline: LogOutline, stored: StoredRecord): DecodedRecord {
   return record;
 }
 
-/** That `record` was written behind `previous`, and not behind an entry that this one replaced. */
+/** Checks that `record` was written after `previous`, and not after an entry that it replaced. */
 export function checkChain(previous: DecodedRecord | undefined, record: DecodedRecord): void {
   if (previous === undefined || record.previousChecksum === previous.checksum) return;
   const { index } = record.entry;

@@ -16,7 +16,7 @@ import {
   type IndexEntry,
 } from './table-codec.ts';
 
-/** Neighbouring blocks are read together, so many bytes at once. */
+/** Adjacent blocks are read together, up to this size. */
 const readBytesMax = 1024 * 1024;
 const entryKeyLength = 9;
 
@@ -26,9 +26,9 @@ interface TableFault {
 }
 
 /**
- * Checks the tables of an engine that is not open yet: the ends and indexes of all, and the blocks
- * of the newest, up to `blockBytesMax`. Rejects with LOG_STORE_CORRUPT; answers with the tables
- * whose blocks were not read.
+ * Checks LevelDB's tables before it opens: the footers and indexes of all, and the blocks of the
+ * newest, up to `blockBytesMax`. Returns the tables whose blocks were not read, or rejects with
+ * LOG_STORE_CORRUPT.
  */
 export async function checkTablesBeforeOpen(
   directory: string,
@@ -44,10 +44,7 @@ export async function checkTablesBeforeOpen(
   return unread;
 }
 
-/**
- * Checks one table, which may be gone: its content was merged into another then. Answers with its
- * length.
- */
+/** Checks one table, and returns its size: 0 if LevelDB has merged it into another meanwhile. */
 export async function checkTable(
   path: string,
   options: { readonly withBlocks: boolean },
@@ -67,7 +64,7 @@ export async function checkTable(
   }
 }
 
-/** Newest first: they hold the end of the log. */
+/** Lists the tables, newest first, because the newest hold the end of the log. */
 async function tablesOf(directory: string): Promise<string[]> {
   const names = await readdir(directory).catch((thrown: unknown) => {
     if (codeOf(thrown) === 'ENOENT') return [];
@@ -80,8 +77,8 @@ async function tablesOf(directory: string): Promise<string[]> {
 }
 
 /**
- * Whether the engine counts the table in. One that a killed process left half written is not, and
- * may look like anything.
+ * Whether LevelDB's manifest lists the table. A table that a killed process left half written is
+ * not listed, and may contain anything.
  */
 async function isLive(path: string): Promise<boolean> {
   const directory = dirname(path);
@@ -90,7 +87,7 @@ async function isLive(path: string): Promise<boolean> {
     const manifest = await readFile(join(directory, basename(current.trim())));
     return decodeLiveTables(manifest).has(tableNumber(basename(path)));
   } catch (thrown) {
-    // Then nobody can say that it is not.
+    // Without a readable manifest, assume that the table is in use.
     if (thrown instanceof BytesError || codeOf(thrown) === 'ENOENT') return true;
     throw thrown;
   }
@@ -135,7 +132,7 @@ async function findBlockFault(
   return null;
 }
 
-/** As many blocks from `start` on as lie side by side and are worth one read. */
+/** Returns the adjacent blocks from `start` on that fit into one read. */
 function neighbours(entries: readonly IndexEntry[], start: number): IndexEntry[] {
   const run: IndexEntry[] = [];
   let bytes = 0;
@@ -176,10 +173,7 @@ function endOf(block: BlockHandle): number {
   return block.offset + block.length + blockTrailerLength;
 }
 
-/**
- * The first entry that a damaged block can hold, else the last one, as far as the keys at its
- * borders tell.
- */
+/** The first entry that a damaged block can hold, or else the last, according to the index keys. */
 function faultIndex(
   before: IndexEntry | undefined,
   damaged: IndexEntry | undefined,
@@ -189,7 +183,7 @@ function faultIndex(
   return lastBefore === null ? last : logIndex(lastBefore + 1);
 }
 
-/** The engine's keys are ours with a trailer of its own. */
+/** LevelDB's internal keys are our keys with a trailer. */
 function keyIndex(key: Uint8Array): LogIndex | null {
   return key.length < entryKeyLength ? null : entryKeyIndex(key.subarray(0, entryKeyLength));
 }

@@ -2,18 +2,18 @@ import { BytesError } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 
 /**
- * As much of LevelDB's file formats as a check needs that does not go through the engine: the
- * engine believes the blocks of its tables, and a damaged key in one ends the process inside native
- * code instead of with an error. Sources: LevelDB's doc/table_format.md and doc/log_format.md.
+ * Decodes enough of LevelDB's file formats to check tables without LevelDB. It trusts the blocks of
+ * its tables, and a damaged key crashes the process in native code instead of causing an error.
+ * Sources: LevelDB's doc/table_format.md and doc/log_format.md.
  */
 export const footerLength = 48;
-/** Behind each block: one byte of compression, four of checksum. */
+/** Each block is followed by one byte for the compression type, and a 4-byte checksum. */
 export const blockTrailerLength = 5;
 const checksumLength = 4;
 const magic = [0x57, 0xfb, 0x80, 0x8b, 0x24, 0x75, 0x47, 0xdb];
 const maskDelta = 0xa282ead8;
 
-/** Where a block lies in its table; its trailer follows. */
+/** The position of a block in its table, without its trailer. */
 export interface BlockHandle {
   readonly offset: number;
   readonly length: number;
@@ -25,10 +25,7 @@ export interface IndexEntry {
   readonly block: BlockHandle;
 }
 
-/**
- * Reads LevelDB's variable-length integers and the slices they lead. Throws `BytesError` past the
- * end.
- */
+/** Reads LevelDB's varints and length-prefixed slices. Throws `BytesError` past the end. */
 export class VarintReader {
   readonly #bytes: Uint8Array;
   #offset = 0;
@@ -100,7 +97,7 @@ export function decodeIndex(block: Uint8Array): IndexEntry[] {
   return entries;
 }
 
-/** Checks a block with its trailer; answers with its content. */
+/** Checks a block against its trailer, and returns its content. */
 export function checkBlock(bytes: Uint8Array): Uint8Array {
   const checked = bytes.subarray(0, bytes.length - checksumLength);
   checkMasked(checked, bytes.subarray(bytes.length - checksumLength));

@@ -11,9 +11,9 @@ export interface WritePlan {
   /** Null unless the batch compacts the log. */
   readonly snapshot: StoredSnapshot | null;
   readonly entries: readonly Entry[];
-  /** For each entry, the pieces of its record. */
+  /** For each entry, the buffers of its record. */
   readonly records: readonly (readonly Uint8Array[])[];
-  /** What is true once the batch is durable. */
+  /** The state of the log once the batch is durable. */
   readonly state: StoredState;
 }
 

@@ -15,10 +15,7 @@ import type { RaftObserver } from './raft-observer.ts';
 import type { Transport } from './transport.ts';
 import { WriteQueue } from './write-queue.ts';
 
-/**
- * Effects that are answers to callers, news or orders for the node: all but those of the log and of
- * messages.
- */
+/** The effects that `RaftNode` handles itself: all except log writes and plain messages. */
 export type Notice = Exclude<Effect, { readonly kind: 'persist' | 'send' | 'send-entries' }>;
 
 export interface EffectRunnerOptions {
@@ -45,7 +42,7 @@ interface WaitingSend {
   readonly after: number;
 }
 
-/** Twice what two configurations can name. What is forgotten is made again when it is needed. */
+/** Twice the members of a joint configuration. An evicted outbox is created again when needed. */
 const outboxesMax = 4 * membersMax;
 
 /**
@@ -61,10 +58,7 @@ export class EffectRunner {
   readonly #cache: EntryCache;
   readonly #writes: WriteQueue;
   readonly #outboxes = new Map<NodeId, PeerOutbox>();
-  /**
-   * In the order of the effects; a vote waits behind an earlier answer even if its own write is
-   * older.
-   */
+  /** Sent in the order of the effects, even if a later message waits for an older write. */
   #waitingSends: WaitingSend[] = [];
   #isStopped = false;
 
@@ -85,10 +79,7 @@ export class EffectRunner {
     return this.#writes.inFlightSinceMs;
   }
 
-  /**
-   * The effects of one turn. Their writes are merged; the write begins after the last of them was
-   * looked at.
-   */
+  /** Executes the effects of one turn. Their writes are merged, and begin after the last effect. */
   run(effects: readonly Effect[]): void {
     this.#observe(effects);
     for (const effect of effects) {
@@ -127,7 +118,7 @@ export class EffectRunner {
     for (const outbox of this.#outboxes.values()) outbox.stop();
   }
 
-  /** Before anything is carried out: how long that takes is no part of how long the quorum took. */
+  /** Runs before the effects, so that their duration does not count as commit latency. */
   #observe(effects: readonly Effect[]): void {
     const { observer } = this.#options;
     if (observer === undefined) return;
@@ -171,7 +162,7 @@ export class EffectRunner {
   #persist(effect: PersistEffect): void {
     if (effect.truncateFrom !== null) {
       this.#cache.truncateFrom(effect.truncateFrom);
-      this.#forgetClaims(effect.truncateFrom);
+      this.#dropAcknowledgements(effect.truncateFrom);
     }
     if (effect.snapshot !== null) this.#cache.compactTo(effect.snapshot.last.index);
     this.#cache.append(effect.entries);
@@ -179,10 +170,10 @@ export class EffectRunner {
   }
 
   /**
-   * Answers that wait, and say that the entry is held: now it is not. Where writes are merged it
-   * never comes to the disk, so the end of the write they wait for would make them no truer.
+   * Drops waiting acknowledgements of entries that are now truncated. If the writes are merged,
+   * those entries never reach the disk.
    */
-  #forgetClaims(from: LogIndex): void {
+  #dropAcknowledgements(from: LogIndex): void {
     this.#waitingSends = this.#waitingSends.filter(({ message }) => {
       if (message.kind !== 'append-response' || message.result.kind !== 'matched') return true;
       return message.result.matchIndex < from;
@@ -227,9 +218,7 @@ export class EffectRunner {
     return outbox;
   }
 
-  /**
-   * Members are fewer than the maximum; strangers that were answered may be many over the years.
-   */
+  /** Evicts the oldest outbox. Over the years a node may respond to many non-members. */
   #forgetOutbox(): void {
     const [oldest] = this.#outboxes;
     if (oldest === undefined || this.#outboxes.size < outboxesMax) return;

@@ -12,10 +12,9 @@ const smallBytesMax = 64 * 1024;
 const largeWeight = 5;
 
 /**
- * The newest entries of the log, so that sending and applying rarely read the store. Bounded by
- * bytes, with one exception: entries that are not yet durable stay, since nobody else could answer
- * for them. Those are bounded by the core (what a leader may have uncommitted, what a follower may
- * be sent in one window).
+ * The newest entries of the log, so that sending and applying rarely read the store. The size is
+ * limited, but entries that are not yet durable always stay, because the store cannot supply them.
+ * The core bounds those, by its limits on uncommitted and unacknowledged bytes.
  *
  * Invariant: holds one unbroken range that ends at the newest entry appended.
  */
@@ -46,10 +45,7 @@ export class EntryCache {
     return this.length === 0 ? null : this.#firstIndex;
   }
 
-  /**
-   * Consecutive entries behind the newest held. An entry of a payload's buffer must not be changed
-   * afterwards.
-   */
+  /** The entries must follow the newest cached one. Their payloads must not change afterwards. */
   append(entries: readonly Entry[]): void {
     const [first] = entries;
     if (first === undefined) return;
@@ -75,7 +71,7 @@ export class EntryCache {
     this.#durableIndex = Math.min(this.#durableIndex, index - 1);
   }
 
-  /** Forgets entries up to `index`, durable or not: the log begins behind it. */
+  /** Forgets the entries up to `index`, durable or not, because the log now begins after it. */
   compactTo(index: LogIndex): void {
     while (this.length > 0 && this.#firstIndex <= index) this.#dropOldest();
     this.#tidy();
@@ -131,7 +127,7 @@ export class EntryCache {
 
   #tidy(): void {
     if (this.length === 0) this.#clear();
-    // Copying only once half is waste keeps the cost per entry constant.
+    // Copying only when half of the array is unused keeps the cost per entry constant.
     else if (this.#head * 2 >= this.#entries.length) {
       this.#entries = this.#entries.slice(this.#head);
       this.#head = 0;

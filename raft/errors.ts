@@ -30,7 +30,7 @@ export class TransferringError extends OperationalError {
   }
 }
 
-/** A maximum of what may wait is reached. Nothing was appended or begun. */
+/** Too many proposals or reads are pending. Nothing was appended or begun. */
 export class TooManyInFlightError extends OperationalError {
   override readonly name = 'TooManyInFlightError';
 
@@ -52,21 +52,21 @@ export class TransferAbortedError extends OperationalError {
   }
 }
 
-/** The members were not changed. `reason` says what stands against it; nothing was appended. */
+/** A membership change was refused for `reason`. Nothing was appended. */
 export class MembershipRefusedError extends OperationalError {
   override readonly name = 'MembershipRefusedError';
   readonly reason: MembershipRejection;
 
   constructor(reason: MembershipRejection, detail: string) {
     super('RAFT_MEMBERSHIP_REFUSED', `the members were not changed: ${detail}`, {
-      retryable: passingReasons.includes(reason),
+      retryable: transientReasons.includes(reason),
     });
     this.reason = reason;
   }
 }
 
-/** What ends without anybody doing anything about it. */
-const passingReasons: readonly MembershipRejection[] = [
+/** The refusals that clear by themselves. */
+const transientReasons: readonly MembershipRejection[] = [
   'not-ready',
   'change-in-progress',
   'not-caught-up',
@@ -74,8 +74,8 @@ const passingReasons: readonly MembershipRejection[] = [
 ];
 
 /**
- * Leadership was lost during a change of members: it may come about, or never have been. The status
- * of the leader tells.
+ * Leadership was lost during a membership change, which may or may not take effect. The new
+ * leader's status shows which.
  */
 export class MembershipUnsettledError extends OperationalError {
   override readonly name = 'MembershipUnsettledError';
@@ -137,8 +137,8 @@ export class SnapshotFetchError extends OperationalError {
 }
 
 /**
- * What keeps snapshots hangs, and may still put a state in place at any later time: only a new
- * process knows where it stands.
+ * The snapshot store hangs, and may still install its data at any later time. Only a restart gives
+ * a known state.
  */
 export function snapshotStuck(stalledMs: number): FatalError {
   return new FatalError(
@@ -147,7 +147,7 @@ export function snapshotStuck(stalledMs: number): FatalError {
   );
 }
 
-/** What the caller of `propose` is told when the machine says no. */
+/** The error for a rejected proposal. */
 export function proposalError(rejection: {
   readonly reason: ProposalRejection;
   readonly leaderId: NodeId | null;

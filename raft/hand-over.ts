@@ -9,7 +9,7 @@ import type { RaftStatus } from './raft-api.ts';
 export interface HandOverOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** How long an abdicating leader waits for a successor before it falls silent. */
+  /** How long an abdicating leader waits for a successor before it steps down. */
   readonly abdicationMsMax: number;
   readonly status: () => RaftStatus;
   readonly onInput: (input: Input) => void;
@@ -25,14 +25,14 @@ interface AskedTransfer {
 }
 
 /**
- * Gives leadership away: to a chosen node while a caller waits, or to whoever is best, at once. One
- * at a time; the machine also begins some by itself, as a witness or for the sake of a better
- * applied node, and ends of those are nobody's answer.
+ * The callers' side of leadership transfers: `transfer` waits for the outcome, and `abdicate` gives
+ * up leadership in any case. One transfer runs at a time. The state machine also begins some by
+ * itself, on a witness or because of apply lag, and those have no caller.
  */
 export class HandOver {
   readonly #options: HandOverOptions;
   #nextTransferId = 1;
-  /** What the machine was asked for from here, until it has said how that ended. */
+  /** The requested transfer whose end the state machine has not reported yet. */
   #asked: AskedTransfer | null = null;
   /** Settles once a transfer has ended and no other is under way. */
   #over: PromiseWithResolvers<void> = Promise.withResolvers<void>();
@@ -64,10 +64,7 @@ export class HandOver {
     this.#over = Promise.withResolvers<void>();
   }
 
-  /**
-   * Joins a transfer under way, whoever began it; wherever it goes, this node is no leader when the
-   * deadline has passed.
-   */
+  /** Begins a transfer or joins the current one, and steps down if it fails or takes too long. */
   abdicate(reason: string): void {
     const { clock, logger, status, onInput, abdicationMsMax, signal } = this.#options;
     const { role, term } = status();
@@ -75,15 +72,15 @@ export class HandOver {
     logger.warn('abdicating', { reason, term });
     const over = this.#over.promise;
     if (!this.#isUnderWay) this.#begin(null);
-    const fallSilent = (): void => {
+    const stepDown = (): void => {
       const now = status();
       if (now.role === 'leader' && now.term === term) onInput({ kind: 'step-down' });
     };
     const deadline = clock.delay(abdicationMsMax, { signal });
-    Promise.race([over, deadline]).then(fallSilent, fallSilent);
+    Promise.race([over, deadline]).then(stepDown, stepDown);
   }
 
-  /** The node ends: whoever waits is told. */
+  /** Rejects the waiting caller when the node closes. */
   end(error: Error): void {
     this.#asked?.ended.reject(error);
     this.#asked = null;
@@ -95,7 +92,7 @@ export class HandOver {
 
   #begin(target: NodeId | null): PromiseWithResolvers<void> {
     const ended = Promise.withResolvers<void>();
-    // Somebody may only want the hand-over, not its outcome.
+    // `abdicate` does not wait for the outcome.
     ended.promise.catch(() => undefined);
     const transferId = this.#nextTransferId;
     this.#nextTransferId += 1;

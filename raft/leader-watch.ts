@@ -20,8 +20,8 @@ export interface LeaderWatchOptions {
 }
 
 /**
- * What the machine cannot see, because it counts ticks and knows no disk: a log that hangs, a
- * process that was stopped.
+ * Makes a leader step down for two faults that the state machine cannot see, because it only counts
+ * ticks: a log write that hangs, and a paused process.
  */
 export class LeaderWatch {
   readonly #options: LeaderWatchOptions;
@@ -31,10 +31,10 @@ export class LeaderWatch {
   }
 
   /**
-   * A leader that cannot write must not go on leading, however well its heartbeats travel (HAZARDS
-   * R11). Its successor needs nothing from this disk: what committed is on a majority, and that
-   * need not include this node. Two election timeouts, because a busy disk may take hundreds of
-   * milliseconds over a large batch, and a successor's is often no better.
+   * A leader that cannot write must abdicate, even if its heartbeats arrive (HAZARDS R11). Its
+   * successor needs nothing from this disk, because committed entries are on a majority. The limit
+   * is two election timeouts: a busy disk may take hundreds of milliseconds for a large batch, and
+   * the successor's disk is often no faster.
    */
   tick(): void {
     const sinceMs = this.#options.writeInFlightSinceMs();
@@ -46,9 +46,9 @@ export class LeaderWatch {
   }
 
   /**
-   * After a pause longer than the shortest election timeout another leader may exist. Reads are
-   * safe already, since each waits for a round begun after it; but a leader that cannot get one now
-   * should not wait for its next check of the quorum to say so.
+   * After a pause longer than the minimum election timeout, another leader may exist. Reads are
+   * safe anyway, because each waits for a new quorum round. But a leader that cannot complete a
+   * round now steps down without waiting for its next quorum check.
    */
   stalled(stalledMs: number): void {
     const { clock, logger, electionMsMin, status, onInput, signal } = this.#options;

@@ -1,14 +1,11 @@
-/**
- * Rounds sent and not yet confirmed that are remembered; one more than that is not needed to stay
- * safe.
- */
+/** The limit on remembered unconfirmed rounds. Forgetting a round only shortens the lease. */
 const roundsMax = 1024;
 
 /**
- * How long the lease of a confirmed round lasts, in milliseconds. Whoever echoed the round refuses
- * its vote for at least `electionTicksMin` ticks after it heard of it. The first of these may come
- * at once (-1), and the ticker may put the next up to half a tick closer than its interval (-1,
- * rounded up). `driftBound` covers clocks of different rate (Raft thesis §6.4.1).
+ * How long the lease of a confirmed round lasts. A follower that echoed the round refuses its vote
+ * for at least `electionTicksMin` ticks. Two ticks are subtracted: the first may come at once, and
+ * the ticker may deliver another up to half an interval early. `driftBound` covers clocks that run
+ * at different rates (Raft thesis §6.4.1).
  */
 export function leaseDurationMs(options: {
   readonly electionTicksMin: number;
@@ -20,13 +17,13 @@ export function leaseDurationMs(options: {
 }
 
 /**
- * The leader's lease (Raft thesis §6.4.1): counted from the moment the oldest message of a round
- * was given to the transport, once a majority has echoed that round. Knows neither role nor term:
- * the node voids it whenever either may have changed.
+ * The leader's lease (Raft thesis §6.4.1). Once a majority has echoed a round, the lease counts
+ * from when the round's first message was given to the transport. The node must call `reset`
+ * whenever its role or its term may have changed.
  */
 export class LeaderLease {
   readonly #durationMs: number;
-  /** Ascending by round: what was sent when. */
+  /** The time at which each round was sent, in ascending order. */
   #sent: { readonly round: number; readonly atMs: number }[] = [];
   #untilMs = 0;
 
@@ -49,8 +46,8 @@ export class LeaderLease {
 
   /** A majority echoed `round`, hence every round before it. */
   confirmed(round: number): void {
-    const behind = this.#sent.findIndex((sent) => sent.round > round);
-    const count = behind === -1 ? this.#sent.length : behind;
+    const firstLater = this.#sent.findIndex((sent) => sent.round > round);
+    const count = firstLater === -1 ? this.#sent.length : firstLater;
     const newest = this.#sent[count - 1];
     if (newest === undefined) return;
     this.#untilMs = Math.max(this.#untilMs, newest.atMs + this.#durationMs);
@@ -58,7 +55,7 @@ export class LeaderLease {
     this.#sent.splice(0, count - 1);
   }
 
-  /** The term or the role changed: rounds count anew. */
+  /** Ends the lease after a change of term or role, when round numbers restart. */
   reset(): void {
     this.#sent = [];
     this.#untilMs = 0;

@@ -2,18 +2,16 @@ import type { Entry } from './core/entry.ts';
 import type { SnapshotMeta } from './core/snapshot.ts';
 import type { HardState, LogIndex, Term } from './core/types.ts';
 
-/** What a store holds when it is opened, without any payload. */
+/** The state of a store at open, without payloads. */
 export interface LogStoreState {
   readonly hardState: HardState;
-  /** What takes the place of the entries before `firstIndex`; null when nothing was compacted. */
+  /** Describes the compacted entries before `firstIndex`; null if there are none. */
   readonly snapshot: SnapshotMeta | null;
-  /** Oldest entry still held, right behind `snapshot.last`; 1 when nothing was compacted. */
+  /** The oldest entry in the log, right after `snapshot.last`; 1 if nothing was compacted. */
   readonly firstIndex: LogIndex;
   /** Newest entry held; `firstIndex - 1` when empty. */
   readonly lastIndex: LogIndex;
-  /**
-   * First index of each term held, ascending: answers "which term at this index?" without a read.
-   */
+  /** The first index of each term, ascending. It gives the term of an index without a read. */
   readonly termRuns: readonly { readonly term: Term; readonly firstIndex: LogIndex }[];
   /**
    * The newest membership entries held, ascending: at least the last two, or all there are. Found
@@ -28,12 +26,11 @@ export interface LogBatch {
   /** Entries from here on are removed first. */
   readonly truncateFrom: LogIndex | null;
   /**
-   * Then entries up to `snapshot.last.index` are removed, and this is kept in their place. A log
-   * that ends before is empty then, and goes on behind it. From the return of `write` on, a read of
-   * such an entry is refused.
+   * Then this replaces the entries up to `snapshot.last.index`. A shorter log becomes empty, and
+   * continues after that index. Reads of those entries are refused as soon as `write` returns.
    */
   readonly snapshot: SnapshotMeta | null;
-  /** Consecutive; the first follows directly behind what is left after all that. */
+  /** Appended last. They are consecutive, and directly follow the remaining log. */
   readonly entries: readonly Entry[];
 }
 
@@ -45,10 +42,7 @@ export interface LogBatch {
 export interface LogStore {
   /** The state found at open, checked for continuity. */
   readonly opened: LogStoreState;
-  /**
-   * Settles when the batch is durable. Each call pays for a sync of its own: whoever has more to
-   * write merges it.
-   */
+  /** Settles when the batch is durable. Each call costs one sync, so callers merge batches. */
   write(batch: LogBatch): Promise<void>;
   /**
    * Entries in `[first, last]`, ascending and without a hole, cut after at least one entry once

@@ -15,7 +15,7 @@ export class MembershipCallers {
   readonly #waiting = new Map<number, PromiseWithResolvers<LogIndex>>();
   #newestId = 0;
 
-  /** The caller's promise, and the id to tell the machine of. */
+  /** Returns the caller's promise, and the id for the `change-membership` input. */
   join(): { readonly promise: Promise<LogIndex>; readonly changeId: number } {
     const caller = Promise.withResolvers<LogIndex>();
     this.#newestId += 1;

@@ -1,14 +1,14 @@
 import type { LogBatch } from './log-store.ts';
 
 /**
- * One batch that leaves the log as `first` and then `second` would. Group commit rests on it:
- * whatever waits while a write is in flight shares the next sync. `second` removes nothing that
- * lies before the end of what `first` leaves, by contract.
+ * Returns one batch with the effect of `first` followed by `second`. Group commit uses it, so that
+ * all batches that wait during a write share the next sync. `second` must be valid for the log that
+ * `first` leaves.
  */
 export function mergeBatches(first: LogBatch, second: LogBatch): LogBatch {
   const cut = second.truncateFrom ?? Infinity;
   const compacted = second.snapshot?.last.index ?? 0;
-  // Entries stand behind the snapshot of their batch, so those that it covers must go.
+  // A batch's entries come after its snapshot, so drop those that the snapshot covers.
   const isCut = first.entries.some(({ index }) => index >= cut || index <= compacted);
   const kept = isCut
     ? first.entries.filter(({ index }) => index < cut && index > compacted)
@@ -26,8 +26,7 @@ function mergedTruncation(first: LogBatch, second: LogBatch): LogBatch['truncate
   if (first.truncateFrom !== null) {
     return first.truncateFrom < second.truncateFrom ? first.truncateFrom : second.truncateFrom;
   }
-  // Only what `first` itself appended is removed: the store never sees it, so it has nothing to
-  // remove.
+  // If only entries of `first` are truncated, the store never gets them, and removes nothing.
   const firstAppended = first.entries[0]?.index;
   if (firstAppended !== undefined && second.truncateFrom >= firstAppended) return null;
   return second.truncateFrom;

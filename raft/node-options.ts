@@ -22,8 +22,8 @@ export interface RaftNodeOptions {
    */
   readonly onFatal: (error: unknown) => void;
   /**
-   * Without it this node offers no snapshot and installs none, so its log cannot be compacted
-   * unless the node has no state.
+   * Without it the node neither offers nor installs snapshots, so it may compact its log only if it
+   * has no database.
    */
   readonly snapshots?: SnapshotStore;
   /** Length of a tick; equal on all nodes. */

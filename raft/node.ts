@@ -41,8 +41,8 @@ const defaultCacheBytesMax = 12 * 1024 * 1024;
 type Lifecycle = 'new' | 'open' | 'closed';
 
 /**
- * One Raft member: the machine, connected to its log, its peers and a clock. `TurnLoop` steps the
- * machine, `EffectRunner` carries out the effects, and listeners hear of changes after each turn.
+ * One Raft member: the state machine, connected to its log, its peers and a clock. `TurnLoop` steps
+ * the machine, `EffectRunner` executes the effects, and listeners are called after each turn.
  */
 export class RaftNode implements Raft {
   readonly #options: RaftNodeOptions;
@@ -111,7 +111,10 @@ export class RaftNode implements Raft {
       onPeer: (peer, state) => this.#onPeer(peer, state),
     });
     if (this.#isOver) return;
-    this.#tellMembers(this.#machine.status.membershipIndex, this.#machine.status.membership);
+    this.#updateTransportMembers(
+      this.#machine.status.membershipIndex,
+      this.#machine.status.membership,
+    );
     this.#ticker.start();
     this.#loop.wake();
   }
@@ -360,10 +363,10 @@ export class RaftNode implements Raft {
       members: membership.incoming.map(({ id, kind }) => `${id} ${kind}`),
       ...(isJoint(membership) && { leaving: membership.outgoing.map(({ id }) => id) }),
     });
-    this.#tellMembers(index, membership);
+    this.#updateTransportMembers(index, membership);
   }
 
-  #tellMembers(index: LogIndex, membership: Membership): void {
+  #updateTransportMembers(index: LogIndex, membership: Membership): void {
     const { config, transport } = this.#options;
     const others = allMembers(membership).filter(({ id }) => id !== config.self);
     transport.setMembers(others, index);

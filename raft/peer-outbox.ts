@@ -5,7 +5,7 @@ import type { Message } from './core/messages.ts';
 import type { EntryId, NodeId } from './core/types.ts';
 import { logIndex } from './core/types.ts';
 
-/** What may wait behind a read of the log for one peer: a window of appends and some heartbeats. */
+/** The limit on messages that wait for a log read: a window of appends, and some heartbeats. */
 const lengthMax = 512;
 
 export interface PeerOutboxOptions {
@@ -35,9 +35,9 @@ type Item =
   | { readonly kind: 'entries'; readonly effect: SendEntriesEffect };
 
 /**
- * What goes to one peer, in the order of the effects, although the entries of some must be read
- * first. Order is not needed for safety, but a heartbeat that overtakes the append it speaks of
- * looks like a hole to the follower.
+ * Sends the messages for one peer in the order of the effects, even when some must wait for a log
+ * read. Safety does not need the order, but a heartbeat that overtakes an append looks like a gap
+ * to the follower.
  */
 export class PeerOutbox {
   readonly #options: PeerOutboxOptions;
@@ -49,7 +49,7 @@ export class PeerOutbox {
     this.#options = options;
   }
 
-  /** Dropped when too much waits behind a slow read: Raft sends again. */
+  /** The message is dropped if too many wait for a slow read. Raft sends it again. */
   send(message: Message): void {
     if (!this.#isLoading) this.#options.send(message);
     else this.#queue.push({ kind: 'message', message });
@@ -74,15 +74,15 @@ export class PeerOutbox {
     }
   }
 
-  /** Sends what is in memory; goes on behind a read when that is not all. */
+  /** Sends the cached entries, and continues after a log read if any are not cached. */
   #transmit(effect: SendEntriesEffect, after: EntryId): void {
     let previous = after;
     while (previous.index < effect.lastIndex) {
       if (!this.#options.isCurrent(effect)) return;
-      const range = this.#rangeBehind(previous, effect);
+      const range = this.#rangeAfter(previous, effect);
       const entries = this.#options.cached(range);
       if (entries === null) {
-        this.#loadThenGoOn(effect, previous, range);
+        this.#loadAndContinue(effect, previous, range);
         return;
       }
       const sentUpTo = this.#sendAppend(effect, previous, entries);
@@ -91,7 +91,7 @@ export class PeerOutbox {
     }
   }
 
-  #loadThenGoOn(effect: SendEntriesEffect, previous: EntryId, range: EntryRange): void {
+  #loadAndContinue(effect: SendEntriesEffect, previous: EntryId, range: EntryRange): void {
     this.#isLoading = true;
     this.#options.load(range).then(
       (entries) => {
@@ -106,15 +106,14 @@ export class PeerOutbox {
       (error: unknown) => {
         this.#isLoading = false;
         if (this.#isStopped) return;
-        // A log that is cut while it is read may give anything; whoever no longer leads has nothing
-        // to send.
+        // A read may fail because the log was truncated. A former leader has nothing to send.
         if (this.#options.isCurrent(effect)) this.#options.onFailed(error);
         this.#pump();
       },
     );
   }
 
-  /** The newest entry sent; null when what was loaded is not what the effect spoke of. */
+  /** Returns the newest entry sent, or null if the loaded entries do not match the effect. */
   #sendAppend(
     effect: SendEntriesEffect,
     previous: EntryId,
@@ -134,7 +133,7 @@ export class PeerOutbox {
     return { term: last.term, index: last.index };
   }
 
-  #rangeBehind(previous: EntryId, effect: SendEntriesEffect): EntryRange {
+  #rangeAfter(previous: EntryId, effect: SendEntriesEffect): EntryRange {
     return {
       first: logIndex(previous.index + 1),
       last: effect.lastIndex,

@@ -7,7 +7,7 @@ import type { LogIndex, NodeId, Term } from './core/types.ts';
 
 /** One peer as this node sees it. */
 export interface PeerStatus extends PeerProgress {
-  /** Whether a connection to it is open: only the shell knows. */
+  /** Whether the outgoing connection to the peer is open. */
   readonly isConnected: boolean;
 }
 
@@ -16,10 +16,7 @@ export interface RaftStatus extends MemberView {
   readonly peers: readonly PeerStatus[];
 }
 
-/**
- * Where proposed payloads stand: `firstIndex`, `firstIndex + 1`, … in `term`. They commit, or the
- * term ends.
- */
+/** The entries that a proposal was appended as. Either they commit, or the term ends. */
 export interface ProposalReceipt {
   readonly term: Term;
   readonly firstIndex: LogIndex;
@@ -33,11 +30,11 @@ export interface ProposalReceipt {
 export interface Raft {
   readonly status: RaftStatus;
   /**
-   * Appends payloads, all or none, and answers at once; what is proposed commits in this order. The
-   * caller learns of the commit from `status.commitIndex` while `status.term` is still the
-   * receipt's term. Throws RAFT_NOT_LEADER, RAFT_TRANSFERRING, RAFT_TOO_MANY_IN_FLIGHT: then
-   * nothing was appended. With `hasMore` the next proposal of this term gets the very next index,
-   * and changes of members wait for it.
+   * Appends all payloads or none, and returns at once. Proposals commit in order. An entry is
+   * committed when `status.commitIndex` reaches it while `status.term` is still the receipt's term.
+   * Throws RAFT_NOT_LEADER, RAFT_TRANSFERRING or RAFT_TOO_MANY_IN_FLIGHT, with nothing appended.
+   * With `hasMore`, the next proposal of this term gets the very next index, and membership changes
+   * wait for it.
    */
   propose(payloads: readonly Uint8Array[], options?: Pick<Proposal, 'hasMore'>): ProposalReceipt;
   /**
@@ -64,25 +61,22 @@ export interface Raft {
    */
   transferLeadership(target: NodeId | null): Promise<void>;
   /**
-   * Moves to members that differ by all of these changes at once, by joint consensus (Raft thesis
-   * §4.3); settles with the index of the final configuration once that is committed. Nobody becomes
-   * a voter but a learner that is caught up: add a node as a learner with a `promotion`, and the
-   * leader makes it a voter by itself. A leader that removes itself hands on and follows. Rejects
-   * RAFT_NOT_LEADER, RAFT_TRANSFERRING, RAFT_MEMBERSHIP_REFUSED (nothing was appended; `reason`
-   * says why), RAFT_MEMBERSHIP_UNSETTLED (leadership was lost meanwhile), RAFT_SHUTTING_DOWN.
+   * Applies all these changes at once, by joint consensus (Raft thesis §4.3). Resolves with the
+   * index of the final configuration once that is committed. Only a learner that has caught up can
+   * become a voter: add a node as a learner with a `promotion`, and the leader promotes it. A
+   * leader that removes itself transfers leadership. Rejects with RAFT_NOT_LEADER,
+   * RAFT_TRANSFERRING, RAFT_MEMBERSHIP_REFUSED (nothing was appended), RAFT_MEMBERSHIP_UNSETTLED
+   * (leadership was lost meanwhile) or RAFT_SHUTTING_DOWN.
    */
   changeMembership(changes: readonly MemberChange[]): Promise<LogIndex>;
-  /**
-   * Gives leadership up at once: to the best applied follower by TimeoutNow if there is one, else
-   * by silence.
-   */
+  /** Transfers leadership to the follower that has applied the most, or else just steps down. */
   abdicate(reason: string): void;
   /**
-   * The newest entry in effect on the local MySQL; goes back when its server was rebuilt.
+   * Reports the newest entry that the local MySQL has applied, which decreases after a rebuild.
    * `isLagging` says that the rest of the log takes seconds to apply, however few its entries are.
    */
   setApplied(index: LogIndex, options?: { readonly isLagging: boolean }): void;
-  /** A node that is not electable leads only when no other was elected for long, and hands on. */
+  /** An unelectable node leads only as a last resort, and then transfers leadership. */
   setElectable(isElectable: boolean): void;
   /**
    * Whether the local MySQL runs. While it does not, this node waits longer before it campaigns, as
@@ -90,20 +84,14 @@ export interface Raft {
    */
   setServerUp(isServerUp: boolean): void;
   /**
-   * Drops entries up to `upTo` from the log of this node, or as far as they are applied and durable
-   * here. The caller answers for the applied state to be durable, and for nobody else needing the
-   * entries without a snapshot at hand.
+   * Drops this node's entries up to `upTo`, but only those that are applied and durable here. The
+   * caller must ensure that the applied data is durable, and that a node that needs the entries can
+   * get a snapshot.
    */
   compact(upTo: LogIndex): void;
-  /**
-   * What a snapshot of the state at `index`, an applied entry, is to be filed under; null for any
-   * other index.
-   */
+  /** The metadata for a snapshot at `index`; null unless that entry is applied. */
   describeSnapshot(index: LogIndex): SnapshotMeta | null;
-  /**
-   * Committed or not, entries in `[first, last]`, as `LogStore.read`, from memory where they are
-   * recent.
-   */
+  /** Like `LogStore.read`, but with a cache. The entries need not be committed. */
   read(range: {
     readonly first: LogIndex;
     readonly last: LogIndex;

@@ -1,11 +1,8 @@
 import type { LogIndex } from './core/types.ts';
 
-/**
- * Told, in the moment it happens, what the status says a little later and durations that it does
- * not have. Decides nothing.
- */
+/** Receives events for latency metrics as they happen, before they appear in the status. */
 export interface RaftObserver {
-  /** A write with entries, its sync included, took so long. */
+  /** Reports the duration of a write with entries, including its sync. */
   wrote(durationMs: number): void;
   /** Entries up to this one are on the disk of this node. */
   durable(index: LogIndex): void;

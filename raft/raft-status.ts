@@ -2,10 +2,7 @@ import type { MachineStatus, MemberView, PeerProgress } from './core/status.ts';
 import type { NodeId } from './core/types.ts';
 import type { RaftStatus } from './raft-api.ts';
 
-/**
- * What others see of a member: the machine's view, and who is connected, which only the shell
- * knows.
- */
+/** Combines the state machine's status with the state of the connections. */
 export function raftStatusOf(machine: MachineStatus, connected: ReadonlySet<NodeId>): RaftStatus {
   return {
     id: machine.id,
@@ -37,10 +34,7 @@ export function raftStatusOf(machine: MachineStatus, connected: ReadonlySet<Node
   };
 }
 
-/**
- * Whether `raftStatusOf` would say nothing else: most steps change nothing that others see, and
- * need no new object.
- */
+/** Whether `status` is still current. Most steps change nothing in it, and need no new object. */
 export function isStatusOf(
   status: RaftStatus,
   machine: MachineStatus,
@@ -49,26 +43,25 @@ export function isStatusOf(
   return (
     isSameView(machine, status) &&
     machine.membershipIndex === status.membershipIndex &&
-    machine.peers.every((peer, place) => {
-      const known = status.peers[place];
+    machine.peers.every((peer, position) => {
+      const known = status.peers[position];
       return isSameProgress(peer, known) && known?.isConnected === connected.has(peer.id);
     })
   );
 }
 
-/** Whether two views of a member say the same. */
 export function isSameStatus(left: RaftStatus, right: RaftStatus): boolean {
   return (
     left === right ||
     (isSameView(left, right) &&
-      left.peers.every((peer, place) => {
-        const other = right.peers[place];
+      left.peers.every((peer, position) => {
+        const other = right.peers[position];
         return isSameProgress(peer, other) && peer.isConnected === other?.isConnected;
       }))
   );
 }
 
-/** All but what is said of each peer. */
+/** Compares everything except the details of each peer. */
 function isSameView(left: MemberView, right: MemberView): boolean {
   return (
     left.role === right.role &&

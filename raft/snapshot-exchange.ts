@@ -9,35 +9,29 @@ import { SnapshotFetchError, snapshotStuck } from './errors.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
 
 const defaultStallMsMax = 10 * 60_000;
-/** From this part of the maximum on the log says so. */
+/** A warning is logged after this share of the stall limit. */
 const stallWarningShare = 0.1;
 
 export interface SnapshotExchangeOptions {
-  /** Null on a node that has no snapshots: it offers none, and can take none. */
+  /** Null on a node that neither offers nor installs snapshots. */
   readonly store: SnapshotStore | null;
   readonly logger: Logger;
   readonly send: (to: NodeId, message: Message) => void;
   readonly onInput: (input: Input) => void;
   readonly commitIndex: () => LogIndex;
   readonly tickMs: number;
-  /**
-   * The store hangs. It may still put its state in place at any time, so nothing else may be done
-   * with this node.
-   */
+  /** The store hangs. It may still install its data at any time, so the node must stop. */
   readonly onFatal: (error: unknown) => void;
   /** Aborted when the node ends. */
   readonly signal: AbortSignal;
 }
 
-/**
- * Carries out what the machine orders about snapshots: offers this node's, and installs those of
- * others, one at a time.
- */
+/** Executes the snapshot effects: offers this node's snapshot, and installs one at a time. */
 export class SnapshotExchange {
   readonly #options: SnapshotExchangeOptions;
   readonly #stallTicksMax: number;
   #isFetching = false;
-  /** Since the last sign of life; null while nothing is installed. */
+  /** Ticks since the installation last made progress; null while there is none. */
   #stallTicks: number | null = null;
   /** Offers are repeated, and the same failure is logged once. */
   #failure = '';
@@ -49,8 +43,8 @@ export class SnapshotExchange {
   }
 
   /**
-   * A store that hangs would keep this node from its log for ever, without a word. Ticks and not
-   * times are counted: those of a process that was stopped are not held against it.
+   * Detects a hanging installation, which would silently block this node forever. It counts ticks
+   * instead of time, so that a pause of the process is not taken for a stall.
    */
   tick(): void {
     if (this.#stallTicks === null) return;
@@ -64,10 +58,7 @@ export class SnapshotExchange {
     onFatal(snapshotStuck(stalledMs));
   }
 
-  /**
-   * A store without a snapshot that goes so far is told of in the log: a peer with a state waits
-   * until there is one.
-   */
+  /** Offers a snapshot. If none is new enough, it logs a warning, and the peer has to wait. */
   offer(effect: SendSnapshotEffect): void {
     const { store, logger, send } = this.#options;
     const { to, term, coversAtLeast, logBase } = effect;

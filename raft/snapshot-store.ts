@@ -1,31 +1,31 @@
 import type { SnapshotMeta } from './core/snapshot.ts';
 import type { NodeId } from './core/types.ts';
 
-/** What a leader offers to a node that lacks entries which its log no longer has. */
+/** A snapshot that the leader offers to a node that needs compacted entries. */
 export interface SnapshotOffer {
   readonly from: NodeId;
   readonly meta: SnapshotMeta;
   /** Aborted when the node ends. */
   readonly signal: AbortSignal;
   /**
-   * A sign of life, for each piece and right before a state takes effect. Throws when the log has
-   * come that far by itself: the snapshot would take the state back.
+   * Reports progress. Call it for each chunk, and just before the data takes effect. Throws if the
+   * log has meanwhile reached the snapshot, which would then set the data back.
    */
   check(): void;
 }
 
 /**
- * Where the state that a snapshot stands for is kept. Raft knows neither its bytes nor how they
- * travel. Owned by raft, implemented by whoever owns the state.
+ * Stores and transfers the data of snapshots, which is opaque to Raft. The owner of the database
+ * implements it.
  */
 export interface SnapshotStore {
   /** The snapshot to offer; null when there is none. */
   describe(): SnapshotMeta | null;
   /**
-   * Gets the snapshot from any node, or an older one that the leader's log continues, and answers
-   * which. It is whole and durable when the promise settles: the log is dropped for it.
+   * Fetches the snapshot from any node, or an older one that the leader's log continues, and
+   * returns which. It must be complete and durable by then, because Raft drops the log for it.
    */
   install(offer: SnapshotOffer): Promise<SnapshotMeta>;
-  /** Without a sign of life for so long, the node ends. Ten minutes if not given. */
+  /** The node stops if an installation makes no progress for this long. Default: ten minutes. */
   readonly stallMsMax?: number;
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 
-/** A tick that comes later than this many intervals after the one before it ends a stall. */
+/** A gap of more than this many intervals between two ticks is a stall. */
 const stallIntervals = 3;
 
 export interface TickerOptions {
@@ -12,19 +12,15 @@ export interface TickerOptions {
    * stall.
    */
   readonly onStall: (stalledMs: number) => void;
-  /**
-   * Calls back once what waits on the sockets was read; the event loop's own turns unless a test
-   * says otherwise.
-   */
+  /** Calls back after pending socket input has been read. Tests replace it. */
   readonly afterPendingIo?: (callback: () => void) => void;
 }
 
 /**
- * Turns the clock into ticks and never catches up: while a process is stopped its time stands
- * still. Ticks that are too slow only make this node more patient. Ticks that came in a burst would
- * make a follower campaign against a leader whose heartbeats lie unread in its socket, and would
- * break the promise behind a leader's lease, that an election timeout takes its full time (Raft
- * thesis §6.4.1).
+ * Turns the clock into ticks, and never makes up for ticks that a pause has missed. Slow ticks only
+ * lengthen this node's timeouts. A burst of ticks would make a follower campaign while the leader's
+ * heartbeats are unread in its socket. It would also break the leader's lease, which assumes that
+ * an election timeout takes its full time (Raft thesis §6.4.1).
  *
  * Invariant: any `n` ticks in a row span at least `n - 1.5` intervals.
  */
@@ -81,8 +77,8 @@ export class Ticker {
 }
 
 /**
- * Timers run before sockets are read in a turn of the event loop, and `setImmediate` after: twice
- * reads what came in parts.
+ * The event loop runs timers, then reads sockets, then runs `setImmediate`. The second turn reads
+ * messages that arrived in parts.
  */
 function afterTwoTurns(callback: () => void): void {
   setImmediate(() => setImmediate(callback));

@@ -2,33 +2,30 @@ import type { MemberAddress } from './core/membership.ts';
 import type { Message } from './core/messages.ts';
 import type { LogIndex, NodeId } from './core/types.ts';
 
-/** Another member, and where it is unless the settings of this node say so. */
+/** Another member, with its address from the log. This node's settings override the address. */
 export interface PeerPlace {
   readonly id: NodeId;
   readonly address: MemberAddress | null;
 }
 
-/** What a transport tells its node. */
 export interface TransportEvents {
   /**
-   * A message of a node of this cluster, whose settings were checked at the handshake. It need not
-   * be a member that this node knows of: the machine decides whom it heeds.
+   * Delivers a message from a node of this cluster, whose settings the handshake has checked. The
+   * sender need not be a known member: the state machine decides whether to process it.
    */
   onMessage(from: NodeId, message: Message): void;
   /** The outgoing stream to the peer came up or went down. */
   onPeer(peer: NodeId, state: 'up' | 'down'): void;
 }
 
-/**
- * Carries messages, makes no promise: anything may be lost, and `send` never waits. Owned by raft.
- */
+/** Carries Raft messages without any guarantee of delivery. `send` never waits. */
 export interface Transport {
   /** Begins to accept and to connect. Rejects if the listener cannot be opened. */
   open(events: TransportEvents): Promise<void>;
   /**
-   * The other members, before the first message and whenever they change: links are kept with them.
-   * `membershipIndex` is the entry their configuration stands in; 0 is what the cluster began with,
-   * which must be the same at all of them.
+   * Sets the members to keep links with, before the first message and after each change.
+   * `membershipIndex` is the index of their configuration. At 0 they are the initial members, which
+   * must be the same on all nodes.
    */
   setMembers(members: readonly PeerPlace[], membershipIndex: LogIndex): void;
   /** Dropped silently when the peer is away or its queue is full: Raft sends again. */

@@ -9,7 +9,7 @@ import { TooManyInFlightError } from './errors.ts';
 const readsMax = 65_536;
 
 type ReadInput = Extract<Input, { readonly readId: number }>;
-/** Whether only a round of this node will do, or its leader may be asked for one. */
+/** `read-index` works only on the leader. `read-index-of-leader` works on any node. */
 export type ReadKind = ReadInput['kind'];
 
 export function isRead(input: Input): input is ReadInput {
@@ -17,8 +17,8 @@ export function isRead(input: Input): input is ReadInput {
 }
 
 /**
- * Callers that wait for the same quorum round, under one id of the machine. A batch takes callers
- * only until the machine was told of it: a round must begin after the read did (Raft thesis §6.4).
+ * Batches the callers that wait for one quorum round under one read id. A batch closes when it
+ * reaches the state machine, because a round must begin after the read did (Raft thesis §6.4).
  */
 export class WaitingReads {
   readonly #batches = new Map<number, PromiseWithResolvers<LogIndex>[]>();
@@ -26,7 +26,7 @@ export class WaitingReads {
   #newestId = 0;
   #count = 0;
 
-  /** The caller's promise, and the id to tell the machine of, if this caller opens a batch. */
+  /** Returns the caller's promise, and the new read id if this caller opens a batch. */
   join(kind: ReadKind = 'read-index'): {
     readonly promise: Promise<LogIndex>;
     readonly opened: number | null;
@@ -48,7 +48,7 @@ export class WaitingReads {
     return { promise: caller.promise, opened: this.#newestId };
   }
 
-  /** The machine is about to be told of `readId`: later callers need a round of their own. */
+  /** Closes a batch just before the state machine gets it. Later callers need another round. */
   seal(readId: number): void {
     for (const [kind, openId] of this.#openIds) {
       if (openId === readId) this.#openIds.delete(kind);

@@ -4,7 +4,7 @@ import type { LogBatch, LogStore } from './log-store.ts';
 import { mergeBatches } from './merge-batches.ts';
 import type { RaftObserver } from './raft-observer.ts';
 
-/** A merged write is not grown past this: one huge batch would delay everything behind it. */
+/** The size limit of a merged write. One huge batch would delay all later ones. */
 const mergedBytesMax = 4 * 1024 * 1024;
 
 export interface WriteQueueOptions {
@@ -41,9 +41,8 @@ export class WriteQueue {
   }
 
   /**
-   * When the write in flight began, on the monotonic clock; null when there is none. How long the
-   * next ones wait says only how much there is to write; a write that does not end says that the
-   * disk hangs.
+   * When the write in flight began, on the monotonic clock; null if there is none. Its age shows a
+   * hanging disk, whereas the wait of queued writes would only show the load.
    */
   get inFlightSinceMs(): number | null {
     return this.#inFlightSinceMs;
@@ -54,7 +53,7 @@ export class WriteQueue {
     this.#waiting.push(effect);
   }
 
-  /** Begins to write what waits, unless a write is in flight: its end begins the next. */
+  /** Begins to write the queued effects, unless a write is in flight: its end begins the next. */
   start(): void {
     const [oldest] = this.#waiting;
     if (this.#isStopped || this.#inFlightSinceMs !== null || oldest === undefined) return;
@@ -66,7 +65,7 @@ export class WriteQueue {
     );
   }
 
-  /** Starts no further write; one in flight ends unheard. */
+  /** Starts no further write, and ignores the result of the one in flight. */
   stop(): void {
     this.#isStopped = true;
     this.#waiting = [];
@@ -113,10 +112,7 @@ export class WriteQueue {
     if (this.#inFlightSinceMs !== null) observer.wrote(clock.monotonicMs() - this.#inFlightSinceMs);
   }
 
-  /**
-   * A truncation that still waits makes entries of the batch obsolete: their successors are not on
-   * disk yet.
-   */
+  /** Entries that a queued truncation removes do not count: their replacements are not on disk. */
   #durableEntryIndex(batch: LogBatch): number | null {
     const last = batch.entries.at(-1)?.index;
     if (last === undefined) return null;

@@ -8,7 +8,7 @@ import { frameKind, unframe } from '../frame-codec.ts';
 import { journalKey } from '../keys.ts';
 
 /**
- * Release 0.2.0 made a batch durable in a journal, and gave it to LevelDB later. This release only
+ * Version 0.2.0 made a batch durable in a journal, and gave it to LevelDB later. This release only
  * replays that file, and leaves it for a node that goes back to 0.2.0.
  *
  * The file is overwritten in a circle. Each frame begins a block, and holds LevelDB's operations
@@ -39,9 +39,9 @@ interface Frame {
 }
 
 /**
- * Gives LevelDB the batches of the journal that are newer than `after`. A batch was begun only when
- * the one before it was durable, so a gap is damage (LOG_STORE_CORRUPT). Whether a missing last
- * batch was torn or damaged, only the mark can tell.
+ * Writes the journal's batches that are newer than `after` to LevelDB. A batch was begun only when
+ * the one before it was durable, so a gap is damage (LOG_STORE_CORRUPT). Only the `DurableMarker`
+ * shows whether a missing last batch was torn or damaged.
  */
 export async function replayJournal(
   engine: Engine,
@@ -61,9 +61,9 @@ export async function replayJournal(
     const reason = `${path} has ${bytes.length} bytes, and was created with ${label.bytes}`;
     throw logStoreCorrupt({ index: null, reason });
   }
-  const all = decodeFrames(bytes, label.salt, after).flatMap(({ sequence, operations }, place) => {
-    if (sequence === after + 1 + place) return operations;
-    const reason = `${path} holds batch ${sequence}, but batch ${after + 1 + place} is missing`;
+  const all = decodeFrames(bytes, label.salt, after).flatMap(({ sequence, operations }, at) => {
+    if (sequence === after + 1 + at) return operations;
+    const reason = `${path} holds batch ${sequence}, but batch ${after + 1 + at} is missing`;
     throw logStoreCorrupt({ index: null, reason });
   });
   if (all.length > 0) await engine.batch(all, { sync: true });
@@ -77,7 +77,7 @@ function decodeLabel(bytes: Uint8Array): JournalLabel | null {
   return unframe(bytes, frameKind.journal, (body) => ({ bytes: body.u32(), salt: body.u32() }));
 }
 
-/** Every whole frame in a journal whose batch is newer than `after`, oldest first. */
+/** Returns the intact frames whose batch is newer than `after`, oldest first. */
 function decodeFrames(journal: Buffer, salt: number, after: number): Frame[] {
   const frames: Frame[] = [];
   for (let at = 0; at + blockBytes <= journal.length; at += blockBytes) {

@@ -3,20 +3,20 @@ import type { Engine } from '../engine.ts';
 import { entryKey } from '../keys.ts';
 import type { RecordRange } from '../record-reader.ts';
 
-/** What LevelDB hands over in one round trip to the thread pool. */
+/** Limits on what LevelDB returns in one round trip to the thread pool. */
 const chunkRecordsMax = 128;
 const chunkBytesMin = 16 * 1024;
 const chunkBytesMax = 1024 * 1024;
 
 /**
- * Reads entries from LevelDB, where releases up to 0.2.0 kept them. They stay there until the log
- * is compacted past them. Each record carries its index, so the keys are not read.
+ * Version 0.2.0 and earlier kept entries in LevelDB, and this reads them. They stay there until the
+ * log is compacted past them. Each record carries its index, so the keys are not read.
  */
 export async function* readLevelRecords(
   engine: Engine,
   range: RecordRange,
 ): AsyncGenerator<Uint8Array[]> {
-  // Not by keys: nobody knows the sizes of the records beforehand, and a few may be a gigabyte.
+  // Unlike a read by keys, an iterator has a byte limit. A few records may add up to a gigabyte.
   const iterator = engine.values({
     gte: entryKey(range.first),
     lte: entryKey(range.last),
@@ -36,8 +36,8 @@ export async function* readLevelRecords(
 }
 
 /**
- * A closed iterator keeps what it handed over last until V8 collects all garbage; V8 knows nothing
- * of that memory and sees no reason to. A seek past its end, and one step more, empty it.
+ * A closed iterator keeps its last chunk until a full garbage collection, which V8 does not start
+ * because it cannot see that memory. Seeking past the end and reading once more frees the chunk.
  */
 async function closeEmpty(iterator: ReturnType<Engine['values']>, end: LogIndex): Promise<void> {
   try {

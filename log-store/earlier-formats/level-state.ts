@@ -22,7 +22,7 @@ import {
   type StoredState,
 } from '../meta-codec.ts';
 
-// Opens a log of the formats 2 to 4, which releases up to 0.2.0 wrote.
+// Version 0.2.0 and earlier wrote the log formats 2 to 4. This file opens such a log.
 
 export function readLevelState(engine: Engine): Promise<StoredState> {
   return readValue(engine, stateKey, { decode: decodeState, name: 'the record of its state' });
@@ -39,7 +39,7 @@ export async function readLevelLog(
   return { snapshot, outline };
 }
 
-/** A log that begins behind entry 1 must know behind what. */
+/** A log that begins after entry 1 must have a snapshot record for the compacted entries. */
 async function readSnapshot(engine: Engine, state: StoredState): Promise<StoredSnapshot | null> {
   const bytes = await readKey(engine, snapshotKey);
   const snapshot = bytes === undefined ? null : decodeSnapshot(bytes);
@@ -50,7 +50,7 @@ async function readSnapshot(engine: Engine, state: StoredState): Promise<StoredS
   throw logStoreCorrupt({ index: null, reason });
 }
 
-/** The log's shape from its term runs alone: no entry is read for it. */
+/** Builds the outline from the stored term runs, without reading an entry. */
 async function readOutline(
   engine: Engine,
   state: StoredState,
@@ -58,7 +58,7 @@ async function readOutline(
 ): Promise<LogOutline> {
   const { firstIndex, lastIndex } = state;
   const termRuns: TermRun[] = [];
-  // Runs that end before the first index are on their way out.
+  // Runs before the first index are compacted, and the sweeper will delete them.
   const range = { ...termRunKeys, gte: termRunKey(firstIndex), fillCache: false };
   for await (const [key, value] of engine.iterator(range)) {
     const run = decodeTermRun(value);
@@ -80,8 +80,8 @@ async function readOutline(
 }
 
 async function checkEnds(engine: Engine, outline: LogOutline): Promise<void> {
-  // What lies before the first index counts for nothing: a crash may have come between a compaction
-  // and its sweeping.
+  // Entries before the first index are ignored, because a crash may have come between a compaction
+  // and their deletion.
   const { firstIndex, lastIndex } = outline;
   const [oldest, newest] = await Promise.all([
     oneKey(engine, { gte: entryKey(firstIndex), reverse: false }),

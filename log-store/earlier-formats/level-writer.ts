@@ -27,8 +27,8 @@ export interface LevelWriterOptions {
 }
 
 /**
- * Writes each batch as one synced batch of LevelDB, which all releases up to 0.2.0 can read. A node
- * writes like this until the new formats are on.
+ * Version 0.2.0 and earlier can read what this writes: one synced LevelDB batch for each batch of
+ * the log. A node uses it until the new formats are on.
  */
 export class LevelWriter {
   readonly #engine: Engine;
@@ -41,7 +41,7 @@ export class LevelWriter {
     this.#window = new RecheckWindow({ from: recheckFrom, stretchBytes: writeBufferBytes });
   }
 
-  /** Resolves with the state that is durable then. */
+  /** Returns the new state once it is durable. */
   async write(accepted: AcceptedBatch, plan: WritePlan): Promise<StoredState> {
     const { truncateFrom, entries } = plan;
     if (truncateFrom !== null) this.#window.truncate(truncateFrom);
@@ -53,7 +53,7 @@ export class LevelWriter {
     return state;
   }
 
-  /** Together with the first configuration or compaction that the first release would misread. */
+  /** Version 0.1.0a would misread disk ids or a compacted log, so either raises the format. */
   #raiseFormat({ entries, snapshot }: WritePlan): BatchOperation[] {
     const { withDisks } = formatVersions;
     if (this.#identity.formatVersion >= withDisks) return [];
@@ -66,7 +66,7 @@ export class LevelWriter {
   }
 }
 
-/** In order: a later operation on the same key wins. Compacted entries are left to `sweeper.ts`. */
+/** Order matters: the last operation on a key wins. `sweeper.ts` deletes compacted entries. */
 function* operationsOf(accepted: AcceptedBatch, plan: WritePlan): Generator<BatchOperation> {
   const { lastIndexBefore, endedRuns, firstRun, begunRuns } = accepted;
   for (let index = plan.truncateFrom ?? lastIndexBefore + 1; index <= lastIndexBefore; index += 1)

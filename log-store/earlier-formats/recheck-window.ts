@@ -6,18 +6,18 @@ interface Stretch {
 }
 
 /**
- * Four stretches cover whatever the engine may still hold in its write-ahead log alone. It keeps at
- * most two buffers, each of them at most `stretchBytes` but for its last batch; a stretch here is
- * above `stretchBytes` before the next begins. So a buffer can hold at most one whole stretch, as
- * its end, and reach into one more.
+ * Four stretches cover everything that may be only in LevelDB's write-ahead log. LevelDB keeps at
+ * most two write buffers, each of at most `stretchBytes` plus its last batch. A stretch exceeds
+ * `stretchBytes` before the next begins. So a buffer holds at most one whole stretch, at its end,
+ * and a part of one more.
  */
 const stretchesMax = 4;
 
 /**
- * Where the next open must begin to check every record: only what lies in the write-ahead log can
- * be dropped silently by the engine, the tables are listed in its manifest.
+ * Tracks the index from which the next open must check every record. LevelDB can silently lose only
+ * what is in its write-ahead log, because its manifest lists the tables.
  *
- * Invariant: the stretches are ascending in `firstIndex`, and none starts past the next entry.
+ * Invariant: the stretches ascend by `firstIndex`, and none starts past the next entry.
  */
 export class RecheckWindow {
   readonly #stretches: Stretch[];
@@ -32,7 +32,7 @@ export class RecheckWindow {
     return this.#stretches[0]?.firstIndex ?? logIndex(1);
   }
 
-  /** A write of so many bytes, whose entries start at this index. */
+  /** Records a write of `bytes` whose entries start at `firstIndex`. */
   add(firstIndex: LogIndex, bytes: number): void {
     const current = this.#stretches.at(-1);
     if (current !== undefined && current.bytes <= this.#stretchBytes) {
@@ -43,10 +43,7 @@ export class RecheckWindow {
     if (this.#stretches.length > stretchesMax) this.#stretches.shift();
   }
 
-  /**
-   * A removal is in the write-ahead log as well: what it touched is checked for as long as that may
-   * be.
-   */
+  /** A truncation is in the write-ahead log too, so the window must include its indexes. */
   truncate(from: LogIndex): void {
     for (const stretch of this.#stretches) {
       if (stretch.firstIndex > from) stretch.firstIndex = from;

@@ -4,26 +4,26 @@ import { bytesBetween, type Engine, reclaim } from '../engine.ts';
 import { entryKey, type KeyRange, termRunKey } from '../keys.ts';
 
 /** Keys removed in one write. */
-const pieceKeysMax = 1024;
-/** Bytes of removed entries after which the engine is told to give their space back. */
+const chunkKeysMax = 1024;
+/** After deleting this many bytes, the sweeper asks LevelDB to reclaim their space. */
 const reclaimBytes = 32 * 1024 * 1024;
-/** Rests so many times as long as a piece took: what the node writes meanwhile comes first. */
-const restFactor = 2;
-const restMsMin = 1;
-const restMsMax = 1000;
+/** The pause after a chunk, as a multiple of the chunk's duration. Commits have priority. */
+const pauseFactor = 2;
+const pauseMsMin = 1;
+const pauseMsMax = 1000;
 
 export interface SweeperOptions {
   readonly engine: Engine;
   readonly clock: Clock;
-  /** Ends the work at the next rest. */
+  /** Stops the work at the next pause. */
   readonly signal: AbortSignal;
   readonly onFailure: (cause: unknown) => void;
 }
 
 /**
- * Removes what lies before the first index of the log. The state says since when it counts for
- * nothing, so it may be there or not, and a crash at any point costs only that the next open begins
- * again. In small pieces, and not synced.
+ * Deletes compacted entries from LevelDB in the background, in small chunks without syncs. Readers
+ * ignore everything before the first index of the log, so after a crash the next open only has to
+ * start the deletion again.
  */
 export class Sweeper {
   readonly #options: SweeperOptions;
@@ -35,10 +35,7 @@ export class Sweeper {
     this.#options = options;
   }
 
-  /**
-   * Begins, or goes on, to remove what lies before this index. It is durable that the log begins
-   * there.
-   */
+  /** Deletes the entries before `firstIndex`, which must already be the log's durable start. */
   sweepTo(firstIndex: LogIndex): void {
     this.#goal = firstIndex;
     this.#running ??= this.#run();
@@ -72,28 +69,27 @@ export class Sweeper {
     for (;;) {
       const startedMs = this.#options.clock.monotonicMs();
       const keys = await engine
-        .keys({ gte: from, lt: range.lt, limit: pieceKeysMax, fillCache: false })
+        .keys({ gte: from, lt: range.lt, limit: chunkKeysMax, fillCache: false })
         .all();
       const last = keys.at(-1);
       if (last === undefined) break;
       const bytes = unreclaimed.bytes + (await bytesBetween(engine, from, last));
       await engine.batch(keys.map((key) => ({ type: 'del', key })));
-      // What was just removed is not looked at again: the engine steps over removed keys one by
-      // one.
+      // Continue after the deleted keys, because LevelDB would step over each tombstone.
       from = last;
       unreclaimed = { ...unreclaimed, bytes };
       if (bytes >= reclaimBytes) {
         await reclaim(engine, unreclaimed.gte, last);
         unreclaimed = { gte: last, bytes: 0 };
       }
-      await this.#rest(startedMs);
+      await this.#pause(startedMs);
     }
     if (unreclaimed.bytes > 0) await reclaim(engine, unreclaimed.gte, range.lt);
   }
 
-  async #rest(startedMs: number): Promise<void> {
+  async #pause(startedMs: number): Promise<void> {
     const { clock, signal } = this.#options;
-    const restMs = (clock.monotonicMs() - startedMs) * restFactor;
-    await clock.delay(Math.min(Math.max(restMs, restMsMin), restMsMax), { signal });
+    const pauseMs = (clock.monotonicMs() - startedMs) * pauseFactor;
+    await clock.delay(Math.min(Math.max(pauseMs, pauseMsMin), pauseMsMax), { signal });
   }
 }

@@ -20,7 +20,7 @@ import {
  * ```
  *
  * The state has the checksum of the last record, and each record that of the one before it. So the
- * header vouches for all records of its batch, and no byte needs a second checksum.
+ * header validates all records of its batch, and no byte needs a second checksum.
  *
  * The salt is random and never leaves the node. So neither a segment of another log, nor a row that
  * a user has made to look like a header, is taken for one.

@@ -14,8 +14,8 @@ export interface DurableBatch {
 }
 
 /**
- * What the segments hold: a checkpoint, advanced by each batch after it. A batch that has just been
- * written and one that is replayed after a restart take the same path.
+ * The in-memory description of the segments: a checkpoint, advanced by each later batch. A batch
+ * that has just been written and one that is replayed after a restart take the same path.
  */
 export class SegmentContents {
   readonly salt: number;

@@ -13,7 +13,7 @@ const spanBytesMax = 256 * 1024;
  */
 export interface Segment {
   readonly number: number;
-  /** Where its last batch ends. */
+  /** The offset at which its last batch ends. */
   bytes: number;
   /** For each span: the log index of its first entry, and the offsets of its start and its end. */
   firstIndexes: number[];
@@ -136,7 +136,7 @@ export class SegmentIndex {
     return bytes - span.start - Math.floor(share * (span.end - span.start));
   }
 
-  /** The newest first index of a span after which there are so many bytes; null if none is. */
+  /** The first index of the newest span that begins at least `bytes` before the end, or null. */
   indexBefore(bytes: number): LogIndex | null {
     let found = 0;
     for (const { firstIndexes, starts, ends } of this.#segments.toReversed()) {

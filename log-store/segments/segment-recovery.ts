@@ -18,8 +18,8 @@ export interface Recovered {
 }
 
 /**
- * Loads the checkpoint, and replays the batches after it. Changes nothing on disk. A last batch
- * that is incomplete is left out; whether it was torn or damaged, only the mark can tell.
+ * Loads the checkpoint, and replays the batches after it. Changes nothing on disk. An incomplete
+ * last batch is left out; only the `DurableMarker` shows whether it was torn or damaged.
  */
 export async function recoverSegments(engine: Engine, files: SegmentFiles): Promise<Recovered> {
   const checkpoint = await readValue(engine, checkpointKey, {

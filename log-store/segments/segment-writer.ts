@@ -36,7 +36,7 @@ export class SegmentWriter {
     this.#size = size;
   }
 
-  /** A file that has no batch yet is created anew, and its name is made durable. */
+  /** A file that has no batch yet is created or emptied, and its directory is synced. */
   static async open(
     path: string,
     { isEmpty }: { readonly isEmpty: boolean },
@@ -56,13 +56,13 @@ export class SegmentWriter {
     }
   }
 
-  /** Resolves when the pieces are durable. One call at a time. */
-  async write(pieces: readonly Uint8Array[], start: number): Promise<void> {
-    const bytes = totalLength(pieces);
+  /** Resolves when the buffers are durable. One call at a time. */
+  async write(buffers: readonly Uint8Array[], start: number): Promise<void> {
+    const bytes = totalLength(buffers);
     const end = start + bytes;
     // The zeros must not land on top of the batch.
     if (end > this.#size && this.#preallocation !== null) await this.#preallocation;
-    await writeAll(this.#file, pieces, { start, bytes });
+    await writeAll(this.#file, buffers, { start, bytes });
     this.#size = Math.max(this.#size, end);
     this.#smallBatches = bytes <= smallBatchBytesMax ? this.#smallBatches + 1 : 0;
     const isDue = this.#smallBatches >= smallBatchesMin && this.#size - end < preallocatedBytes / 2;
@@ -95,11 +95,11 @@ export class SegmentWriter {
 
 function writeAll(
   file: FileHandle,
-  pieces: readonly Uint8Array[],
+  buffers: readonly Uint8Array[],
   { start, bytes }: { readonly start: number; readonly bytes: number },
 ): Promise<void> {
   return new Promise((resolve, reject) => {
-    writev(file.fd, pieces, start, (error, written) => {
+    writev(file.fd, buffers, start, (error, written) => {
       if (error === null && written === bytes) resolve();
       else reject(error ?? new Error(`no space left: ${written} of ${bytes} bytes were written`));
     });

@@ -7,15 +7,12 @@ import type { LeaderState } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import type { LogIndex } from './types.ts';
 
-// A leader serves once its MySQL has applied the whole log, so of two nodes that may be elected the
-// better applied one should be. Nothing here decides who may lead: it moves the moment a node asks
-// for votes, denies some pre-votes, which promise nothing, and hands leadership on. DESIGN.md says
-// why that is safe, and why a lagging node still leads where no other can.
+// A leader serves clients only once its MySQL has applied the whole log, so elections should prefer
+// the node with the least apply lag. Nothing here decides who may lead. It only delays campaigns,
+// denies some pre-votes, which are not binding, and transfers leadership. DESIGN.md explains why
+// that is safe, and why a lagging node still leads if no other can.
 
-/**
- * Entries that the local MySQL has still to apply, as far as is known here; 0 while it was not
- * heard from.
- */
+/** The number of entries that the local MySQL has yet to apply; 0 before its first report. */
 function applyLag({ log }: RaftState): number {
   const applied = log.reportedAppliedIndex;
   return applied === null ? 0 : log.lastIndex - applied;
@@ -31,13 +28,13 @@ function lagBound(state: RaftState): number {
 }
 
 /**
- * Ticks of silence that a lagging node adds to its election timeout, and one whose MySQL does not
- * run, as if it lagged without end: none up to the bound, then in proportion. From
- * twice that on, every node without lag has had its turn before; at most as long again, so that of
- * two lagging ones the better goes first.
+ * The ticks that a lagging node adds to its election timeout: none up to the lag bound, and then in
+ * proportion to the lag. From twice the bound on, every node without lag campaigns first. The delay
+ * can grow to double that, so that the better of two lagging nodes goes first. A node whose MySQL
+ * is down gets the maximum.
  */
 export function patienceTicks(state: RaftState): number {
-  // Alone there is nobody to let go first.
+  // The only voter has nobody to wait for, and a witness already has a longer timeout.
   if (state.isOnlyVoter || state.isWitness) return 0;
   const { electionTicksMin, electionTicksMax } = state.config;
   const spread = electionTicksMax - electionTicksMin;
@@ -48,17 +45,14 @@ export function patienceTicks(state: RaftState): number {
   return Math.min(2 * spread, Math.ceil((excess * spread) / bound));
 }
 
-/**
- * How far this node is, as it tells those whose votes it asks for. Without a word of MySQL nothing
- * is held against it.
- */
+/** The applied index for a pre-vote request. No lag is assumed before MySQL's first report. */
 export function claimedAppliedIndex({ log }: RaftState): LogIndex {
   return log.reportedAppliedIndex ?? log.lastIndex;
 }
 
 /**
- * Whether this node should lead instead of one with an equal log that asks for its pre-vote: it is
- * ahead by more than the bound, and the other will vote for it.
+ * Whether this node should lead instead of the candidate. Their logs must be equal, so that the
+ * candidate will vote for this node, and this node must be ahead by more than the lag bound.
  */
 export function shouldLeadInstead(state: RaftState, candidate: PreVoteRequest): boolean {
   const { last, reportedAppliedIndex } = state.log;
@@ -70,17 +64,17 @@ export function shouldLeadInstead(state: RaftState, candidate: PreVoteRequest): 
 }
 
 /**
- * A leader that lags, and hears of a voter that is ahead of it by more than the bound, hands on, as
- * long as its MySQL has not applied its own first entry: before that it cannot have served anybody.
- * Whoever is better may come late, back from a crash or as a new voter, while this one has a whole
- * log to apply. One that has had its time, and still does not serve, hands on to a voter that
- * could, by however little that is ahead. Each voter is offered the lead once in a term. So news
- * that are late never take leadership from a leader at work, and leadership does not go in circles:
- * each hand-over ends at a better applied node.
+ * Transfers leadership from a lagging leader to a voter that is ahead by more than the lag bound.
+ * Such a voter may appear after the election, back from a crash or newly added. After two election
+ * timeouts, any voter that could serve at once will do.
+ *
+ * This happens only until the leader's MySQL has applied the first entry of the term, so a late
+ * report never interrupts a serving primary. Each voter gets one offer per term, and each transfer
+ * goes to a node that has applied more, so leadership cannot go in circles.
  */
 export function tickLagHandOn(state: RaftState, leader: LeaderState): void {
   if (leader.transfer !== null) return;
-  // Before its own entry is committed, what it knows of the others is from before it was elected.
+  // Until the term's first entry is committed, the leader's view of the others is out of date.
   const ready = readyIndex(state, leader);
   const own = state.log.reportedAppliedIndex;
   if (ready === null || state.log.appliedIndex >= ready) return;
@@ -93,8 +87,8 @@ export function tickLagHandOn(state: RaftState, leader: LeaderState): void {
   if (target === null || leader.offersUntaken.has(target)) return;
   const theirs = progressOf(leader, target).appliedIndex;
   if (theirs === null) return;
-  // Few entries may take long, or for ever: a schema change, or a server that stands still. Who has
-  // them all can serve at once.
+  // Even a few entries can take long or forever: a schema change, or stopped replication. A voter
+  // that has applied them all can serve at once.
   const isReady = isLate && theirs >= ready;
   const isAhead = own !== null && theirs - own > bound;
   if (!isAhead && !isReady) return;

@@ -7,41 +7,41 @@ import { birthIndex } from './membership-history.ts';
 import type { RaftState } from './state.ts';
 import { type NodeId, term } from './types.ts';
 
-// A cluster is born once: when each member of the settings has said that its disk is empty. All of
-// them then write the same first entry, the members with their disks, and from there on the log
-// says who belongs to the cluster. A node that comes with an empty disk to a cluster that was born
-// waits to be admitted (`admission.ts`).
+// A cluster is bootstrapped once, when every initial member has reported an empty disk. All of them
+// then write the same first entry, which lists the members with their disk ids. From there on the
+// log defines the membership. A node that later arrives with an empty disk waits to be admitted
+// (`admission.ts`).
 
 const firstTerm = term(1);
 
-/** This disk never held anything of a cluster, nor was told of one. */
-function isUnborn(state: RaftState): boolean {
+/** Whether this initial member has a new, empty log, and was not told that it is removed. */
+function awaitsBootstrap(state: RaftState): boolean {
   const { disk, initialMembers } = state.config;
   const isNew = disk?.isNew === true && initialMembers.length > 0;
   return isNew && state.log.lastIndex === 0 && !state.isToldRemoved;
 }
 
-/** Also for who is alone, and has nobody to wait for. */
+/** Bootstraps once all initial members are ready. A single node has nobody to wait for. */
 export function tickBirth(state: RaftState): void {
-  if (!isUnborn(state) || state.birthStage !== 'ready') return;
+  if (!awaitsBootstrap(state) || state.birthStage !== 'ready') return;
   if (state.config.needsBootstrapPermit === true && !state.hasBootstrapPermit) return;
-  const membership = membersAtBirth(state);
-  if (membership !== null) beBorn(state, membership);
+  const membership = firstMembership(state);
+  if (membership !== null) bootstrap(state, membership);
 }
 
 /**
- * Another member saw all others empty, this one among them, when not all of them had told this one.
- * Its word is as good: it names this very disk.
+ * Adopts the first entry of a member that has already bootstrapped. That member saw all disks empty
+ * before this node did. Its entry is equally valid if it lists this node's disk id.
  */
-export function hearOfBirth(state: RaftState, birth: Membership): void {
+export function hearOfBirth(state: RaftState, first: Membership): void {
   const { disk, self } = state.config;
-  if (isUnborn(state) && memberOf(birth, self)?.disk === disk?.id) beBorn(state, birth);
+  if (awaitsBootstrap(state) && memberOf(first, self)?.disk === disk?.id) bootstrap(state, first);
 }
 
 /** See `MemberView.waitsFor`. */
 export function waitsFor(state: RaftState): readonly NodeId[] | null {
   if (state.hasStanding) return null;
-  if (!isUnborn(state) || state.birthStage === 'born') return nobody;
+  if (!awaitsBootstrap(state) || state.birthStage === 'born') return nobody;
   if (state.config.needsBootstrapPermit === true) return nobody;
   return state.peers.filter((peer) => !state.disks.has(peer));
 }
@@ -49,10 +49,10 @@ export function waitsFor(state: RaftState): readonly NodeId[] | null {
 const nobody: readonly NodeId[] = [];
 
 /**
- * Null while a disk is unknown or not empty. Equal on all nodes, to the byte: addresses are each
- * node's own business.
+ * The first configuration, or null while a disk is unknown or not empty. It must be identical on
+ * all nodes, so it omits addresses, which each node may have configured differently.
  */
-function membersAtBirth(state: RaftState): Membership | null {
+function firstMembership(state: RaftState): Membership | null {
   const { initialMembers } = state.config;
   const incoming = initialMembers.flatMap((member) => {
     const disk = readyDisk(state, member.id);
@@ -64,11 +64,11 @@ function membersAtBirth(state: RaftState): Membership | null {
 function readyDisk(state: RaftState, id: NodeId): DiskId | undefined {
   const { disk, self } = state.config;
   if (id === self) return disk?.id;
-  const told = state.disks.get(id);
-  return told?.stage === 'ready' ? told.id : undefined;
+  const reported = state.disks.get(id);
+  return reported?.stage === 'ready' ? reported.id : undefined;
 }
 
-function beBorn(state: RaftState, membership: Membership): void {
+function bootstrap(state: RaftState, membership: Membership): void {
   if (state.term < firstTerm) state.setHardState({ term: firstTerm, votedFor: null });
   const payload = encodeMembership(membership);
   state.append([{ term: firstTerm, index: birthIndex, kind: EntryKind.membership, payload }]);

@@ -6,9 +6,9 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * A leader that has heard no majority for an election timeout cannot commit and may be deposed
- * unknowingly: it steps down, so that its clients learn (Raft thesis §6.2). Returns whether it
- * still leads.
+ * A leader that has not heard from a majority for an election timeout cannot commit, and may
+ * already be deposed. It steps down, so that its clients find out (Raft thesis §6.2). Returns
+ * whether it still leads.
  */
 export function tickCheckQuorum(state: RaftState, leader: LeaderState): boolean {
   const { self } = state.config;

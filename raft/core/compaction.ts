@@ -6,10 +6,10 @@ import { type LogIndex, logIndex } from './types.ts';
 // asked.
 
 /**
- * Drops the entries up to `upTo`, or as far as may be: never one that is not applied here, or not
- * durable (HAZARDS "compaction past an unapplied index"). What was applied is committed, so no log
- * ever needs another entry at these places. A node without a state has nothing to apply it to: for
- * it, only the caller knows what the others still need.
+ * Drops the entries up to `upTo`, but never one that is not yet applied or durable here (HAZARDS
+ * "compaction past an unapplied index"). Applied entries are committed, so they will never be
+ * replaced. A node without a database applies nothing, and is limited by the commit index; only the
+ * caller knows which of its entries other nodes still need.
  */
 export function compact(state: RaftState, upTo: LogIndex): void {
   const { log, writes } = state;
@@ -21,8 +21,8 @@ export function compact(state: RaftState, upTo: LogIndex): void {
 }
 
 /**
- * What a snapshot of the state at `index`, an entry that is held, is described by. Null where the
- * members at that time are not known any more: then only a later one will do.
+ * The metadata for a snapshot at `index`, which must be in the log. Null if the configuration at
+ * that index is no longer known; the caller then needs a later index.
  */
 export function snapshotAt(state: RaftState, index: LogIndex): SnapshotMeta | null {
   const membership = state.memberships.at(index);

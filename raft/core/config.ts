@@ -3,23 +3,19 @@ import type { Disk } from './disk.ts';
 import { type Member, membershipFault } from './membership.ts';
 import type { NodeId } from './types.ts';
 
-/** Fixed for the life of a machine. Times are ticks. */
+/** The fixed settings of a `RaftMachine`. Times are in ticks. */
 export interface RaftConfig {
   readonly self: NodeId;
   /**
-   * The configuration of a cluster whose log holds none yet; equal at all its first nodes. Empty at
-   * a node that waits to be added: it knows of nobody, campaigns never, and learns the
-   * configuration from its leader.
+   * The members while the log has no configuration; equal on all initial nodes. It is empty on a
+   * node that waits to be added, which never campaigns, and learns the members from the leader.
    */
   readonly initialMembers: readonly Member[];
-  /**
-   * What this node keeps its log on. Without it disks are not told apart, and every node counts by
-   * its name.
-   */
+  /** The identity of this node's log storage. Without it, only node ids identify members. */
   readonly disk?: Disk;
   /**
-   * So long a node with an empty disk waits before it takes part in the birth of a cluster: members
-   * of one that exists, which its settings need not name, call it meanwhile. Default: 0.
+   * How long an empty node waits before it takes part in a bootstrap. This gives an existing
+   * cluster, which its settings may not name, time to contact it. Default: 0.
    */
   readonly birthTicks?: number;
   /**
@@ -28,9 +24,8 @@ export interface RaftConfig {
    */
   readonly needsBootstrapPermit?: boolean;
   /**
-   * The node runs without a database, whatever a configuration makes of it: it stores the log,
-   * takes of a snapshot only what that is of, and as a voter does what a witness does. Default:
-   * false.
+   * The node has no database, whatever its kind in the configuration. It stores the log, installs
+   * only the metadata of a snapshot, and acts as a witness if it is a voter. Default: false.
    */
   readonly isStateless?: boolean;
   /**
@@ -44,14 +39,13 @@ export interface RaftConfig {
   readonly electionTicksMin: number;
   readonly electionTicksMax: number;
   /**
-   * Entries that a node may have left to apply and still count as fit to lead at once. Applied
-   * indexes are reported from time to time, so it must be more than what is written between two
-   * reports.
+   * The apply lag, in entries, up to which a node counts as ready to lead. Applied indexes are
+   * reported periodically, so this must exceed the entries written between two reports.
    */
   readonly applyLagMax: number;
   /** A transfer that has not ended by then is aborted. */
   readonly transferTicksMax: number;
-  /** Appends on the wire to one follower, unanswered. */
+  /** The limit on unacknowledged appends to one follower. */
   readonly inflightAppendsMax: number;
   /**
    * Entries and payload bytes in one append. One entry larger than the byte limit travels alone.
@@ -78,7 +72,7 @@ export const defaultRaftTimings: Omit<RaftConfig, 'self' | 'initialMembers'> = {
   uncommittedBytesMax: 8 * 1024 * 1024,
 };
 
-/** Relations between limits are checked, not described. */
+/** Asserts that the settings are consistent with each other. */
 export function checkRaftConfig(config: RaftConfig): RaftConfig {
   const { initialMembers: incoming } = config;
   const fault = incoming.length === 0 ? null : membershipFault({ incoming, outgoing: [] });

@@ -1,19 +1,16 @@
 import type { Brand } from '../../base/brand.ts';
 
 /**
- * Names what a node keeps its log on: drawn when the log is made, gone with it. A node that was
- * emptied, and a new machine under an old name, have another one than the member whose name they
- * bear, and none of its promises.
+ * Identifies a node's log storage. It is generated with the log, and lost with it. An emptied node,
+ * or a new machine with an old node id, has a new disk id, which shows that it lacks the votes and
+ * the acknowledged entries of its predecessor.
  */
 export type DiskId = Brand<string, 'DiskId'>;
 
 /** The disk of this node, as its log store found it. */
 export interface Disk {
   readonly id: DiskId;
-  /**
-   * False of a log from before disks had names: it may be one that its cluster has counted on since
-   * it began.
-   */
+  /** Version 0.1.0a had no disk ids. This is false for its logs, which a cluster may rely on. */
   readonly isNew: boolean;
 }
 

@@ -5,9 +5,8 @@ import type { SnapshotMeta } from './snapshot.ts';
 import type { EntryId, HardState, LogIndex, NodeId, Role, Term } from './types.ts';
 
 /**
- * Orders of the machine, to be carried out in order. `after` names what must be durable first: the
- * effect waits until every `persist` up to that `ioId` is on disk; `null` waits for nothing. The
- * runner only obeys.
+ * An action that the state machine requests. Effects are executed in order. One with an `after`
+ * waits until every `persist` up to that `ioId` is durable; with `null` it does not wait.
  */
 export type Effect =
   | PersistEffect
@@ -20,10 +19,7 @@ export type Effect =
   | SendEntriesEffect
   | SendSnapshotEffect
   | FetchSnapshotEffect
-  /**
-   * The commit index moved; entries up to it may be applied. Never before an entry is known
-   * committed.
-   */
+  /** The commit index advanced, and entries up to it may be applied. */
   | { readonly kind: 'committed'; readonly commitIndex: LogIndex }
   | {
       readonly kind: 'proposal-accepted';
@@ -44,10 +40,7 @@ export type Effect =
       readonly term: Term;
       readonly leaderId: NodeId | null;
     }
-  /**
-   * Another configuration is in effect: appended, or brought back by a truncation. `index` is its
-   * entry's.
-   */
+  /** The configuration in entry `index` took effect, by an append or a truncation. */
   | {
       readonly kind: 'membership-changed';
       readonly index: LogIndex;
@@ -59,8 +52,8 @@ export type Effect =
       readonly end: MembershipChangeEnd;
     }
   /**
-   * A transfer ended, or was never begun (`rejected`). `aborted`: this node still leads and
-   * proposals are accepted again. The id is null where the machine hands on by itself.
+   * A leadership transfer ended, or never began (`rejected`). After `aborted` this node still
+   * leads, and accepts proposals again. The id is null for an automatic transfer.
    */
   | {
       readonly kind: 'transfer-ended';
@@ -79,10 +72,7 @@ export interface PersistEffect {
   readonly hardState: HardState | null;
   /** Remove entries from this index on, before anything else; null removes nothing. */
   readonly truncateFrom: LogIndex | null;
-  /**
-   * Then remove the entries up to the last one it covers, and keep this in their place; null
-   * removes nothing.
-   */
+  /** Then replace the entries that this snapshot covers with it; null removes nothing. */
   readonly snapshot: SnapshotMeta | null;
   readonly entries: readonly Entry[];
 }
@@ -115,7 +105,7 @@ export type MembershipChangeEnd =
       readonly detail: string;
       readonly leaderId: NodeId | null;
     }
-  /** Leadership was lost meanwhile: the change may still come about, or never have been. */
+  /** Leadership was lost meanwhile, so the change may or may not take effect. */
   | { readonly kind: 'unsettled'; readonly leaderId: NodeId | null };
 
 export type MembershipRejection =
@@ -125,29 +115,25 @@ export type MembershipRejection =
   | 'transferring'
   /** No entry of this leader's term is committed yet (HAZARDS R4). */
   | 'not-ready'
-  /** The configuration before is not committed, or is joint (HAZARDS R5). */
+  /** The current configuration is not committed, or is joint (HAZARDS R5). */
   | 'change-in-progress'
-  /** To be removed or changed, and not a member. */
+  /** The node to remove or change is not a member. */
   | 'unknown-member'
-  /** To be added, and a member already. */
+  /** The node to add is already a member. */
   | 'already-member'
   /** The configuration would be no different. */
   | 'nothing-changes'
-  /**
-   * No cluster can work in this configuration: no voter, only witnesses, a witness that is to
-   * serve, …
-   */
+  /** The result is invalid: it has no voter or only witnesses, or makes a witness a voter. */
   | 'unusable'
-  /** Somebody would vote who is not a learner that is caught up, so that commits might stop. */
+  /** A new voter is not a learner that has caught up, so commits might stop. */
   | 'not-caught-up'
-  /** No majority of the new voters was heard lately, so that commits might stop. */
+  /** No majority of the new voters has responded recently, so commits might stop. */
   | 'no-quorum-heard';
 
 /**
- * Offer a peer the newest snapshot of this node's `SnapshotStore` by an `install-snapshot` message,
- * if it covers entry `coversAtLeast`: what the peer needs next was compacted away. If there is none
- * nothing is sent; the effect comes again after an election timeout for as long as the peer needs
- * it.
+ * The entries that a peer needs next are compacted. Offer it the newest snapshot of the
+ * `SnapshotStore` in an `install-snapshot` message, if that covers `coversAtLeast`. Otherwise send
+ * nothing: the effect repeats after each election timeout while the peer needs a snapshot.
  */
 export interface SendSnapshotEffect {
   readonly kind: 'send-snapshot';
@@ -155,8 +141,8 @@ export interface SendSnapshotEffect {
   readonly term: Term;
   readonly coversAtLeast: LogIndex;
   /**
-   * What the log here begins behind. To a peer that has no state it is offered where the store has
-   * nothing that goes so far, since there is nothing to fetch; null for all other peers.
+   * The snapshot metadata at the start of this node's log. It is offered to a peer without a
+   * database, which has no data to fetch. Null for all other peers.
    */
   readonly logBase: SnapshotMeta | null;
 }

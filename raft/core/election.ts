@@ -7,9 +7,9 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import type { RaftState } from './state.ts';
 import { type NodeId, term } from './types.ts';
 
-// How a node comes to lead (Raft thesis §3.4, §9.6).
+// Leader election with pre-vote, on the candidate's side (Raft thesis §3.4, §9.6).
 
-/** Counts the silence of a leader, and campaigns when it was long enough. */
+/** Advances the election timer, and campaigns when it expires. */
 export function tickElection(state: RaftState): void {
   state.leaderSilenceTicks += 1;
   state.electionElapsedTicks += 1;
@@ -19,7 +19,7 @@ export function tickElection(state: RaftState): void {
     return;
   }
   // A node whose disk hangs must not campaign: nobody could rely on its vote or its log.
-  if (!isDiskAtRest(state)) return;
+  if (!isDiskIdle(state)) return;
   if (!state.isElectable && !isLastResort(state)) {
     state.resetElectionTimer();
     return;
@@ -37,9 +37,9 @@ export function leaderDisconnected(state: RaftState): void {
   // A witness, and a node that has stepped down, still let the others go first.
   if (state.electionTimeoutTicks >= electionTicksMax) return;
   const successors = allVoters(state.voters).filter((voter) => voter !== state.leaderId);
-  const place = successors.toSorted().indexOf(self);
-  if (place === -1) return;
-  const turn = (place + state.term) % successors.length;
+  const position = successors.toSorted().indexOf(self);
+  if (position === -1) return;
+  const turn = (position + state.term) % successors.length;
   // The extra tick is for voters that heard the leader a little later, and would not answer yet.
   const ticks = electionTicksMin + 1 + turn * heartbeatTicks;
   state.electionTimeoutTicks = Math.min(ticks, electionTicksMax - 1);
@@ -54,7 +54,7 @@ export function receiveTimeoutNow(state: RaftState, from: NodeId, message: Timeo
     state.refusedMessages += 1;
     return;
   }
-  // A witness would only hand it on again.
+  // A witness would only transfer leadership again.
   const mayTakeOver = state.isElectable && state.mayCampaign && !state.isWitness;
   if (mayTakeOver) startElection(state, { isTransfer: true });
 }
@@ -69,7 +69,7 @@ export function receivePreVoteResponse(
     return;
   }
   if (state.role.kind !== 'pre-candidate') return;
-  // A grant names the term asked for; one of another question says nothing about this one.
+  // A grant carries the term that was requested. Ignore grants from other campaigns.
   if (message.granted && message.term !== state.term + 1) return;
   state.role.votes.set(from, message.granted);
   decidePreVote(state, state.role.votes);
@@ -85,21 +85,15 @@ export function receiveVoteResponse(state: RaftState, from: NodeId, message: Vot
   countVote(state, from, message.granted);
 }
 
-/**
- * The own vote counts from when it is durable: a crash before must be able to forget it (HAZARDS
- * R1).
- */
+/** A candidate's own vote counts only once it is durable: a crash could lose it (HAZARDS R1). */
 export function countOwnVote(state: RaftState): void {
   if (state.role.kind !== 'candidate') return;
   if (state.writes.isDurable(state.role.voteIoId)) countVote(state, state.config.self, true);
 }
 
-/**
- * A lagging node asked for votes, and this one should lead instead: now, rather than when its own
- * patience ends.
- */
+/** Campaigns before the election timeout, because a less suitable node has asked for pre-votes. */
 export function campaignInstead(state: RaftState): void {
-  if (state.role.kind === 'follower' && isDiskAtRest(state)) startPreVote(state);
+  if (state.role.kind === 'follower' && isDiskIdle(state)) startPreVote(state);
 }
 
 function startPreVote(state: RaftState): void {
@@ -109,12 +103,12 @@ function startPreVote(state: RaftState): void {
 }
 
 /**
- * A question may be lost, and a voter that is a tick behind says nothing until its own patience
- * ends: waiting for the next campaign would double the time without a leader. While the disk is at
- * work the first question still waits.
+ * Repeats the vote requests. A request may be lost, and a voter ignores it until its own minimum
+ * timeout has passed. Waiting for the next campaign would double the time without a leader. While a
+ * disk write is pending, the first requests have not been sent yet.
  */
 function askAgain(state: RaftState): void {
-  if (isDiskAtRest(state)) askVoters(state);
+  if (isDiskIdle(state)) askVoters(state);
 }
 
 /** Asks everyone who has not answered in this campaign. */
@@ -123,20 +117,23 @@ function askVoters(state: RaftState): void {
   if (role.kind !== 'pre-candidate' && role.kind !== 'candidate') return;
   for (const voter of allVoters(state.voters)) {
     if (voter === state.config.self) continue;
-    if (!role.votes.has(voter)) state.send(voter, questionOf(state, role), 'everything');
+    if (!role.votes.has(voter)) state.send(voter, voteRequestOf(state, role), 'everything');
   }
 }
 
-/** Its log may be the longest and its vote needed: then nobody else can be elected. */
+/**
+ * After long without a leader, even a node that is not electable campaigns. If its log is the
+ * longest and its vote is needed, no other node can win.
+ */
 function isLastResort({ config, leaderSilenceTicks }: RaftState): boolean {
   return leaderSilenceTicks > lastResortTimeouts * config.electionTicksMax;
 }
 
-function isDiskAtRest(state: RaftState): boolean {
+function isDiskIdle(state: RaftState): boolean {
   return state.writes.everything === null;
 }
 
-function questionOf(state: RaftState, role: PreCandidateState | CandidateState): Message {
+function voteRequestOf(state: RaftState, role: PreCandidateState | CandidateState): Message {
   const { last } = state.log;
   if (role.kind === 'pre-candidate') {
     const appliedIndex = claimedAppliedIndex(state);
@@ -165,9 +162,9 @@ function startElection(state: RaftState, options: { readonly isTransfer: boolean
 
 function countVote(state: RaftState, voter: NodeId, granted: boolean): void {
   if (state.role.kind !== 'candidate') return;
-  // A disk that was replaced may be put back, and has not heard of it.
+  // A replaced disk may be put back, and its log does not show that it was replaced.
   if (state.hasOtherDisk(voter)) return;
-  // The first answer of a term stands: a voter has one vote in it.
+  // Only the first response counts, because a voter has one vote per term.
   if (!state.role.votes.has(voter)) state.role.votes.set(voter, granted);
   switch (voteOutcome(state.voters, state.role.votes)) {
     case 'won':

@@ -2,9 +2,8 @@ import { assert } from '../../base/assert.ts';
 import type { LogIndex } from './types.ts';
 
 /**
- * Payload sizes of the newest entries, in a fixed ring: the core keeps no payloads, and cuts
- * appends by bytes all the same. Entries that are older, or were in the log at the start, have no
- * known size.
+ * The payload sizes of the newest entries, in a ring buffer. The core keeps no payloads, but must
+ * limit appends by bytes. The sizes of older entries, and of those found at startup, are unknown.
  */
 export class EntrySizes {
   readonly #bytes: Uint32Array;

@@ -5,10 +5,10 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId } from './types.ts';
 
-// A read on any node (Raft thesis §6.4, its last part): the leader confirms that it leads and says
-// how far a read must see; the asking node answers the read itself, once it has applied so much. A
-// question or answer that is lost ends at the deadline; a leader that is deposed meanwhile does
-// not: its successor is asked. Asking later than at the call costs nothing but time.
+// Linearizable reads on followers (end of Raft thesis §6.4). The leader confirms its leadership and
+// returns a read index. The follower serves the read once it has applied that index. If a message
+// is lost, the read is rejected at its deadline. If the leader changes, the new leader is asked,
+// which is safe because a later index only costs time.
 
 export function receiveReadOfLeader(state: RaftState, readId: number): void {
   if (state.leader !== null) {
@@ -53,7 +53,7 @@ export function receiveReadIndexResponse(
   if (message.term > state.term) becomeFollower(state, { term: message.term, leaderId: null });
   const { readId, index, term } = message;
   if (message.incarnation !== state.incarnation) return;
-  // A refusal in a later term than the question's finds the read waiting for whoever leads now.
+  // After a refusal from a later term, the read keeps waiting for the current leader.
   if (!state.forwardedReads.take(readId, { id: from, term })) return;
   if (index === null) state.emit({ kind: 'read-rejected', readId, leaderId: state.leaderId });
   else state.emit({ kind: 'read-ready', readId, index });

@@ -3,12 +3,12 @@ import { Progress } from './progress.ts';
 import type { LeaderState } from './role-state.ts';
 import type { RaftState } from './state.ts';
 
-// Whom a leader replicates to: the other members, and for a while those who just ceased to be.
+// The nodes that a leader replicates to: the other members and, briefly, those just removed.
 
-/** Another configuration is in effect at this leader. */
+/** Updates the leader's followers after a change of configuration. */
 export function followMembership(state: RaftState, leader: LeaderState): void {
   for (const peer of state.peers) {
-    // Who comes back is a stranger: its disk may be another one.
+    // A member that is added again starts with new progress, because it may have another disk.
     if (leader.followers.has(peer) && !leader.departing.has(peer)) continue;
     leader.followers.set(peer, new Progress(state.config, state.log.lastIndex));
     leader.departing.delete(peer);
@@ -22,9 +22,9 @@ export function followMembership(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Who left is told so by its log, with the commit of the configuration that leaves it out; an
- * election timeout is time enough. It is never counted meanwhile, and one that was away is told
- * when it campaigns (`removal.ts`).
+ * Stops replicating to a removed member one election timeout after its removal is committed. That
+ * is enough for it to learn of the commit, and it is in no quorum meanwhile. A node that was down
+ * is notified when it campaigns (`removal.ts`).
  */
 export function tickDeparting(state: RaftState, leader: LeaderState): void {
   const isLeavingCommitted = state.memberships.current.index <= state.log.commitIndex;

@@ -1,7 +1,7 @@
 import { waitingReadsMax } from './limits.ts';
 import type { NodeId, Term } from './types.ts';
 
-/** A leader in its term: the one that was asked. */
+/** The leader that a request for a read index was sent to. */
 export interface AskedLeader {
   readonly id: NodeId;
   readonly term: Term;
@@ -12,7 +12,7 @@ interface ForwardedRead {
   asked: AskedLeader | null;
 }
 
-/** Reads of this node whose index another node is asked for, oldest first. */
+/** A follower's reads that wait for a read index from the leader, oldest first. */
 export class ForwardedReads {
   readonly #reads = new Map<number, ForwardedRead>();
 
@@ -20,14 +20,14 @@ export class ForwardedReads {
     return this.#reads.size === 0;
   }
 
-  /** False, and the read is not kept, when too many wait. */
+  /** Returns false, and does not add the read, if too many are waiting. */
   add(readId: number, sinceTick: number): boolean {
     if (this.#reads.size >= waitingReadsMax) return false;
     this.#reads.set(readId, { sinceTick, asked: null });
     return true;
   }
 
-  /** Reads that this leader was not asked for yet; from here on it was. */
+  /** Returns the reads that were not yet sent to this leader, and marks them as sent. */
   takeUnasked(leader: AskedLeader): readonly number[] {
     const unasked: number[] = [];
     for (const [readId, read] of this.#reads) {
@@ -38,17 +38,14 @@ export class ForwardedReads {
     return unasked;
   }
 
-  /**
-   * The read is answered. False for one that is not waited for, or that this leader was not asked
-   * for.
-   */
+  /** Removes an answered read. Returns false if it is not waiting for this leader. */
   take(readId: number, leader: AskedLeader): boolean {
     const asked = this.#reads.get(readId)?.asked;
     const isExpected = asked?.id === leader.id && asked.term === leader.term;
     return isExpected && this.#reads.delete(readId);
   }
 
-  /** Reads that wait since before `tick`, and wait no longer. */
+  /** Removes and returns the reads that began before `tick`. */
   takeOlderThan(tick: number): readonly number[] {
     const old: number[] = [];
     for (const [readId, { sinceTick }] of this.#reads) {

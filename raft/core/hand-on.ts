@@ -5,10 +5,10 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Some lead who may not stay. A witness, or a node that is not electable, is elected when its log
- * is the longest, and cannot serve. A leader that is no voter by a committed configuration removed
- * itself (Raft thesis §4.2.2, HAZARDS R15): until then it replicated without counting itself. All
- * hand on to the best voter, who gets what it lacks first. Returns whether this node still leads.
+ * Transfers leadership to the best voter if this node must not keep it. A witness, or a node that
+ * is not electable, can be elected when its log is the longest, but cannot serve clients. A leader
+ * that has removed itself replicates, without counting itself, only until the removal is committed
+ * (Raft thesis §4.2.2, HAZARDS R15). Returns whether this node still leads.
  */
 export function tickHandOn(state: RaftState, leader: LeaderState): boolean {
   const isRemoved = hasRemovedItself(state);
@@ -16,8 +16,7 @@ export function tickHandOn(state: RaftState, leader: LeaderState): boolean {
   if (mayStay || leader.transfer !== null) return true;
   const target = bestTarget(state, leader);
   if (!isRemoved) {
-    // What it alone holds must reach a voter before anybody else can be elected: it does not give
-    // up.
+    // Do not step down: no other node can be elected until it has this node's newest entries.
     if (target !== null) beginTransfer(state, leader, { target, transferId: null });
     return true;
   }

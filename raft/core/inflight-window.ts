@@ -2,8 +2,8 @@ import { assert } from '../../base/assert.ts';
 import type { LogIndex } from './types.ts';
 
 /**
- * Appends on the wire to one follower, unanswered, oldest first: bounded in number and in bytes. A
- * follower that is slow gets no more than this ahead (Raft thesis §10.2.1).
+ * The unacknowledged appends to one follower, oldest first. Their number and size are limited,
+ * which bounds how far the leader runs ahead of a slow follower (Raft thesis §10.2.1).
  */
 export class InflightWindow {
   readonly #countMax: number;
@@ -25,7 +25,7 @@ export class InflightWindow {
     return this.#count;
   }
 
-  /** The append that crosses the byte limit still goes, so one of any size always can. */
+  /** The append that crosses the byte limit is still sent, so no append is too large. */
   get isFull(): boolean {
     return this.#count >= this.#countMax || this.#bytes >= this.#bytesMax;
   }
@@ -39,7 +39,7 @@ export class InflightWindow {
     this.#bytes += append.bytes;
   }
 
-  /** The follower holds everything up to `index`: what ended there or before is answered. */
+  /** Frees the appends up to `index`, which the follower has acknowledged. */
   freeUpTo(index: LogIndex): void {
     while (this.#count > 0 && (this.#lastIndexes[this.#oldest] ?? 0) <= index) {
       this.#bytes -= this.#sizes[this.#oldest] ?? 0;

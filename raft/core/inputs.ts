@@ -4,7 +4,7 @@ import type { Proposal } from './proposals.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 import type { LogIndex, NodeId } from './types.ts';
 
-/** Facts told to the machine; it never asks, waits, or reads a clock. */
+/** An event for the Raft state machine, which itself does no I/O and reads no clock. */
 export type Input =
   /** `isUpgrading`: see `RaftState.isUpgrading`. */
   | { readonly kind: 'tick'; readonly isUpgrading?: boolean }
@@ -46,14 +46,11 @@ export type Input =
    * Become follower at once, in the same term, and do not campaign for one full election timeout.
    */
   | { readonly kind: 'step-down' }
-  /** The newest entry in effect on the local MySQL; goes back when its server was rebuilt. */
+  /** The newest entry that the local MySQL has applied. It decreases after a rebuild. */
   | { readonly kind: 'applied'; readonly index: LogIndex; readonly isLagging?: boolean }
-  /** Whether this node may campaign at all (a condemned one may not). It votes either way. */
+  /** A node that is marked for rebuild is not electable. It still votes. */
   | { readonly kind: 'set-electable'; readonly isElectable: boolean }
-  /**
-   * Whether the local MySQL runs: one that must be started first makes a failover as long as its
-   * start.
-   */
+  /** Whether the local MySQL runs. If not, a failover to this node would wait for its startup. */
   | { readonly kind: 'set-server-up'; readonly isServerUp: boolean }
   /** See `RaftConfig.needsBootstrapPermit`. */
   | { readonly kind: 'permit-bootstrap' }
@@ -64,12 +61,11 @@ export type Input =
   /** A `send-entries` effect could not be carried out. */
   | { readonly kind: 'send-failed'; readonly peer: NodeId }
   /**
-   * Drop the entries up to `upTo`, or up to what is applied and durable here if that is less. The
-   * caller answers for what the machine cannot see: that what was applied will survive a crash, and
-   * who may still want the entries.
+   * Drop the entries up to `upTo`, but only those that are applied and durable here. The caller
+   * must ensure that the applied data survives a crash, and that nobody still needs the entries.
    */
   | { readonly kind: 'compact'; readonly upTo: LogIndex }
-  /** The state that `meta` describes, or a later one, is in effect here, durably. */
+  /** The snapshot that `meta` describes, or a later one, is installed and durable. */
   | { readonly kind: 'snapshot-installed'; readonly meta: SnapshotMeta }
-  /** It could not be fetched or installed. The leader will offer one again. */
+  /** The snapshot could not be fetched or installed. The leader will offer one again. */
   | { readonly kind: 'snapshot-failed'; readonly meta: SnapshotMeta };

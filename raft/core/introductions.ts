@@ -6,8 +6,8 @@ import type { LeaderState } from './role-state.ts';
 import type { RaftState, ToldDisk } from './state.ts';
 import { logIndex, type NodeId } from './types.ts';
 
-// Nodes tell each other which disk they come with, first of all on every connection. A name stays
-// when its disk is replaced, and with the disk everything is gone that was known of it.
+// Each node reports its disk id in the first message of every connection, the introduction. A node
+// keeps its node id when its disk is replaced, but loses its votes and its log.
 
 export function introduceTo(state: RaftState, peer: NodeId): void {
   const { disk } = state.config;
@@ -27,9 +27,9 @@ export function introduceTo(state: RaftState, peer: NodeId): void {
 }
 
 /**
- * Whose disk does not count yet says so again from time to time: a message may be lost, and a
- * leader may be new. The leader hears it from a node, too, that knows of no members: one that was
- * added later and then emptied.
+ * A node that may not vote yet repeats its introduction, because a message may be lost or the
+ * leader may be new. It includes the leader even if it knows no members, as happens when a node
+ * that was added later is emptied.
  */
 export function tickIntroductions(state: RaftState): void {
   const { disk, electionTicksMin, birthTicks } = state.config;
@@ -40,35 +40,32 @@ export function tickIntroductions(state: RaftState): void {
   if (leaderId !== null && !peers.includes(leaderId)) introduceTo(state, leaderId);
 }
 
-/** Answered where it helps: two nodes whose disks count fall silent. */
+/** Only a node that may not vote yet gets a reply, so that the exchange ends. */
 export function receiveIntroduction(state: RaftState, from: NodeId, message: Introduction): void {
   const before = state.disks.get(from);
   const matchIndex = state.leader?.followers.get(from)?.matchIndex ?? 0;
-  const now = toldDisk(message, { before, matchIndex });
+  const now = reportedDisk(message, { before, matchIndex });
   state.disks.set(from, now);
   const { leader } = state;
   const isReplaced = (before !== undefined && before.id !== now.id) || now.hasForgotten;
-  if (leader?.followers.has(from) === true && isReplaced) beginAnew(state, leader, from);
+  if (leader?.followers.has(from) === true && isReplaced) resetProgress(state, leader, from);
   if (!message.hasStanding && state.hasStanding) introduceTo(state, from);
 }
 
-/** `matchIndex` is what this node, if it leads, knows the other one to have had. */
-function toldDisk(
+/** `matchIndex` is the newest entry that the sender has acknowledged to this leader, or 0. */
+function reportedDisk(
   { disk, incarnation, stage, persistedIndex }: Introduction,
   known: { readonly before: ToldDisk | undefined; readonly matchIndex: number },
 ): ToldDisk {
   const { before, matchIndex } = known;
-  // Within one life of a node nothing is lost, and older words of it may come late.
-  const isSameLife = before?.incarnation === incarnation && before.id === disk.id;
-  const hasForgotten = isSameLife ? before.hasForgotten : persistedIndex < matchIndex;
+  // A running process loses no entries, and its older introductions may arrive late.
+  const isSameProcess = before?.incarnation === incarnation && before.id === disk.id;
+  const hasForgotten = isSameProcess ? before.hasForgotten : persistedIndex < matchIndex;
   return { ...disk, incarnation, stage, hasForgotten };
 }
 
-/**
- * What the follower held is gone: it is asked from the end again, and what it answered before
- * counts no more.
- */
-function beginAnew(state: RaftState, leader: LeaderState, peer: NodeId): void {
+/** The follower has lost entries: discard its acknowledgements, and probe from the log's end. */
+function resetProgress(state: RaftState, leader: LeaderState, peer: NodeId): void {
   leader.followers.set(peer, new Progress(state.config, logIndex(state.log.lastIndex + 1)));
   if (leader.catchUps.has(peer)) leader.catchUps.set(peer, beginCatchUp(state));
 }

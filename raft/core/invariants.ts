@@ -14,8 +14,8 @@ interface Seen {
 }
 
 /**
- * Laws that hold after every step, checked in production as well: each costs a few comparisons, and
- * a node whose memory breaks one must end before it answers anybody.
+ * Raft's invariants, checked after every step, also in production. Each costs a few comparisons,
+ * and a node that violates one must exit before it sends anything.
  */
 export class Invariants {
   #seen: Seen | null = null;
@@ -46,7 +46,7 @@ function checkPointers(state: RaftState, now: Seen): void {
   assert(state.log.last.term <= now.term, 'no entry is of a later term than the node');
 }
 
-/** HAZARDS I2, I6, I7. */
+/** Terms and indexes never go back, votes stay, and a leader only appends (HAZARDS I2, I6, I7). */
 function checkProgress(before: Seen, now: Seen): void {
   assert(now.term >= before.term, 'the term never goes back');
   assert(now.commitIndex >= before.commitIndex, 'the commit index never goes back');

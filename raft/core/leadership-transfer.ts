@@ -6,10 +6,11 @@ import type { LeaderState, Transfer } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId } from './types.ts';
 
-// Handing leadership over (Raft thesis §3.10): proposals stop, the target gets what it lacks, and
-// is told to campaign at once. Whatever goes wrong, the deadline gives leadership back.
+// Leadership transfer (Raft thesis §3.10). The leader stops accepting proposals, brings the target
+// up to date, and tells it to campaign at once. If anything goes wrong, the transfer is aborted at
+// its deadline, and the leader continues.
 
-/** What somebody asked for. One at a time, and one that this node began by itself counts. */
+/** Begins a requested transfer. It is rejected while any other transfer is under way. */
 export function requestTransfer(
   state: RaftState,
   request: { readonly transferId: number; readonly target: NodeId | null },
@@ -26,10 +27,7 @@ export function requestTransfer(
   else if (target !== null) beginTransfer(state, leader, { target, transferId });
 }
 
-/**
- * To a voter that was heard lately, as `bestTarget` names one; while no other transfer is under
- * way.
- */
+/** The target must be a responsive voter, and no other transfer may be under way. */
 export function beginTransfer(
   state: RaftState,
   leader: LeaderState,
@@ -41,10 +39,7 @@ export function beginTransfer(
   continueTransfer(state, leader);
 }
 
-/**
- * Tells the target to campaign once it holds the whole log durably. Repeated by heartbeats: it may
- * be lost.
- */
+/** Sends TimeoutNow once the target has the whole log. Heartbeats repeat it, as it may be lost. */
 export function continueTransfer(state: RaftState, leader: LeaderState): void {
   if (leader.transfer === null) return;
   const { target } = leader.transfer;
@@ -71,9 +66,7 @@ function abort(state: RaftState, leader: LeaderState, reason: string): void {
   end(state, { transferId, outcome: 'aborted', reason });
 }
 
-/**
- * Leadership is gone. A higher term means that another took it, or is about to: that was asked for.
- */
+/** Called when leadership is lost. A higher term counts as success: another node is taking over. */
 export function endTransfer(
   state: RaftState,
   options: { readonly of: LeaderState; readonly isTermOver: boolean },
@@ -91,9 +84,9 @@ export function endTransfer(
 }
 
 /**
- * Of the voters heard within an election timeout: one that was not tried in vain rather than one
- * that was; one that holds all that is committed rather than one that must be sent it first; of
- * those the most applied, whose MySQL can be promoted soonest. Never a witness, which has none.
+ * Chooses a successor among the voters that responded within an election timeout, never a witness.
+ * It prefers, in this order: fewer failed transfers, having all committed entries, and the highest
+ * applied index, because that MySQL can be promoted soonest.
  */
 export function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
   const candidates = state.peers
@@ -128,7 +121,7 @@ function refusalOf(state: RaftState, leader: LeaderState, target: NodeId | null)
   return `${target} was not heard for an election timeout`;
 }
 
-/** By the newer configuration: who leaves is no successor, nor is who has no database. */
+/** A successor must be a voter, and not a witness, in the incoming configuration. */
 function mayLead(state: RaftState, id: NodeId): boolean {
   const { incoming } = state.memberships.current.membership;
   return memberOf({ incoming, outgoing: [] }, id)?.kind === 'voter';

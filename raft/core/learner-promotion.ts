@@ -6,8 +6,8 @@ import type { LeaderState } from './role-state.ts';
 import type { RaftState } from './state.ts';
 
 /**
- * Makes a voter, or a witness, of the first learner that is to become one and is caught up. One at
- * a time, as all changes.
+ * Promotes the first learner that has caught up and is meant to become a voter or a witness. Like
+ * all membership changes, promotions happen one at a time.
  */
 export function promoteLearner(state: RaftState, leader: LeaderState): void {
   if (leader.transfer !== null || !mayChange(state, leader)) return;
@@ -31,9 +31,9 @@ export function promoteLearner(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * A node votes once it knows that a committed configuration names its disk. A restart forgets the
- * commit index, and no leader may be elected without this vote to tell it again. So the learner's
- * own log must prove it, by another configuration behind that one; the same again will do.
+ * A node votes only once it knows that a committed configuration lists its disk. A restart loses
+ * the commit index, and electing a leader to restore it may need this very vote. So the learner's
+ * own log must prove the commit, by having a later configuration, even an identical one.
  */
 function willVote(state: RaftState, { id, disk }: Member): boolean {
   if (disk === undefined) return true;
@@ -41,7 +41,7 @@ function willVote(state: RaftState, { id, disk }: Member): boolean {
   return previous !== null && memberOf(previous.membership, id)?.disk === disk;
 }
 
-/** A voter whose disk is not written down would be counted, and give no vote. */
+/** A voter whose disk id is not recorded would enlarge the quorum, but never vote. */
 function isDiskKnown(membership: Membership, { disk }: Member): boolean {
   return disk !== undefined || !namesDisks(membership);
 }

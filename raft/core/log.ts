@@ -6,10 +6,10 @@ import type { SnapshotMeta } from './snapshot.ts';
 import { logStart, type TermRun, TermRuns } from './term-runs.ts';
 import { type EntryId, type HardState, type LogIndex, logIndex, type Term } from './types.ts';
 
-/** What a machine starts from: all that its log store found at open, without payloads. */
+/** The state that the log store found at open, without payloads. */
 export interface RestoredState {
   readonly hardState: HardState;
-  /** What stands for the entries before `firstIndex`; null when the log begins at 1. */
+  /** Describes the compacted entries before `firstIndex`; null if the log begins at 1. */
   readonly snapshot: SnapshotMeta | null;
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
@@ -22,12 +22,12 @@ export interface RestoredState {
 }
 
 /**
- * The pointers of the Raft log and their laws; the payloads are elsewhere.
+ * The indexes and terms of the Raft log, without its payloads.
  *
- * Invariant: `appliedIndex ≤ commitIndex ≤ lastIndex`; the first two never decrease, and a
- * truncation never reaches down to `commitIndex`. `commitIndex ≤ persistedIndex` need not hold: the
- * quorum that committed may be other nodes. What was compacted away was applied: `firstIndex ≤
- * appliedIndex + 1`.
+ * Invariant: `appliedIndex ≤ commitIndex ≤ lastIndex`. The first two never decrease, and a
+ * truncation never reaches `commitIndex`. `commitIndex ≤ persistedIndex` need not hold, because the
+ * quorum may consist of other nodes. Only applied entries are compacted: `firstIndex ≤ appliedIndex
+ * + 1`.
  */
 export class RaftLog {
   readonly #runs: TermRuns;
@@ -35,12 +35,12 @@ export class RaftLog {
   #snapshot: SnapshotMeta | null;
   #commitIndex: LogIndex;
   /**
-   * As told by the local MySQL, which after a restart knows more than Raft has yet learnt to be
-   * committed, and which begins anew when it was rebuilt. Null before it was heard from.
+   * The local MySQL's latest report; null before the first. After a restart it may exceed the known
+   * commit index, and after a rebuild it decreases.
    */
   #reportedAppliedIndex: LogIndex | null = null;
-  /** The highest of them: what was in effect once was committed, whatever became of the server. */
-  #appliedOnce: LogIndex = logIndex(0);
+  /** The highest report so far. An applied entry stays committed, even if MySQL is rebuilt. */
+  #highestApplied: LogIndex = logIndex(0);
 
   constructor(restored: RestoredState) {
     this.#snapshot = restored.snapshot;
@@ -56,15 +56,12 @@ export class RaftLog {
     this.#sizes = new EntrySizes({ capacity: rememberedSizesMax, lastIndex: this.lastIndex });
   }
 
-  /** What takes the place of the entries that were compacted away; null when none were. */
+  /** Describes the compacted entries; null if there are none. */
   get snapshot(): SnapshotMeta | null {
     return this.#snapshot;
   }
 
-  /**
-   * The newest entry that was compacted away: committed, applied, and equal in every log that has
-   * one at its place.
-   */
+  /** The newest compacted entry. It is committed and applied. */
   get base(): EntryId {
     return this.#runs.base;
   }
@@ -87,14 +84,14 @@ export class RaftLog {
   }
 
   get appliedIndex(): LogIndex {
-    const applied = Math.max(this.#appliedOnce, this.base.index);
+    const applied = Math.max(this.#highestApplied, this.base.index);
     return logIndex(Math.min(applied, this.#commitIndex));
   }
 
   /**
-   * How far the local MySQL is now, without waiting to learn what is committed: what it has applied
-   * was. Goes back with a server that was rebuilt, and must: who has all to apply again is the
-   * last that should lead. Null while it was not heard from.
+   * The local MySQL's current applied index; null before its first report. It is not limited by the
+   * known commit index, because an applied entry is committed. It must decrease after a rebuild, so
+   * that a node with everything to apply again is the last choice as leader.
    */
   get reportedAppliedIndex(): LogIndex | null {
     const reported = this.#reportedAppliedIndex;
@@ -121,7 +118,7 @@ export class RaftLog {
     return this.termAt(id.index) === id.term;
   }
 
-  /** Null when it was compacted away. */
+  /** See `TermRuns.newestWithin`. */
   newestWithin(index: LogIndex, termMax: Term): EntryId | null {
     return this.#runs.newestWithin(index, termMax);
   }
@@ -161,7 +158,7 @@ export class RaftLog {
     this.reportApplied(last.index);
   }
 
-  /** Invariant: what is committed stays so; the index never goes back. */
+  /** Invariant: the commit index never decreases. */
   commitTo(index: LogIndex): void {
     assert(index >= this.#commitIndex, `commit index goes back to ${index}`);
     assert(index <= this.lastIndex, `commit index ${index} is past the last ${this.lastIndex}`);
@@ -170,10 +167,10 @@ export class RaftLog {
 
   reportApplied(index: LogIndex): void {
     this.#reportedAppliedIndex = index;
-    if (index > this.#appliedOnce) this.#appliedOnce = index;
+    if (index > this.#highestApplied) this.#highestApplied = index;
   }
 
-  /** How many bytes an entry takes in an append; `unknownBytes` when that was never seen. */
+  /** The size of an entry in an append. `unknownBytes` is assumed if its size is not known. */
   costAt(index: number, unknownBytes: number): number {
     return (this.#sizes.at(index) ?? unknownBytes) + entryOverheadBytes;
   }

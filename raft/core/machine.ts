@@ -51,10 +51,10 @@ import { type MachineStatus, statusOf } from './status.ts';
 import type { LogIndex, NodeId } from './types.ts';
 
 /**
- * One Raft member as a deterministic machine: facts in, orders out. It reads no clock, no disk and
- * no network, and keeps no payload. The caller carries out the effects in their order, each once
- * its condition holds, and reports back. Same configuration, same random source, same inputs: same
- * effects.
+ * One Raft member as a deterministic state machine: `step` takes an input and returns effects. It
+ * uses no clock, disk or network, and keeps no payloads. The caller executes the effects in order,
+ * each once its condition holds, and reports the results as inputs. The same configuration, random
+ * source and inputs always give the same effects.
  */
 export class RaftMachine {
   readonly #state: RaftState;
@@ -77,10 +77,7 @@ export class RaftMachine {
     return this.#status;
   }
 
-  /**
-   * What a snapshot of the state at `index` is to be filed under; null when it is not an applied
-   * entry of this log, so that no such state can be named.
-   */
+  /** The metadata for a snapshot at `index`; null unless that is an applied entry of this log. */
   describeSnapshot(index: LogIndex): SnapshotMeta | null {
     const { base, appliedIndex } = this.#state.log;
     const isNamed = index >= Math.max(1, base.index) && index <= appliedIndex;
@@ -193,7 +190,7 @@ function tickLeader(state: RaftState, leader: LeaderState): void {
   continueTransfer(state, leader);
 }
 
-/** Changes of members that waited come at once: the next proposal may keep them waiting again. */
+/** Deferred membership changes run now, because the next proposal may defer them again. */
 function receiveProposal(state: RaftState, proposal: Proposal): void {
   const { leader } = state;
   const wasAwaited = leader?.awaitsMore === true;
@@ -207,9 +204,9 @@ function receiveProposal(state: RaftState, proposal: Proposal): void {
 
 function receiveMessage(state: RaftState, from: NodeId, message: Message): void {
   const isOther = from !== state.config.self;
-  const isTold = isOther && tellIfRemoved(state, from, message);
-  if (!isOther || !isHeeded(state, from, message)) {
-    if (!isTold) state.refusedMessages += 1;
+  const wasNotified = isOther && tellIfRemoved(state, from, message);
+  if (!isOther || !shouldProcess(state, from, message)) {
+    if (!wasNotified) state.refusedMessages += 1;
     return;
   }
   switch (message.kind) {
@@ -256,21 +253,20 @@ function receiveMessage(state: RaftState, from: NodeId, message: Message): void 
 }
 
 /**
- * Only members are counted on, whoever else has the address (HAZARDS R3, I12). But a leader or a
- * candidate may be a member by a newer configuration than this node has, so others must be heeded
- * too (Raft thesis §4.1): where they ask something, and no leader that this node knows of may be
- * alive. Who is the only voter has the newest configuration. Who was a member until a configuration
- * that may still be undone is as good as one.
+ * Whether to process a message. Only the responses of members count (HAZARDS R3, I12). But a leader
+ * or a candidate may be a member in a newer configuration than this node has (Raft thesis §4.1), so
+ * requests of non-members are processed too, unless a known leader may be alive. A sole voter
+ * ignores them, because it has the newest configuration. A node whose removal is not committed is
+ * treated as a member.
  */
-function isHeeded(state: RaftState, from: NodeId, message: Message): boolean {
+function shouldProcess(state: RaftState, from: NodeId, message: Message): boolean {
   if (state.isMember(from) || state.leaderId === from) return true;
   switch (message.kind) {
     case 'pre-vote-request':
     case 'vote-request':
     case 'append-request':
     case 'install-snapshot': {
-      // Whoever still leads a term that is over is told, also if it was removed meanwhile: nobody
-      // else answers it.
+      // A leader of an old term gets a response even if it was removed, so that it steps down.
       const isVoteAsked = message.kind === 'pre-vote-request' || message.kind === 'vote-request';
       if (!isVoteAsked && message.term < state.term) return true;
       if (state.mayBeMemberAgain(from)) return true;
@@ -278,10 +274,10 @@ function isHeeded(state: RaftState, from: NodeId, message: Message): boolean {
     }
     case 'append-response':
       return state.leader?.followers.has(from) === true;
-    // Changes nothing but what is known of the one who sent it.
+    // An introduction only changes what is known about its sender.
     case 'introduction':
       return true;
-    // Who was removed asks the members it knows, so the answer is from one of them.
+    // A removed node asks the members that it knows, so a valid notice comes from one of them.
     case 'removed-notice':
     case 'timeout-now':
     case 'pre-vote-response':
@@ -305,7 +301,7 @@ function stepDown(state: RaftState): void {
   if (state.role.kind !== 'follower') {
     becomeFollower(state, { term: state.term, leaderId: null });
   }
-  // Longer than any other node waits, so that another leads next if one can.
+  // Wait longer than any other node, so that another one leads next if it can.
   state.resetElectionTimer();
   state.electionTimeoutTicks = state.config.electionTicksMax;
 }
@@ -318,7 +314,7 @@ function receiveUnreachable(state: RaftState, peer: NodeId): void {
   followerUnreachable(state, leader, peer);
 }
 
-/** A campaign under way ends as well: what made the node unfit holds for it too. */
+/** Becoming unelectable also ends a campaign that is under way. */
 function setElectable(state: RaftState, isElectable: boolean): void {
   state.isElectable = isElectable;
   const isCampaigning = state.role.kind === 'pre-candidate' || state.role.kind === 'candidate';

@@ -4,7 +4,7 @@ import type { NodeId } from './types.ts';
 /** One difference between a configuration and the next. */
 export type MemberChange =
   | { readonly kind: 'add'; readonly member: Member }
-  /** Another kind, address or promotion of a member. */
+  /** Changes the kind, the address or the promotion of a member. */
   | { readonly kind: 'update'; readonly member: Member }
   | { readonly kind: 'remove'; readonly id: NodeId };
 
@@ -21,10 +21,7 @@ export type ChangedMembers =
       readonly detail: string;
     };
 
-/**
- * The configuration that differs from `before` by all of these, made in their order; or the first
- * that cannot be made.
- */
+/** Applies the changes in order. Returns the new members, or the first refusal. */
 export function applyChanges(
   before: readonly Member[],
   changes: readonly MemberChange[],
@@ -48,7 +45,7 @@ export function applyChanges(
   return { kind: 'members', members };
 }
 
-/** Whoever changes what a member does need not know its disk. */
+/** An update keeps the member's disk id, which the caller need not know. */
 function updated({ disk }: Member, member: Member): Member {
   return disk === undefined ? member : { disk, ...member };
 }

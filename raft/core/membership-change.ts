@@ -42,7 +42,7 @@ export function changeMembership(state: RaftState, request: ChangeRequest): void
   });
 }
 
-/** Judges a change that had to wait as if it were asked for now. */
+/** Processes a deferred change as if it were requested now. */
 export function resumeChange(state: RaftState, leader: LeaderState): void {
   const request = leader.waitingChange;
   leader.waitingChange = null;
@@ -50,7 +50,7 @@ export function resumeChange(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Appends the next configuration: joint if its voters differ, else at once. Only while `mayChange`.
+ * Appends the next configuration, as a joint one if the voters change. Requires `mayChange`.
  *
  * Invariant (HAZARDS I11): of two consecutive configurations either both have the same voters, or
  * one is joint and contains the other; so any two of their quorums intersect.
@@ -63,18 +63,19 @@ export function moveTo(state: RaftState, leader: LeaderState, incoming: readonly
 }
 
 /**
- * Whether the configuration may change now: an entry of the own term is committed, so no other
- * leader can still commit under an older configuration (HAZARDS R4), and so is the configuration in
- * effect, which is not joint (HAZARDS R5). Nor may it part proposals that belong together (G9).
+ * Whether the configuration may change now. An entry of the leader's term must be committed, so
+ * that no other leader can still commit under an older configuration (HAZARDS R4). The current
+ * configuration must be committed and not joint (R5). And the new entry must not come between the
+ * fragments of one transaction (G9).
  */
 export function mayChange(state: RaftState, leader: LeaderState): boolean {
   return isOwnTermCommitted(state, leader) && !isChanging(state) && !leader.awaitsMore;
 }
 
 /**
- * The next step of a change, once the last is committed: out of the joint configuration, whoever
- * began it, or to the end. A new leader waits for the first commit of its own term, as with
- * everything.
+ * Takes the next step of a change once the previous one is committed: leaves a joint configuration,
+ * even that of an earlier leader, or reports the end. A new leader first waits for a commit in its
+ * own term.
  */
 export function advanceMembership(state: RaftState, leader: LeaderState): void {
   const { index, membership } = state.memberships.current;
@@ -91,8 +92,8 @@ export function advanceMembership(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Leadership is gone: what waited is refused; what was begun may be finished by another leader, or
- * undone.
+ * Called when leadership is lost. A deferred change is rejected. The outcome of a change in
+ * progress is unknown, because the next leader may finish or undo it.
  */
 export function abandonChange(
   state: RaftState,
@@ -113,7 +114,7 @@ function isChanging(state: RaftState): boolean {
 
 function refusalNow(state: RaftState): Refusal | null {
   const { leader } = state;
-  // A witness leads for as long as it takes to hand on, and begins nothing.
+  // A witness leads only until it has transferred leadership, and begins no change.
   if (leader === null || state.isWitness) {
     return { reason: 'not-leader', detail: 'this node does not lead' };
   }
@@ -156,8 +157,8 @@ function beginChange(state: RaftState, request: ChangeRequest): Refusal | null {
 }
 
 /**
- * A witness drops entries it never applied, and who is to become one may never have had them:
- * nothing they hold could bring a database to where their log begins.
+ * Refuses to give a database to a witness, or to a learner that is to become one. Such a node
+ * compacts entries without applying them, so no database can be built from its log.
  */
 function statelessFault(before: readonly Member[], after: readonly Member[]): string | null {
   const stateless = before.find(
@@ -175,8 +176,8 @@ function mayBecome(stateless: Member, next: Member): boolean {
 }
 
 /**
- * A configuration whose majority is away or far behind stops every commit, its own reversal too
- * (Raft thesis §4.2.1).
+ * Refuses a configuration whose majority is down or far behind. It would block every commit,
+ * including its own reversal (Raft thesis §4.2.1).
  */
 function quorumRefusal(
   state: RaftState,
@@ -195,7 +196,7 @@ function quorumRefusal(
   return { reason: 'no-quorum-heard', detail: 'no majority of the new voters was heard lately' };
 }
 
-/** Whether a majority of the voters among them was heard lately. */
+/** Whether a majority of the voters among `members` has responded recently. */
 export function isQuorumHeard(
   state: RaftState,
   leader: LeaderState,

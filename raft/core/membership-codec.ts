@@ -12,8 +12,8 @@ import {
 import { isNodeId, nodeId } from './types.ts';
 
 /**
- * First byte of every membership record. Version 2 names disks; a record without any is written as
- * version 1, which nodes of earlier releases read as well.
+ * The first byte of every membership record. Format 2 has disk ids. Version 0.1.0a reads only
+ * format 1, so a record without disk ids is still written in that.
  */
 const codecVersions = { plain: 1, withDisks: 2 } as const;
 
@@ -58,12 +58,12 @@ export function encodeMembership({ incoming, outgoing }: Membership): Uint8Array
   return writer.finish();
 }
 
-/** Whether a record is one that programs from before disks had names cannot read. */
+/** Whether the record has disk ids. Version 0.1.0a cannot read such a record. */
 export function isWithDisks(bytes: Uint8Array): boolean {
   return bytes[0] === codecVersions.withDisks;
 }
 
-/** Anything but what an encoder wrote of a usable configuration is malformed. */
+/** A record is malformed unless it is the exact encoding of a valid configuration. */
 export function decodeMembership(bytes: Uint8Array): DecodedMembership {
   if (bytes.length > membershipBytesMax) return malformed(`${bytes.length} bytes`);
   try {

@@ -7,15 +7,15 @@ import { decodeMembership } from './membership-codec.ts';
 import type { VoterSets } from './quorum.ts';
 import { type LogIndex, logIndex, type NodeId } from './types.ts';
 
-/** A configuration and the entry it stands in; index 0 is what the cluster began with. */
+/** A configuration and the index of its entry. Index 0 means the initial members. */
 export interface MembershipRecord {
   readonly index: LogIndex;
   readonly membership: Membership;
 }
 
 /**
- * Where the members stand that a cluster is born with, see `birth.ts`; a leader's own first entry
- * is no configuration.
+ * The index of the configuration that a bootstrap writes (`bootstrap.ts`). No other configuration
+ * can have it, because a leader's first entry is a no-op.
  */
 export const birthIndex: LogIndex = logIndex(1);
 
@@ -52,7 +52,7 @@ export class MembershipHistory {
     return this.#records.at(-2) ?? null;
   }
 
-  /** Whose word counts now. */
+  /** The voters of the current configuration. */
   get voters(): VoterSets {
     return this.#voters;
   }
@@ -62,29 +62,26 @@ export class MembershipHistory {
     return this.#records.findLast((record) => record.index <= index) ?? null;
   }
 
-  /** Whether one of those that are remembered names this node. */
+  /** Whether any remembered configuration lists this node. */
   hasNamed(id: NodeId): boolean {
     return this.#records.some(({ membership }) => memberOf(membership, id) !== null);
   }
 
-  /**
-   * What the log says of a node's disk: the newest configuration that cannot be undone and names
-   * one for the node. Undefined while there is none.
-   */
+  /** A node's disk id in the newest committed configuration that records one, if there is any. */
   settledDisk(id: NodeId, commitIndex: LogIndex): DiskId | undefined {
     const { current } = this;
-    // What stands before another is committed, and so is the birth of the cluster: no log of it
-    // begins in another way.
+    // A configuration with a successor is committed. So is the bootstrap entry, with which every
+    // log of the cluster begins.
     const isSettled = (record: MembershipRecord): boolean =>
       record !== current || record.index <= Math.max(commitIndex, birthIndex);
-    // Asked after each step, and the newest one answers as a rule: nothing is copied for it.
+    // This runs after every step, and usually stops at the newest record, so it copies nothing.
     const naming = this.#records.findLast(
       (record) => isSettled(record) && memberOf(record.membership, id)?.disk !== undefined,
     );
     return naming === undefined ? undefined : memberOf(naming.membership, id)?.disk;
   }
 
-  /** Takes over the configurations among entries that were appended. Whether there were any. */
+  /** Records the configurations among appended entries. Returns whether there were any. */
   append(entries: readonly Entry[]): boolean {
     const { index } = this.current;
     for (const entry of entries) {
@@ -94,24 +91,20 @@ export class MembershipHistory {
   }
 
   /**
-   * Takes over what was found at a start: the newest configurations of the log, all of them or not.
-   * Where there are two, there may be more, so what was in effect before the oldest of them is
-   * forgotten rather than guessed.
+   * Restores the newest configurations of the log at startup. If two or more were found, older ones
+   * may be missing, so the configuration before them is forgotten rather than guessed.
    */
   restoreEntries(entries: readonly Entry[]): void {
     if (entries.length >= 2) this.#records.length = 0;
     for (const entry of entries) this.#push(recordOf(entry));
   }
 
-  /**
-   * Whether it is known what would be in effect then. It is in any log that a correct leader
-   * truncates.
-   */
+  /** Whether the configuration before `index` is known. With a correct leader it always is. */
   canTruncateFrom(index: LogIndex): boolean {
     return this.at(logIndex(index - 1)) !== null;
   }
 
-  /** Whether the configuration in effect changed. */
+  /** Returns whether the current configuration changed. */
   truncateFrom(index: LogIndex): boolean {
     if (this.current.index < index) return false;
     while (this.#records.length > 1 && this.current.index >= index) this.#records.pop();
@@ -120,7 +113,7 @@ export class MembershipHistory {
     return true;
   }
 
-  /** A snapshot took the place of the log up to its index, and the entries behind it are gone. */
+  /** Starts again from the configuration of a snapshot that has replaced the whole log. */
   restore(record: MembershipRecord): void {
     this.#records.length = 0;
     this.#push(record);
@@ -140,7 +133,7 @@ export class MembershipHistory {
 
 function recordOf(entry: Entry): MembershipRecord {
   const decoded = decodeMembership(entry.payload);
-  // Whatever came from outside was decoded at its gateway before it was appended.
+  // Entries from peers were validated before they were appended.
   assert(decoded.kind === 'membership', `entry ${entry.index} holds no configuration`);
   return { index: entry.index, membership: decoded.membership };
 }

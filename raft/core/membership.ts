@@ -3,14 +3,14 @@ import type { VoterSets } from './quorum.ts';
 import type { NodeId } from './types.ts';
 
 /**
- * What a member does. `voter`: replicates, votes, may lead and serve. `witness`: stores the log and
- * votes, has no database, and hands leadership on as soon as it is elected. `learner`: is
- * replicated to, never counted, never campaigns (Raft thesis §4.2.1).
+ * A `voter` replicates, votes, and may lead and serve clients. A `witness` stores the log and
+ * votes, but has no database, and transfers leadership as soon as it is elected. A `learner`
+ * replicates, but is in no quorum and never campaigns (Raft thesis §4.2.1).
  */
 export const memberKinds = ['voter', 'learner', 'witness'] as const;
 export type MemberKind = (typeof memberKinds)[number];
 
-/** Where a member's Raft listener is reached. */
+/** The address of a member's Raft port. */
 export interface MemberAddress {
   readonly host: string;
   readonly port: number;
@@ -20,17 +20,14 @@ export interface MemberAddress {
 export interface Member {
   readonly id: NodeId;
   readonly kind: MemberKind;
-  /** Null: whoever needs it has it from its own settings. */
+  /** Null if each node takes the address from its own settings. */
   readonly address: MemberAddress | null;
   /**
-   * What the leader makes of a learner, on its own, once it is caught up; null leaves it one. Null
-   * for all other kinds.
+   * The kind to which the leader promotes this learner once it has caught up. Null for a permanent
+   * learner, and for all other kinds.
    */
   readonly promotion: 'voter' | 'witness' | null;
-  /**
-   * The disk this member keeps its log on, see `disk.ts`. Absent in logs from before members had
-   * one.
-   */
+  /** See `disk.ts`. Version 0.1.0a recorded no disk ids, so it is absent in those logs. */
   readonly disk?: DiskId;
 }
 
@@ -54,7 +51,7 @@ export function voterMember(id: NodeId, address: MemberAddress | null = null): M
   return { id, kind: 'voter', address, promotion: null };
 }
 
-/** What a cluster begins with: these voters, whose addresses everybody has from its settings. */
+/** A configuration of these voters, whose addresses come from each node's settings. */
 export function membershipOfVoters(ids: readonly NodeId[]): Membership {
   return { incoming: ids.map((id) => voterMember(id)), outgoing: [] };
 }
@@ -67,17 +64,17 @@ export function isVoting(member: Member): boolean {
   return member.kind !== 'learner';
 }
 
-/** It has no database, or need not have one: a learner that becomes a witness takes none over. */
+/** Whether the member needs no database: a witness, or a learner that is to become one. */
 export function isWithoutState({ kind, promotion }: Member): boolean {
   return kind === 'witness' || promotion === 'witness';
 }
 
-/** Whether disks are told apart in it: in logs from before they had names nobody's is known. */
+/** Whether the configuration records disk ids. Version 0.1.0a recorded none. */
 export function namesDisks(membership: Membership): boolean {
   return allMembers(membership).some(({ disk }) => disk !== undefined);
 }
 
-/** Whose majorities decide: witnesses count, learners never do (HAZARDS I11). */
+/** The members that form quorums: voters and witnesses, but never learners (HAZARDS I11). */
 export function voterSetsOf(membership: Membership): VoterSets {
   return {
     incoming: votersOf(membership.incoming),
@@ -85,35 +82,29 @@ export function voterSetsOf(membership: Membership): VoterSets {
   };
 }
 
-/**
- * Everybody who is replicated to: the members of the newer configuration, then who is about to
- * leave.
- */
+/** The members of the incoming configuration, followed by those that are about to leave. */
 export function allMembers({ incoming, outgoing }: Membership): readonly Member[] {
   if (outgoing.length === 0) return incoming;
   const leaving = outgoing.filter((member) => !incoming.some(({ id }) => id === member.id));
   return [...incoming, ...leaving];
 }
 
-/** What a node is, by the newer configuration where both name it; null if neither does. */
+/** Finds a member, preferring the incoming configuration. Null if neither lists the node. */
 export function memberOf({ incoming, outgoing }: Membership, id: NodeId): Member | null {
-  // Loops, because this is asked for each peer after each step.
+  // Plain loops, because this runs for each peer after each step.
   for (const member of incoming) if (member.id === id) return member;
   for (const member of outgoing) if (member.id === id) return member;
   return null;
 }
 
-/**
- * Whether two configurations are decided by the same voters: then one may follow the other without
- * a joint one between.
- */
+/** Configurations with the same voters may follow each other without a joint one between them. */
 export function haveSameVoters(left: readonly Member[], right: readonly Member[]): boolean {
   const one = votersOf(left);
   const other = votersOf(right);
   return one.length === other.length && one.every((id) => other.includes(id));
 }
 
-/** Why this is no configuration a cluster can work in, or null. An empty one is none either. */
+/** Returns why a configuration is invalid, or null. An empty configuration is invalid. */
 export function membershipFault({ incoming, outgoing }: Membership): string | null {
   const fault = configurationFault(incoming);
   if (fault !== null || outgoing.length === 0) return fault;
@@ -122,14 +113,17 @@ export function membershipFault({ incoming, outgoing }: Membership): string | nu
 
 function configurationFault(members: readonly Member[]): string | null {
   if (members.length > membersMax) return `${members.length} members, ${membersMax} are the most`;
-  const twice = members.find((member, place) =>
-    members.some(({ id }, other) => id === member.id && other < place),
+  const twice = members.find((member, position) =>
+    members.some(({ id }, other) => id === member.id && other < position),
   );
   if (twice !== undefined) return `${twice.id} is named twice`;
-  const odd = members.find(({ kind, promotion }) => kind !== 'learner' && promotion !== null);
-  if (odd !== undefined) return `${odd.id} is a ${odd.kind} and cannot be promoted`;
-  const misplaced = members.find(({ address }) => address !== null && !isAddress(address));
-  if (misplaced !== undefined) return `${misplaced.id} has no usable address`;
+  const unpromotable = members.find(
+    ({ kind, promotion }) => kind !== 'learner' && promotion !== null,
+  );
+  if (unpromotable !== undefined)
+    return `${unpromotable.id} is a ${unpromotable.kind} and cannot be promoted`;
+  const unaddressable = members.find(({ address }) => address !== null && !isAddress(address));
+  if (unaddressable !== undefined) return `${unaddressable.id} has no usable address`;
   if (!members.some(isVoting)) return 'no voter is left';
   if (!members.some(({ kind }) => kind === 'voter')) return 'only witnesses are left';
   return null;

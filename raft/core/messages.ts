@@ -5,9 +5,8 @@ import type { SnapshotMeta } from './snapshot.ts';
 import type { EntryId, LogIndex, NodeId, Term } from './types.ts';
 
 /**
- * What nodes say to each other, as one union. `term` is the sender's current term (for a pre-vote
- * request: the term it would campaign in). Messages may be lost, doubled, delayed and reordered;
- * none of it may matter (I12).
+ * The Raft messages. `term` is the sender's current term, or in a pre-vote request the term in
+ * which it would campaign. Loss, duplication, delay and reordering must all be harmless (I12).
  */
 export type Message =
   | PreVoteRequest
@@ -24,9 +23,9 @@ export type Message =
   | Introduction;
 
 /**
- * Raft thesis §9.6: would you vote for me in `term`? Changes no vote and no term at either side.
- * `appliedIndex` is how far the sender's MySQL is: a voter that is far ahead may ask for the lead
- * itself (`apply-lag.ts`).
+ * Asks whether the receiver would vote for the sender in `term`, and changes no vote or term (Raft
+ * thesis §9.6). `appliedIndex` is that of the sender's MySQL: a voter that is far ahead may
+ * campaign itself (`apply-lag.ts`).
  */
 export interface PreVoteRequest {
   readonly kind: 'pre-vote-request';
@@ -75,7 +74,7 @@ export interface AppendResponse {
   readonly kind: 'append-response';
   readonly term: Term;
   readonly readRound: number;
-  /** The newest entry in effect on the responder's MySQL; orders transfer targets. */
+  /** The newest entry that the responder's MySQL has applied. It ranks transfer targets. */
   readonly appliedIndex: LogIndex;
   readonly result:
     | { readonly kind: 'matched'; readonly matchIndex: LogIndex }
@@ -88,8 +87,8 @@ export interface AppendResponse {
 }
 
 /**
- * To a node that campaigns and is no member by the committed configuration at `membershipIndex`:
- * nobody would ever tell it otherwise, since it is not replicated to (Raft thesis §4.2.3).
+ * Tells a campaigning node that the committed configuration at `membershipIndex` does not list it.
+ * It would never find out otherwise, because it receives no more entries (Raft thesis §4.2.3).
  */
 export interface RemovedNotice {
   readonly kind: 'removed-notice';
@@ -105,9 +104,9 @@ export interface TimeoutNow {
 }
 
 /**
- * InstallSnapshot without the snapshot (Raft thesis figure 5.3): the leader no longer has what the
- * follower lacks. The follower fetches the data beside Raft's messages, in its own time, and then
- * acknowledges `meta.last` as it does an append. Sent again from time to time until it does.
+ * InstallSnapshot without the data (Raft thesis figure 5.3), for a follower that needs compacted
+ * entries. The follower fetches the data outside Raft, and then acknowledges `meta.last` like an
+ * append. The leader repeats the message until then.
  */
 export interface InstallSnapshot {
   readonly kind: 'install-snapshot';
@@ -116,9 +115,9 @@ export interface InstallSnapshot {
 }
 
 /**
- * A follower asks its leader for a read index (Raft thesis §6.4, its last part). `readId` is the
- * follower's; `incarnation` is drawn by each start of it, so that the answer to a question from
- * before a crash is not taken for one of today.
+ * A follower asks its leader for a read index (end of Raft thesis §6.4). `readId` is the
+ * follower's. `incarnation` is random for each start of the follower, so that a response to a
+ * request from before a crash is ignored.
  */
 export interface ReadIndexRequest {
   readonly kind: 'read-index-request';
@@ -132,33 +131,34 @@ export interface ReadIndexResponse {
   readonly term: Term;
   readonly readId: number;
   readonly incarnation: number;
-  /** Null: the asked node does not lead in the term of the question, or too many reads wait. */
+  /** Null if the node does not lead in the request's term, or too many reads are waiting. */
   readonly index: LogIndex | null;
 }
 
 /**
- * How far a node's cluster is, by its own disk and by what it heard. `waiting`: the disk is empty,
- * and somebody may still call who knows better. `ready`: nobody did. `born`: there is a log, here
- * or elsewhere.
+ * A node's progress towards the bootstrap of its cluster:
+ * - `waiting`: its log is empty, and an existing cluster may still contact it.
+ * - `ready`: no cluster has done so in time.
+ * - `born`: the cluster is bootstrapped, because this node or another has a log.
  */
 export const birthStages = ['waiting', 'ready', 'born'] as const;
 export type BirthStage = (typeof birthStages)[number];
 
 /**
- * What a node says first on every connection: which disk it comes with. What was known of its name
- * by another disk, or by more of this one than is there now, no longer counts (`introductions.ts`).
+ * The first message on every connection, which reports the sender's disk. If the disk is new or has
+ * lost entries, the sender's earlier acknowledgements no longer count (`introductions.ts`).
  */
 export interface Introduction {
   readonly kind: 'introduction';
   readonly term: Term;
   readonly disk: Disk;
-  /** Drawn by each start of the node. */
+  /** A random number for each start of the node. */
   readonly incarnation: number;
-  /** Newest entry on its disk. */
+  /** The newest entry on the sender's disk. */
   readonly persistedIndex: LogIndex;
   readonly stage: BirthStage;
-  /** Whether its word counts, as far as it knows: else it waits to be told more. */
+  /** Whether the sender may vote with this disk. If not, it expects an introduction in reply. */
   readonly hasStanding: boolean;
-  /** What its cluster was born with, while it remembers. */
+  /** The configuration that bootstrapped the cluster, while the sender remembers it. */
   readonly birth: Membership | null;
 }

@@ -5,17 +5,18 @@ import { inflightFullAppendsMax } from './limits.ts';
 import { type LogIndex, logIndex } from './types.ts';
 
 /**
- * How a leader sends to one follower. `probe`: where the logs agree is not known, so one append at
- * a time asks. `replicate`: it is known, so appends follow each other without waiting, within the
- * window. `snapshot`: what it needs next was compacted away, so it was offered a snapshot, and
- * nothing but heartbeats follow until it has one.
+ * How a leader sends to one follower:
+ * - `probe`: it does not know where the logs agree, and sends one append at a time to find out.
+ * - `replicate`: it knows, and pipelines appends within the window.
+ * - `snapshot`: the next entries are compacted. It has offered a snapshot, and sends only
+ *   heartbeats until the follower has installed one.
  */
 export type ProgressMode =
   | { readonly kind: 'probe'; readonly isAsked: boolean }
   | { readonly kind: 'replicate'; readonly window: InflightWindow }
   | {
       readonly kind: 'snapshot';
-      /** The follower is past it once it holds this entry. */
+      /** This mode ends when the follower acknowledges this index. */
       readonly coversAtLeast: LogIndex;
       readonly offeredAtTick: number;
     };
@@ -36,7 +37,7 @@ export class Progress {
   #appliedIndex: LogIndex | null = null;
   #readRound = 0;
   #heardAtTick: number | null = null;
-  /** The commit index it was last told. */
+  /** The commit index that was last sent to the follower. */
   sentCommitIndex: LogIndex = logIndex(0);
   /** When it was last sent entries. */
   sentAtTick: number | null = null;
@@ -62,12 +63,11 @@ export class Progress {
     return this.#nextIndex;
   }
 
-  /** What stands just before the next entry to send. */
   get previousIndex(): LogIndex {
     return logIndex(this.#nextIndex - 1);
   }
 
-  /** As the follower told; null before it told anything. */
+  /** The follower's reported applied index; null before its first response. */
   get appliedIndex(): LogIndex | null {
     return this.#appliedIndex;
   }
@@ -83,8 +83,8 @@ export class Progress {
   }
 
   /**
-   * It answered in this term. Answers come doubled and out of order, so nothing goes back (HAZARDS
-   * I12) but how far its MySQL is, which an answer to an older round says nothing new about.
+   * Records a response in this term. Responses can be duplicated and reordered (HAZARDS I12). The
+   * applied index may really decrease, so it is not taken from a response to an older round.
    */
   heard(answer: {
     readonly tick: number;
@@ -110,7 +110,7 @@ export class Progress {
     this.#nextIndex = logIndex(append.lastIndex + 1);
   }
 
-  /** A snapshot that covers at least so much was offered. */
+  /** Records the offer of a snapshot. */
   offered(snapshot: { readonly coversAtLeast: LogIndex; readonly tick: number }): void {
     const { coversAtLeast, tick } = snapshot;
     this.#mode = { kind: 'snapshot', coversAtLeast, offeredAtTick: tick };
@@ -128,14 +128,14 @@ export class Progress {
     if (this.#matchIndex >= this.#nextIndex) this.#nextIndex = logIndex(this.#matchIndex + 1);
   }
 
-  /** Whether a conflict at `previousIndex` says anything new, or is an old answer on its way. */
+  /** Whether a conflict at `previousIndex` is current, and not from a stale response. */
   isConflictCurrent(previousIndex: LogIndex): boolean {
     if (previousIndex <= this.#matchIndex || this.#mode.kind === 'snapshot') return false;
     if (this.#mode.kind === 'replicate') return previousIndex < this.#nextIndex;
     return previousIndex === this.previousIndex;
   }
 
-  /** The logs differ, or an append was lost: ask again behind the newest entry both may hold. */
+  /** The logs differ, or an append was lost: probe after the newest entry that both may have. */
   backUpTo(agreedAtMost: LogIndex): void {
     assert(agreedAtMost < this.previousIndex, 'a conflict moves the question back');
     this.#mode = unasked;
@@ -143,9 +143,9 @@ export class Progress {
   }
 
   /**
-   * What was on the wire may be gone. A follower that was being replicated to is asked again behind
-   * what it is known to hold; one that was still being asked is asked the same again: nothing is
-   * known of it yet, and to begin at the first entry would send it the whole log.
+   * Appends in flight may be lost. A follower in `replicate` mode is probed after its match index.
+   * Any other gets the same probe again: its match index is not known yet, and starting at the
+   * first entry would send it the whole log.
    */
   probeAgain(): void {
     if (this.#mode.kind === 'replicate') this.#nextIndex = logIndex(this.#matchIndex + 1);

@@ -9,17 +9,17 @@ import type { RaftState } from './state.ts';
 import { logIndex } from './types.ts';
 
 export interface Proposal {
-  /** To append as `data` entries, in order. */
+  /** Each payload is appended as one `data` entry, in order. */
   readonly payloads: readonly Uint8Array[];
-  /** The next proposal of this term belongs to it: no other entry may come between them. */
+  /** The next proposal of this term continues this one, so no other entry may come between. */
   readonly hasMore?: boolean;
 }
 
-/** Appends all payloads or none, and answers in the same step. */
+/** Appends all payloads or none, and emits the result in the same step. */
 export function propose(state: RaftState, { payloads, hasMore = false }: Proposal): void {
   assert(payloads.length > 0, 'a proposal carries something');
   const { leader } = state;
-  // A witness cannot serve, and leads only to hand on.
+  // A witness cannot serve clients, and leads only to transfer leadership.
   if (leader === null || state.isWitness) {
     reject(state, 'not-leader');
     return;

@@ -1,32 +1,25 @@
 import { allVoters, hasQuorum, type VoterSets } from './quorum.ts';
 import type { NodeId } from './types.ts';
 
-/**
- * A read asked of few waits so many ticks before all are asked: more than one, since the next may
- * come at once.
- */
-const patienceTicks = 2;
+/** After this many ticks a round goes to all followers. A single tick could pass at once. */
+const fallbackTicks = 2;
 
 /**
- * The followers whose answers made a quorum first, the last time that all were asked. A round that
- * only serves reads is asked of them alone: of three nodes one follower is spared, of five two, and
- * leader and followers spend half of what they did on reads. To everybody else such a round is one
- * whose message was lost, so nothing here touches safety.
+ * The fastest followers that form a quorum with the leader. A round that only serves reads goes to
+ * them alone. That spares one follower of three nodes, or two of five, and halves the cost of
+ * reads. For the other followers it is like a lost message, so safety is not affected.
  *
- * What it may cost is time, once: when one of the few is slow or gone, all are asked after
- * `patienceTicks`, or as soon as its connection is lost, and whoever answers then is asked from
- * there on. Every heartbeat asks all, and so finds out who is quickest now.
+ * If a chosen follower is slow or down, reads are delayed once: the round goes to all followers
+ * after `fallbackTicks`, or as soon as the connection is lost. Heartbeats always go to all, and the
+ * first to respond become the new choice.
  */
 export class QuickQuorum {
   #followers: ReadonlySet<NodeId> = new Set();
-  /** The newest round that was asked of all and has had no quorum yet. */
+  /** The newest round that went to all followers and has no quorum yet. */
   #roundOfAll: number | null = null;
   #askedAloneAtTick: number | null = null;
 
-  /**
-   * Whom to ask: voters of today, who may have been others when they answered. Null: all, since
-   * these and the leader are no quorum.
-   */
+  /** The chosen followers that are still voters; null if they and the leader are not a quorum. */
   followersOf(voters: VoterSets, leader: NodeId): readonly NodeId[] | null {
     const isQuorum = hasQuorum(voters, (voter) => voter === leader || this.#followers.has(voter));
     return isQuorum ? allVoters(voters).filter((voter) => this.#followers.has(voter)) : null;
@@ -41,7 +34,7 @@ export class QuickQuorum {
     this.#askedAloneAtTick = null;
   }
 
-  /** `round` has its quorum: `answered` says who is part of it by now. */
+  /** Records that `round` has its quorum. `answered` lists the followers that echoed a round. */
   confirmed(round: number, answered: (round: number) => Iterable<NodeId>): void {
     const asked = this.#roundOfAll;
     if (asked === null || round < asked) return;
@@ -49,16 +42,16 @@ export class QuickQuorum {
     this.#followers = new Set(answered(asked));
   }
 
-  /** Whether reads have waited too long for these few. */
+  /** Whether reads have waited too long for the chosen followers. */
   isLate(tick: number): boolean {
-    return this.#askedAloneAtTick !== null && tick - this.#askedAloneAtTick >= patienceTicks;
+    return this.#askedAloneAtTick !== null && tick - this.#askedAloneAtTick >= fallbackTicks;
   }
 
-  /** Returns whether `follower` was one of them; then all are asked until a quorum has answered. */
+  /** Returns whether the lost follower was a chosen one. If so, the choice is reset. */
   lost(follower: NodeId): boolean {
-    const isOne = this.#followers.has(follower);
-    if (isOne) this.forget();
-    return isOne;
+    const isChosen = this.#followers.has(follower);
+    if (isChosen) this.forget();
+    return isChosen;
   }
 
   forget(): void {

@@ -1,15 +1,15 @@
 import type { NodeId } from './types.ts';
 
 /**
- * Whose word counts. `outgoing` is empty but in a joint configuration, where a majority of either
- * set is needed (Raft thesis §4.3).
+ * The voters. `outgoing` is empty except in a joint configuration, where a quorum needs a majority
+ * of each set (Raft thesis §4.3).
  */
 export interface VoterSets {
   readonly incoming: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
 }
 
-/** Everybody in either set, once. */
+/** The union of both sets. */
 export function allVoters({ incoming, outgoing }: VoterSets): readonly NodeId[] {
   return [...incoming, ...outgoing.filter((id) => !incoming.includes(id))];
 }
@@ -23,15 +23,12 @@ export function quorumReached(sets: VoterSets, reachedBy: (voter: NodeId) => num
   return Math.min(incoming, majorityReached(sets.outgoing, reachedBy));
 }
 
-/** Whether a majority of each set satisfies the claim. */
+/** Whether the predicate holds for a majority of each set. */
 export function hasQuorum(sets: VoterSets, holdsFor: (voter: NodeId) => boolean): boolean {
   return quorumReached(sets, (voter) => (holdsFor(voter) ? 1 : 0)) === 1;
 }
 
-/**
- * Won with a majority for it in each set; lost once that cannot come any more. Silence decides
- * nothing.
- */
+/** An election is won with a majority in each set, and lost once denials make that impossible. */
 export function voteOutcome(sets: VoterSets, votes: ReadonlyMap<NodeId, boolean>): VoteOutcome {
   if (hasQuorum(sets, (voter) => votes.get(voter) === true)) return 'won';
   return hasQuorum(sets, (voter) => votes.get(voter) !== false) ? 'pending' : 'lost';

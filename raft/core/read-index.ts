@@ -18,9 +18,9 @@ export function receiveRead(state: RaftState, readId: number): void {
 }
 
 /**
- * The own-term no-op, once committed; never at a witness. Before, the commit index of a new leader
- * may be behind that of the old one, and a read would miss acknowledged writes (Raft thesis §6.4
- * step 1; HAZARDS R8).
+ * The index of the leader's no-op once it is committed; always null on a witness. Until then a new
+ * leader's commit index may be lower than its predecessor's, and a read would miss acknowledged
+ * writes (Raft thesis §6.4 step 1; HAZARDS R8).
  */
 export function readyIndex(state: RaftState, leader: LeaderState): LogIndex | null {
   return isOwnTermCommitted(state, leader) && !state.isWitness ? leader.noOpIndex : null;
@@ -30,10 +30,7 @@ export function isOwnTermCommitted(state: RaftState, leader: LeaderState): boole
   return state.log.commitIndex >= leader.noOpIndex;
 }
 
-/**
- * Opens a round if reads wait and no round that carries reads is under way: for these reads a
- * quorum is enough.
- */
+/** Opens a round with the fastest quorum, if reads wait and no round with reads is under way. */
 export function openRoundForWaiting(state: RaftState, leader: LeaderState): void {
   if (!leader.reads.hasWaiting || leader.reads.hasReadsUnderWay) return;
   if (readyIndex(state, leader) === null) return;
@@ -41,8 +38,8 @@ export function openRoundForWaiting(state: RaftState, leader: LeaderState): void
 }
 
 /**
- * Asks these followers; null: all of them, as every heartbeat does. Reads that wait join it, so it
- * takes those of lost rounds along, and without any it renews the lease.
+ * Sends a round of heartbeats to these followers, or to all if null. Waiting reads join it. It also
+ * confirms the reads of earlier rounds that were lost, and renews the lease.
  */
 export function openRound(
   state: RaftState,
@@ -66,7 +63,7 @@ export function tickRounds(state: RaftState, leader: LeaderState): void {
   if (leader.reads.hasReadsUnderWay && leader.quick.isLate(state.tick)) askAll(state, leader);
 }
 
-/** Nor for one whose connection was lost. */
+/** Reads do not wait for a follower whose connection was lost. */
 export function followerUnreachable(state: RaftState, leader: LeaderState, follower: NodeId): void {
   if (leader.quick.lost(follower) && leader.reads.hasReadsUnderWay) askAll(state, leader);
 }
@@ -76,7 +73,7 @@ function askAll(state: RaftState, leader: LeaderState): void {
   openRound(state, leader);
 }
 
-/** Answers the reads of every round that a quorum has echoed. The leader's own word counts. */
+/** Answers the reads of every round that a quorum has echoed. The leader counts itself. */
 export function confirmRounds(state: RaftState, leader: LeaderState): void {
   const { self } = state.config;
   const echoed = (voter: NodeId): number =>
@@ -96,15 +93,12 @@ export function confirmRounds(state: RaftState, leader: LeaderState): void {
   openRoundForWaiting(state, leader);
 }
 
-/** No read outlives the leadership it waited under. */
+/** Rejects all pending reads when leadership is lost. */
 export function rejectReads(state: RaftState, leader: LeaderState): void {
   for (const read of leader.reads.drain()) answer(state, read, null);
 }
 
-/**
- * To whoever asked. A peer learns also that there is no answer; else it would wait for its
- * deadline.
- */
+/** Answers a read; a null index rejects it. A peer gets the rejection too, to save it a timeout. */
 export function answer(state: RaftState, read: PendingRead, index: LogIndex | null): void {
   const { readId, asker } = read;
   if (asker !== null) {

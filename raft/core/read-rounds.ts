@@ -43,7 +43,7 @@ export class ReadRounds<Read = number> {
     return this.#underWay.length > 0;
   }
 
-  /** False, and the read is not kept, when too many wait. */
+  /** Returns false, and does not add the read, if too many are waiting. */
   add(read: Read): boolean {
     if (this.#count >= waitingReadsMax) return false;
     this.#waiting.push(read);
@@ -51,7 +51,7 @@ export class ReadRounds<Read = number> {
     return true;
   }
 
-  /** Opens a round; reads that wait join it if `index` may be served, else they stay. */
+  /** Opens a round. Waiting reads join it, unless `index` is null: the leader is not ready. */
   open(index: LogIndex | null): void {
     this.#opened += 1;
     if (index === null || this.#waiting.length === 0) return;
@@ -59,7 +59,7 @@ export class ReadRounds<Read = number> {
     this.#waiting = [];
   }
 
-  /** A quorum answered `round` or a later one. Returns what it confirms, oldest first. */
+  /** Records that a quorum echoed `round`. Returns the rounds that this confirms, oldest first. */
   confirm(round: number): readonly Round<Read>[] {
     if (round <= this.#confirmed) return [];
     this.#confirmed = round;
@@ -69,7 +69,7 @@ export class ReadRounds<Read = number> {
     return done;
   }
 
-  /** Every read not yet answered, and none afterwards. */
+  /** Removes and returns all unanswered reads. */
   drain(): readonly Read[] {
     const reads = [...this.#underWay.flatMap((round) => round.reads), ...this.#waiting];
     this.#underWay = [];

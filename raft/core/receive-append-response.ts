@@ -11,7 +11,7 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import { type LogIndex, logIndex, type NodeId } from './types.ts';
 
-/** A follower's answer, at the leader. */
+/** The leader's handling of an AppendEntries response. */
 export function receiveAppendResponse(
   state: RaftState,
   from: NodeId,
@@ -40,8 +40,9 @@ export function receiveAppendResponse(
 }
 
 /**
- * Commits what a quorum holds durably, this node counted by its own disk. Only an entry of the own
- * term is counted, and takes along all before it (Raft thesis §3.6.2, figure 3.7; HAZARDS R10).
+ * Commits the entries that are durable on a quorum, in which the leader counts with its persisted
+ * index. Only an entry of the current term is committed by counting, and it commits all earlier
+ * ones (Raft thesis §3.6.2, figure 3.7; HAZARDS R10).
  */
 export function advanceCommit(state: RaftState, leader: LeaderState): void {
   const { self } = state.config;
@@ -64,19 +65,16 @@ function countedIndex(state: RaftState, leader: LeaderState, voter: NodeId): Log
 }
 
 /**
- * Whether a voter comes with the disk that the configuration means by its name. An old copy of that
- * disk counts for nothing until its vote is taken from it. While that is impossible, it counts by
- * what it was sent since: a change under way may need it, and would never end.
+ * Whether a voter's acknowledgements count. It must have the disk that the configuration records. A
+ * stale copy of that disk does not count while the leader can demote it. While it cannot, the
+ * copy's new acknowledgements do count, because a change in progress may need them to finish.
  */
 export function isCounted(state: RaftState, leader: LeaderState, voter: NodeId): boolean {
   const isOldCopy = state.disks.get(voter)?.hasForgotten === true && mayChange(state, leader);
   return !isOldCopy && !state.hasOtherDisk(voter);
 }
 
-/**
- * Moves back to what both may hold: the follower skipped its higher terms, the leader skips its
- * own.
- */
+/** Moves back to the newest entry that both logs may share, skipping whole terms on each side. */
 function backUp(
   state: RaftState,
   progress: Progress,
@@ -85,15 +83,12 @@ function backUp(
   if (!progress.isConflictCurrent(result.previousIndex)) return;
   const agreedAtMost = Math.min(result.conflict.index, result.previousIndex - 1);
   const agreed = state.log.newestWithin(logIndex(agreedAtMost), result.conflict.term);
-  // Null: they agree nowhere that this log can still name, so a snapshot must tell what was there.
-  const unnamed = Math.min(state.log.base.index, result.previousIndex) - 1;
-  progress.backUpTo(agreed?.index ?? logIndex(unnamed));
+  // If the logs can agree only in the compacted part, the follower needs a snapshot.
+  const beforeBase = Math.min(state.log.base.index, result.previousIndex) - 1;
+  progress.backUpTo(agreed?.index ?? logIndex(beforeBase));
 }
 
-/**
- * No follower holds more of this leader's log than there is, or answers a round that was never
- * opened.
- */
+/** No correct follower acknowledges entries past the log's end, or a round that was not opened. */
 function isPossible(state: RaftState, leader: LeaderState, message: AppendResponse): boolean {
   if (message.readRound > leader.reads.opened) return false;
   const { result } = message;

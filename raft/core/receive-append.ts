@@ -12,7 +12,7 @@ type Result = AppendResponse['result'];
 /** AppendEntries at a follower (Raft thesis figure 3.1). */
 export function receiveAppendRequest(state: RaftState, from: NodeId, message: AppendRequest): void {
   if (message.term < state.term) {
-    // The answer's term is what matters: the sender no longer leads.
+    // The term in the response tells the sender that it no longer leads.
     respondConflict(state, from, message);
     return;
   }
@@ -24,29 +24,28 @@ export function receiveAppendRequest(state: RaftState, from: NodeId, message: Ap
   state.seenReadRound = Math.max(state.seenReadRound, message.readRound);
   if (isAnswerWaiting(state, message)) return;
   const left = withoutCompacted(state, message);
-  // Its log ends, or goes on, before what is committed here.
+  // Refuse a sender whose log contradicts the entries that are compacted here.
   if (left === null || left.previous.term < state.log.base.term) state.refusedMessages += 1;
   else if (state.log.holds(left.previous)) take(state, from, left);
   else respondConflict(state, from, left);
 }
 
-/** The append follows an entry that is held. */
+/** Handles an append whose previous entry is in this log. */
 function take(state: RaftState, from: NodeId, message: AppendRequest): void {
   const firstNew = message.entries.findIndex(
     (entry) => state.log.termAt(entry.index) !== entry.term,
   );
   if (firstNew !== -1 && !acceptEntries(state, message, firstNew)) return;
   const matchIndex = logIndex(message.previous.index + message.entries.length);
-  // What is past the match may differ from the leader's log, committed or not there (Raft thesis
-  // figure 3.1, rule 5).
+  // Entries past the match may differ from the leader's (Raft thesis figure 3.1, rule 5).
   state.commitTo(message.commitIndex < matchIndex ? message.commitIndex : matchIndex);
   if (message.entries.length > 0) respondMatched(state, from, matchIndex);
   else respondToHeartbeat(state, from, matchIndex);
 }
 
 /**
- * The append without what this log no longer holds. That is committed, so the leader has the same
- * (Raft thesis §3.6.1): only the last of it can be compared. Null if that differs.
+ * Strips the entries that are compacted here. They are committed, so the leader has the same (Raft
+ * thesis §3.6.1). Only the last of them can be compared; returns null if it differs.
  */
 function withoutCompacted(state: RaftState, message: AppendRequest): AppendRequest | null {
   const { base } = state.log;
@@ -58,15 +57,14 @@ function withoutCompacted(state: RaftState, message: AppendRequest): AppendReque
 }
 
 /**
- * Appends what is new; cuts off first what contradicts it. False if that is committed: then someone
- * is wrong.
+ * Truncates conflicting entries, and appends the new ones. Returns false if that would remove a
+ * committed entry, which no correct leader asks for.
  */
 function acceptEntries(state: RaftState, message: AppendRequest, firstNew: number): boolean {
   const entries = message.entries.slice(firstNew);
   const from = logIndex(message.previous.index + 1 + firstNew);
   const isTruncation = from <= state.log.lastIndex;
-  // A configuration is appended behind a committed one alone, so a correct leader takes back the
-  // newest at most.
+  // Only the newest configuration can be uncommitted, so a correct leader truncates no other.
   const isUnknowable = isTruncation && !state.memberships.canTruncateFrom(from);
   if (from <= state.log.commitIndex || isUnknowable) {
     state.refusedMessages += 1;
@@ -78,7 +76,7 @@ function acceptEntries(state: RaftState, message: AppendRequest, firstNew: numbe
 }
 
 /**
- * The answer to a heartbeat leaves at once, with what is durable already: a slow disk delays
+ * A heartbeat is answered at once, with the index that is already durable. So a slow disk delays
  * commits, but neither reads nor the leader's contact with its quorum.
  */
 function respondToHeartbeat(state: RaftState, to: NodeId, matchIndex: LogIndex): void {
@@ -90,7 +88,7 @@ function respondToHeartbeat(state: RaftState, to: NodeId, matchIndex: LogIndex):
   respond(state, to, { result, condition: 'hard-state' });
 }
 
-/** Says that this log is the sender's up to `matchIndex`, once that is durable. */
+/** Acknowledges the entries up to `matchIndex`, once they are durable. */
 export function respondMatched(state: RaftState, to: NodeId, matchIndex: LogIndex): void {
   const isDurable = matchIndex <= state.writes.persistedIndex;
   respond(state, to, {
@@ -126,16 +124,15 @@ function respond(
   );
 }
 
-/** Of what is known to be committed. */
+/** The applied index, limited to the known commit index. */
 function appliedHere({ reportedAppliedIndex, base, commitIndex }: RaftLog): LogIndex {
   return logIndex(Math.min(reportedAppliedIndex ?? base.index, commitIndex));
 }
 
 /**
- * At most one node leads in a term (HAZARDS I1), so only a node that knows of no other may follow
- * this one. A leader need not be a member by this node's configuration (Raft thesis §4.1), which
- * may be old or empty; but whoever is one is believed before, and a stranger not for longer than it
- * is heard.
+ * A term has at most one leader (HAZARDS I1), so a second sender in the same term is refused. A
+ * leader need not be in this node's configuration, which may be old or empty (Raft thesis §4.1).
+ * But such a leader gives way to a member, and to any sender once it has fallen silent.
  */
 export function isFromRightfulLeader(
   state: RaftState,
@@ -148,8 +145,8 @@ export function isFromRightfulLeader(
 }
 
 /**
- * Consecutive indexes, and terms that never go back nor pass the leader's; 0/0 alone stands before
- * the first entry. A configuration takes effect when it is appended, so it must be one.
+ * Indexes must be consecutive, and terms must neither decrease nor exceed the leader's. Only index
+ * 0 has term 0. A configuration must be valid, because it takes effect when it is appended.
  */
 function isWellFormed(message: AppendRequest): boolean {
   let { index, term } = message.previous;
@@ -165,9 +162,8 @@ function isWellFormed(message: AppendRequest): boolean {
 }
 
 /**
- * While the term waits for the disk, one answer to heartbeats waits with it and the rest is left
- * out: they come as often as the leader is read from, and a disk may hang for long. The next
- * heartbeat is answered as usual.
+ * While the term is being persisted, only one heartbeat response is queued, and further heartbeats
+ * are ignored. Reads cause heartbeats, so a hanging disk would let responses pile up.
  */
 function isAnswerWaiting(state: RaftState, message: AppendRequest): boolean {
   const ioId = state.writes.hardState;

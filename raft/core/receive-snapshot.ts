@@ -5,12 +5,12 @@ import type { SnapshotMeta } from './snapshot.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId } from './types.ts';
 
-// A snapshot at a follower (Raft thesis figure 5.3). Raft carries what it is of; the shell fetches
-// what is in it.
+// InstallSnapshot on a follower (Raft thesis figure 5.3). Raft carries only the metadata, and the
+// `SnapshotStore` fetches the data.
 
 /**
- * Fetches it, unless the log has what it covers: then the entries stay, and those it covers are
- * committed (figure 5.3, step 6).
+ * Fetches the snapshot, unless the log already has the entries that it covers. Those are then kept,
+ * and marked as committed (figure 5.3, step 6).
  */
 export function receiveInstallSnapshot(
   state: RaftState,
@@ -18,7 +18,7 @@ export function receiveInstallSnapshot(
   message: InstallSnapshot,
 ): void {
   if (message.term < state.term) {
-    // The answer's term is what matters: the sender no longer leads.
+    // The term in the response tells the sender that it no longer leads.
     respondMatched(state, from, state.log.base.index);
     return;
   }
@@ -34,21 +34,20 @@ export function receiveInstallSnapshot(
     respondMatched(state, from, meta.last.index);
     return;
   }
-  // It has no state: what the snapshot is of is all it needs.
+  // A node without a database needs only the metadata.
   if (state.isStateless) {
     receiveSnapshotInstalled(state, meta);
     return;
   }
-  // What is under way is nearer to its end than what would begin now, and whoever sends it need not
-  // lead for that.
+  // A fetch in progress will finish sooner than a new one, and its source need not be the leader.
   if (state.fetching !== null) return;
   state.fetching = meta;
   state.emit({ kind: 'fetch-snapshot', from, meta });
 }
 
 /**
- * The state is in place, durably. Now the log may go: were it the other way round, a crash between
- * the two would leave neither. The leader hears of it once that is durable as well.
+ * The snapshot is durable, so the log can be dropped. In the opposite order a crash could leave
+ * neither. The leader gets its acknowledgement once the reset of the log is durable too.
  */
 export function receiveSnapshotInstalled(state: RaftState, meta: SnapshotMeta): void {
   endFetch(state, meta);
@@ -56,7 +55,7 @@ export function receiveSnapshotInstalled(state: RaftState, meta: SnapshotMeta): 
   if (isCovered(state, meta)) {
     takeAsCommitted(state, meta);
   } else {
-    // What it covers is committed, whoever sent it, so no campaign that began with less can be won.
+    // The snapshot is committed, so a campaign that began with a shorter log cannot be won.
     if (state.role.kind !== 'follower') becomeFollower(state, { term: state.term, leaderId: null });
     state.resetTo(meta);
   }
@@ -78,10 +77,7 @@ function isCovered(state: RaftState, { last }: SnapshotMeta): boolean {
   return last.index <= state.log.commitIndex || state.log.holds(last);
 }
 
-/**
- * A leader commits only by counting (HAZARDS R10): it holds all that is committed, and will find
- * out by itself.
- */
+/** A leader commits only by counting (HAZARDS R10). It has all committed entries anyway. */
 function takeAsCommitted(state: RaftState, { last }: SnapshotMeta): void {
   if (state.leader === null) state.commitTo(last.index);
 }

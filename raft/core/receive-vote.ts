@@ -6,23 +6,22 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { EntryId, NodeId } from './types.ts';
 
-// Votes given and denied. Whether the asker is a member does not matter here, nor whether this node
-// is one: the asker's configuration may be newer, and what a vote is worth, it knows (Raft thesis
-// §4.1). No answer leaves before the term and the vote it speaks of are durable (HAZARDS R1).
+// Leader election on the voter's side. Neither the candidate nor this node has to be a member: the
+// candidate may have a newer configuration, and decides which votes count (Raft thesis §4.1). No
+// response is sent before its term and vote are durable (HAZARDS R1).
 
-// Whose disk does not count yet says nothing: it cannot know what the one before has promised.
+// A node whose disk is not admitted yet stays silent, because it cannot know its earlier votes.
 
 /**
- * Would this node vote so? No term and no vote changes here, whatever the answer (Raft thesis
- * §9.6). A node that should lead itself denies, a few times, and asks in its turn.
+ * Replies whether this node would grant its vote, without changing term or vote (Raft thesis §9.6).
+ * A node with much less apply lag denies a few times, and campaigns itself.
  */
 export function receivePreVoteRequest(
   state: RaftState,
   from: NodeId,
   message: PreVoteRequest,
 ): void {
-  // Who asks for a term that is over learns the current one from the answer, or it would ask for
-  // ever (HAZARDS R6).
+  // A candidate with an old term must learn the current one, or it would ask forever (HAZARDS R6).
   const isOver = message.term < state.term;
   if (!isOver && state.mayALeaderBeAlive) return;
   if (!isOver && !state.hasStanding) return;
@@ -47,15 +46,14 @@ export function receiveVoteRequest(state: RaftState, from: NodeId, message: Vote
     respond(state, from, false);
     return;
   }
-  // Neither vote nor term: a node that lost contact must not depose a leader that others hear (Raft
-  // thesis §4.2.3).
+  // Ignore even the term: an isolated node must not depose a live leader (Raft thesis §4.2.3).
   if (!message.isTransfer && state.mayALeaderBeAlive) return;
   if (!state.hasStanding) return;
   if (message.term > state.term) becomeFollower(state, { term: message.term, leaderId: null });
   const granted = hasVoteFor(state, from) && isUpToDate(state, message.last);
   if (granted) {
     state.setHardState({ term: state.term, votedFor: from });
-    // It will not ask for votes in the next term while the one it voted for may win this one.
+    // Stop campaigning for the next term while the candidate may win this one.
     if (state.role.kind === 'pre-candidate') {
       becomeFollower(state, { term: state.term, leaderId: null });
     }
@@ -65,8 +63,9 @@ export function receiveVoteRequest(state: RaftState, from: NodeId, message: Vote
 }
 
 /**
- * A thrifty leader leaves some followers a tick behind. If one of those misses it first, a failover
- * would wait for a second timeout. Nodes that let others go first still do.
+ * Whether to campaign at once in place of a candidate with a shorter log. With `isThrifty`, some
+ * followers are a tick behind. If one of them times out first, the failover would otherwise wait
+ * for a second timeout. Nodes that let others go first still do.
  */
 function takesTurnOfAsker(state: RaftState): boolean {
   const { isThrifty = false, electionTicksMax } = state.config;
@@ -85,10 +84,7 @@ function hasVoteFor(state: RaftState, candidate: NodeId): boolean {
   return state.leaderId === null;
 }
 
-/**
- * The candidate's log holds all that may be committed (Raft thesis §3.6.1): later term, or as long
- * in the same.
- */
+/** The candidate's log must be at least as up to date as this one (Raft thesis §3.6.1). */
 function isUpToDate(state: RaftState, last: EntryId): boolean {
   const own = state.log.last;
   return last.term > own.term || (last.term === own.term && last.index >= own.index);

@@ -4,20 +4,19 @@ import { becomeFollower } from './roles.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId } from './types.ts';
 
-// A node that was removed is replicated to no longer, and may never see the configuration that
-// leaves it out: it would campaign for ever (Raft thesis §4.2.3). Pre-vote and the quorum check
-// keep it from disturbing anybody (HAZARDS R7); this tells it.
+// A removed node gets no more entries, and may never see the configuration that removes it, so it
+// would campaign forever (Raft thesis §4.2.3). Pre-vote and the quorum check keep it from
+// disrupting the cluster (HAZARDS R7). This file notifies it of its removal.
 
 /**
- * Whoever campaigns or introduces itself, and is no member by a committed configuration is
- * answered, by leaders and all others: it asks the members that it knows, and the leader may be
- * none of them. What is committed here stays so, and news that are older than what the asker has it
- * ignores. Whether it was answered.
+ * Notifies a node that campaigns or introduces itself, but is not in the committed configuration.
+ * Followers do so too, because the node may not know the leader. That is safe, because the receiver
+ * ignores a notice that is older than its own configuration. Returns whether one was sent.
  */
 export function tellIfRemoved(state: RaftState, from: NodeId, message: Message): boolean {
   const isAsking = ['pre-vote-request', 'vote-request', 'introduction'].includes(message.kind);
   const { index, membership } = state.memberships.current;
-  // By what the cluster began with nobody was removed.
+  // The initial members, at index 0, are no evidence of a removal.
   const isSettled = index > 0 && !isJoint(membership) && index <= state.log.commitIndex;
   const isOut = memberOf(membership, from) === null;
   if (!isAsking || !isSettled || !isOut) return false;
@@ -26,21 +25,18 @@ export function tellIfRemoved(state: RaftState, from: NodeId, message: Message):
   return true;
 }
 
-/**
- * Only stops campaigns, which could not be won, until a newer configuration names this node again.
- * It still votes, like every node, for whoever asks.
- */
+/** Stops this node's campaigns until a newer configuration lists it again. It still votes. */
 export function receiveRemovedNotice(state: RaftState, message: RemovedNotice): void {
   const { index } = state.memberships.current;
   // After a restart the configuration that leaves this node out may be here, and not known to be
   // committed.
-  const isCommitNews = message.membershipIndex === index && state.memberKind === null;
-  const isNews = message.membershipIndex > index || isCommitNews;
+  const confirmsCommit = message.membershipIndex === index && state.memberKind === null;
+  const isNewer = message.membershipIndex > index || confirmsCommit;
   if (message.member !== state.config.self) {
     state.refusedMessages += 1;
     return;
   }
-  if (!isNews) return;
+  if (!isNewer) return;
   state.removedAtIndex = message.membershipIndex;
   const isCampaigning = state.role.kind === 'pre-candidate' || state.role.kind === 'candidate';
   if (isCampaigning) becomeFollower(state, { term: state.term, leaderId: null });

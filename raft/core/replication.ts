@@ -6,8 +6,8 @@ import type { LeaderState } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import { type EntryId, type LogIndex, logIndex, type NodeId } from './types.ts';
 
-// What a leader sends to whom. Every message names what stands before it, so a follower can tell a
-// lost one.
+// Log replication on the leader's side. Every append names the entry before it, so that a follower
+// can detect a lost append.
 
 export function progressOf(leader: LeaderState, peer: NodeId): Progress {
   const progress = leader.followers.get(peer);
@@ -15,21 +15,19 @@ export function progressOf(leader: LeaderState, peer: NodeId): Progress {
   return progress;
 }
 
-/** Whether it answered within an election timeout. */
+/** Whether the peer has responded within an election timeout. */
 export function wasHeardLately(state: RaftState, leader: LeaderState, peer: NodeId): boolean {
   const heardAtTick = leader.followers.get(peer)?.heardAtTick ?? null;
   return heardAtTick !== null && state.tick - heardAtTick < state.config.electionTicksMin;
 }
 
-/** Sends what each follower may get now. */
 export function broadcastAppends(state: RaftState, leader: LeaderState): void {
   for (const peer of leader.followers.keys()) sendAppends(state, leader, peer);
 }
 
 /**
- * Sends new entries while the follower's window has room; one question only while probing. The
- * leader's own write goes on meanwhile (Raft thesis §10.2.1): it counts itself once that is
- * durable.
+ * Sends new entries until the follower's window is full, or a single append while probing. The
+ * leader writes its own log in parallel, and counts itself when that is done (Raft thesis §10.2.1).
  */
 export function sendAppends(state: RaftState, leader: LeaderState, peer: NodeId): void {
   const progress = progressOf(leader, peer);
@@ -65,8 +63,9 @@ export function sendHeldBack(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * To everybody else this is a slow link, so it does not touch safety. If a follower of the quorum
- * stalls, commits wait for the next tick; whoever answers first then takes its place.
+ * Whether entries for a follower outside the last quorum may wait for the next tick. This is like a
+ * slow link, so safety is not affected. If a follower of the quorum stalls, commits wait for the
+ * next tick, and the first follower to respond then replaces it.
  */
 function mayHoldBack(state: RaftState, leader: LeaderState, progress: Progress): boolean {
   if (state.config.isThrifty !== true || leader.transfer !== null) return false;
@@ -76,8 +75,8 @@ function mayHoldBack(state: RaftState, leader: LeaderState, progress: Progress):
 }
 
 /**
- * Offers again what was offered an election timeout ago: the message may be lost, the transfer may
- * have failed, and there may be a newer snapshot since.
+ * Repeats the offer of a snapshot after an election timeout. The message may be lost, the fetch may
+ * have failed, or there may be a newer snapshot.
  */
 export function repeatOffers(state: RaftState, leader: LeaderState): void {
   for (const [peer, { mode }] of leader.followers) {
@@ -88,7 +87,7 @@ export function repeatOffers(state: RaftState, leader: LeaderState): void {
   }
 }
 
-/** What the follower needs next is no longer in the log (Raft thesis §5.1). */
+/** Called when the entries that the follower needs next are compacted (Raft thesis §5.1). */
 function offerSnapshot(state: RaftState, leader: LeaderState, peer: NodeId): void {
   const coversAtLeast = state.log.base.index;
   progressOf(leader, peer).offered({ coversAtLeast, tick: state.tick });
@@ -98,10 +97,9 @@ function offerSnapshot(state: RaftState, leader: LeaderState, peer: NodeId): voi
 }
 
 /**
- * Says that this node leads, up to where it is committed, and which round is open. It names the
- * newest entry sent, so a follower that lost one answers with a conflict: a lost append costs a
- * heartbeat, not an election. Where that is compacted away it names the oldest it can: a follower
- * that needs a snapshot is heard, too.
+ * A heartbeat carries the commit index and the current round. It names the newest entry sent, so a
+ * follower that missed an append responds with a conflict, and gets it again. If that entry is
+ * compacted, it names the log's base, so that a follower that needs a snapshot responds too.
  */
 export function sendHeartbeat(state: RaftState, leader: LeaderState, peer: NodeId): void {
   const progress = progressOf(leader, peer);
@@ -131,8 +129,8 @@ export function broadcastHeartbeats(state: RaftState, leader: LeaderState): void
  */
 export function broadcastCommitNews(state: RaftState, leader: LeaderState): void {
   for (const [peer, progress] of leader.followers) {
-    const isNews = progress.sentCommitIndex < state.log.commitIndex;
-    if (isNews && progress.mode.kind === 'replicate') sendHeartbeat(state, leader, peer);
+    const hasAdvanced = progress.sentCommitIndex < state.log.commitIndex;
+    if (hasAdvanced && progress.mode.kind === 'replicate') sendHeartbeat(state, leader, peer);
   }
 }
 
@@ -190,7 +188,7 @@ function sendEntries(state: RaftState, leader: LeaderState, peer: NodeId): void 
   progress.sent({ lastIndex, bytes });
 }
 
-/** How far an append that begins at `firstIndex` reaches: at least one entry, within the limits. */
+/** Finds the end of an append from `firstIndex`: within the limits, but at least one entry. */
 function cutAppend(
   state: RaftState,
   firstIndex: LogIndex,

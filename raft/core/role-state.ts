@@ -5,27 +5,27 @@ import type { ReadRounds } from './read-rounds.ts';
 import type { LogIndex, NodeId } from './types.ts';
 import type { UncommittedBytes } from './uncommitted-bytes.ts';
 
-/** The role and what belongs to it alone: a follower *has* no next index, a leader no votes. */
+/** A Raft role, with the state that exists only in that role. */
 export type RaftRole = FollowerState | PreCandidateState | CandidateState | LeaderState;
 
 export interface FollowerState {
   readonly kind: 'follower';
-  /** Known once it sent an append in the current term. */
+  /** Null until a leader has sent an append in the current term. */
   readonly leaderId: NodeId | null;
 }
 
 export interface PreCandidateState {
   readonly kind: 'pre-candidate';
-  /** One per node, however often and over whatever connection it answers (HAZARDS R3). */
+  /** Each node counts once, however often and on whatever connection it responds (HAZARDS R3). */
   readonly votes: Map<NodeId, boolean>;
 }
 
 export interface CandidateState {
   readonly kind: 'candidate';
   readonly votes: Map<NodeId, boolean>;
-  /** The leader itself asked for this campaign: voters need not wait for its silence. */
+  /** The leader asked for this campaign, so voters need not wait for their election timeout. */
   readonly isTransfer: boolean;
-  /** The write that makes the own vote durable; it counts only then. */
+  /** The write that persists the candidate's own vote, which counts only afterwards. */
   readonly voteIoId: number;
 }
 
@@ -36,55 +36,51 @@ export interface LeaderState {
   readonly noOpIndex: LogIndex;
   /** The other members, and for a while those who left. */
   readonly followers: Map<NodeId, Progress>;
-  /** Those of `followers` that are no members any more, and the tick since when. */
+  /** The followers that were removed, each with the tick at which its grace period began. */
   readonly departing: Map<NodeId, number>;
   /** The followers that do not vote. */
   readonly catchUps: Map<NodeId, CatchUp>;
   readonly reads: ReadRounds<PendingRead>;
-  /** Whom rounds for reads are asked of. */
+  /** The followers that get the rounds for reads. */
   readonly quick: QuickQuorum;
   readonly uncommitted: UncommittedBytes;
   ticksSinceHeartbeat: number;
   transfer: Transfer | null;
-  /**
-   * How often each voter was offered leadership in this term and did not take it in time: it may
-   * not be electable.
-   */
+  /** Counts the transfers to each voter that timed out in this term. It may be unelectable. */
   readonly offersUntaken: Map<NodeId, number>;
-  /** Of the change of membership that was asked for and has not ended. */
+  /** The id of the requested membership change that is in progress. */
   changeId: number | null;
   /** The latest proposal said `hasMore`: no configuration is appended before the rest. */
   awaitsMore: boolean;
-  /** Asked for meanwhile. */
+  /** A membership change that is deferred because of `awaitsMore`. */
   waitingChange: ChangeRequest | null;
-  /** It is no voter any more, and has looked for a successor. */
+  /** The leader is no longer a voter, and has made its one attempt at a transfer. */
   hasTriedToHandOn: boolean;
   /**
-   * A TimeoutNow went out in this term; it may arrive at any later time, and lifts the voters'
-   * patience.
+   * A TimeoutNow was sent in this term. It may arrive at any later time, and voters then elect its
+   * receiver without waiting for their election timeout.
    */
   hasOfferedLeadership: boolean;
 }
 
-/** A read that waits for a round, and who is to be told: a peer, or a caller here. */
+/** A read that waits for a round. `asker` is the peer that sent it, or null for a local read. */
 export interface PendingRead {
   readonly readId: number;
   readonly asker: { readonly id: NodeId; readonly incarnation: number } | null;
 }
 
-/** A hand-over under way (Raft thesis §3.10). */
+/** A leadership transfer in progress (Raft thesis §3.10). */
 export interface Transfer {
-  /** Of whoever asked for it; null if this node hands on by itself. */
+  /** The id of the request; null for an automatic transfer. */
   readonly transferId: number | null;
   readonly target: NodeId;
   readonly sinceTick: number;
 }
 
 /**
- * A catch-up of a learner ends when it holds all that was in the log when the catch-up began, and
- * the next one begins (a "round" of the Raft thesis, §4.2.1). While the last one took less than the
- * shortest election timeout, and so far the present one too, making the learner a voter delays no
- * commit for longer than an election would.
+ * One catch-up round of a learner (Raft thesis §4.2.1). It ends, and the next begins, when the
+ * learner has all entries that existed at its start. If the previous round and the current one are
+ * shorter than the minimum election timeout, a promotion delays commits less than an election.
  */
 export interface CatchUp {
   readonly targetIndex: LogIndex;

@@ -13,7 +13,7 @@ import type { RaftState } from './state.ts';
 import { logIndex, type NodeId, type Term, term } from './types.ts';
 import { UncommittedBytes } from './uncommitted-bytes.ts';
 
-// The transitions between roles (Raft thesis figure 3.3), and nothing but what each changes.
+// The transitions between the Raft roles (Raft thesis figure 3.3).
 
 export function becomeFollower(
   state: RaftState,
@@ -24,8 +24,8 @@ export function becomeFollower(
   if (nextTerm > termBefore) state.setHardState({ term: nextTerm, votedFor: null });
   become(state, { kind: 'follower', leaderId });
   if (leader === null) return;
-  // Who led knows that no other leader of its term can be alive: it may vote at once, and waits its
-  // turn to campaign.
+  // A former leader knows that its term has no other leader, so it may vote at once. It still waits
+  // for its timeout before it campaigns.
   state.leaderSilenceTicks = state.config.electionTicksMin;
   state.resetElectionTimer();
   rejectReads(state, leader);
@@ -33,17 +33,14 @@ export function becomeFollower(
   endTransfer(state, { of: leader, isTermOver: nextTerm > termBefore });
 }
 
-/**
- * Asks around first, so that a node which was cut off does not depose a healthy leader (Raft thesis
- * §9.6).
- */
+/** Pre-vote keeps an isolated node from deposing a healthy leader (Raft thesis §9.6). */
 export function becomePreCandidate(state: RaftState): void {
   assert(state.role.kind !== 'leader', 'a leader does not campaign');
   state.resetElectionTimer();
   become(state, { kind: 'pre-candidate', votes: new Map([[state.config.self, true]]) });
 }
 
-/** A new term with the own vote, which counts when it is durable. */
+/** Begins a new term, and votes for this node. The vote counts once it is durable. */
 export function becomeCandidate(state: RaftState, options: { readonly isTransfer: boolean }): void {
   assert(state.role.kind !== 'leader', 'a leader does not campaign');
   state.setHardState({ term: term(state.term + 1), votedFor: state.config.self });
@@ -54,8 +51,8 @@ export function becomeCandidate(state: RaftState, options: { readonly isTransfer
 }
 
 /**
- * Appends the own-term no-op at once: it commits all before it, and opens the way to serve (Raft
- * thesis §6.4).
+ * A new leader appends a no-op at once. Committing it commits all earlier entries, and lets the
+ * leader serve (Raft thesis §6.4).
  */
 export function becomeLeader(state: RaftState): void {
   assert(state.role.kind === 'candidate', 'only a candidate wins');
@@ -92,16 +89,16 @@ export function becomeLeader(state: RaftState): void {
   appendAsLeader(state, leader, [noOp]);
 }
 
-/** Tells the shell if what it was told last is no longer so. */
+/** Sets the role, and emits `role-changed` if the role, the term or the leader has changed. */
 function become(state: RaftState, next: RaftRole): void {
   const { announced } = state;
   state.role = next;
   const now = { role: next.kind, term: state.term, leaderId: state.leaderId };
-  const isNews =
+  const hasChanged =
     now.role !== announced.role ||
     now.term !== announced.term ||
     now.leaderId !== announced.leaderId;
-  if (!isNews) return;
+  if (!hasChanged) return;
   state.announced = now;
   state.emit({ kind: 'role-changed', ...now });
 }

@@ -33,15 +33,15 @@ const incarnationsMax = 2 ** 32;
 /** What must be durable before an effect leaves: nothing, term and vote, or the log as well. */
 export type Condition = 'nothing' | 'hard-state' | 'everything';
 
-/** The disk of another node, as that one told last. */
+/** Another node's disk, according to its latest introduction. */
 export interface ToldDisk extends Disk {
   readonly incarnation: number;
   readonly stage: BirthStage;
-  /** Entries are gone from it that it had acknowledged: an old copy was put in its place. */
+  /** The disk lacks entries that it had acknowledged, so it was restored from an old copy. */
   readonly hasForgotten: boolean;
 }
 
-/** Who leads, as far as this node knows. */
+/** The content of a `role-changed` effect. */
 export interface Announcement {
   readonly role: Role;
   readonly term: Term;
@@ -49,8 +49,8 @@ export interface Announcement {
 }
 
 /**
- * All that a machine knows. The rule files act on it, each on its own rule; it has none but keeping
- * what it holds consistent.
+ * The whole state of a `RaftMachine`. The other files of the core implement Raft's rules on it.
+ * This class only keeps the state consistent.
  */
 export class RaftState {
   readonly config: RaftConfig;
@@ -60,16 +60,13 @@ export class RaftState {
   readonly writes: Writes;
   role: RaftRole = { kind: 'follower', leaderId: null };
   tick = 0;
-  /** Since the election timer was last reset. */
+  /** Ticks since the election timer was last reset. */
   electionElapsedTicks = 0;
   electionTimeoutTicks: number;
-  /** Since a leader was last heard. Not kept while leading. */
+  /** Ticks since the last message from a leader. They are not counted while this node leads. */
   leaderSilenceTicks = 0;
   isElectable = true;
-  /**
-   * Until something else is heard: at the start of a cluster no server runs anywhere, and somebody
-   * must lead.
-   */
+  /** True by default: in a new cluster no MySQL runs yet, and some node must lead. */
   isServerUp = true;
   /** The local MySQL needs seconds for the rest of the log, however few its entries are. */
   isLagging = false;
@@ -83,19 +80,17 @@ export class RaftState {
   heartbeatAnswerIoId: number | null = null;
   /** The snapshot that is being fetched. */
   fetching: SnapshotMeta | null = null;
-  /** Pre-votes denied for the sake of a better applied node since a leader was last heard. */
+  /** Pre-votes denied because of apply lag since the last message from a leader. */
   lagDenials = 0;
-  /** Reads whose index another node was asked for. */
+  /** Reads that wait for a read index from the leader. */
   readonly forwardedReads: ForwardedReads = new ForwardedReads();
-  /** Messages that no correct peer sends. Refused, and counted so that someone may look. */
+  /** Counts refused messages that no correct peer sends. */
   refusedMessages = 0;
-  /** What other nodes said of their disks. */
+  /** The disks that the other nodes have reported. */
   readonly disks: Map<NodeId, ToldDisk> = new Map<NodeId, ToldDisk>();
-  /**
-   * A member said that a committed configuration at this index leaves this node out; 0 if none did.
-   */
+  /** The index of the configuration that removed this node, according to a peer; else 0. */
   removedAtIndex: LogIndex = logIndex(0);
-  /** What the latest `role-changed` said. */
+  /** The content of the latest `role-changed` effect. */
   announced: Announcement;
   /** Drawn when it is first needed: see `ReadIndexRequest`. */
   #incarnation: number | null = null;
@@ -122,8 +117,8 @@ export class RaftState {
     this.announced = { role: 'follower', term: this.term, leaderId: null };
     assert(this.term >= this.log.last.term, `the log is ahead of term ${this.term}`);
     this.electionTimeoutTicks = this.#drawElectionTimeout();
-    // Another node's leader may have a lease that our votes must not break, so a start counts as
-    // having heard from it. With no other voter there is none.
+    // A leader may hold a lease that this node's vote must not break, so a start counts as contact
+    // with a leader. A sole voter need not wait.
     if (this.isOnlyVoter) this.electionElapsedTicks = this.electionTimeoutTicks;
   }
 
@@ -149,7 +144,7 @@ export class RaftState {
     return this.role.kind === 'leader' ? this.role : null;
   }
 
-  /** Whose word counts, by the configuration in effect. */
+  /** The voters of the current configuration. */
   get voters(): VoterSets {
     return this.memberships.voters;
   }
@@ -159,32 +154,30 @@ export class RaftState {
     return this.#peers;
   }
 
-  /** What this node is; null if the configuration in effect does not name it. */
+  /** This node's kind; null if the current configuration does not list it. */
   get memberKind(): MemberKind | null {
     return memberOf(this.memberships.current.membership, this.config.self)?.kind ?? null;
   }
 
-  /** It votes and has no database to serve from. */
+  /** Whether this node votes, but has no database. */
   get isWitness(): boolean {
     const kind = this.memberKind;
     return kind === 'witness' || (kind === 'voter' && this.config.isStateless === true);
   }
 
   /**
-   * Nothing is applied here, nor ever will be. No configuration can say so: it may be undone, or be
-   * one from before this id was removed, and added again as a voter with an empty disk.
+   * Whether this node never applies entries. That comes from its settings, and not from the Raft
+   * configuration, which may be truncated, or date from before this id was added again as a voter.
    */
   get isStateless(): boolean {
     return this.config.isStateless === true;
   }
 
-  /**
-   * Nobody else's leader can be alive: this node decides alone, and did before the latest change.
-   */
+  /** Whether this node is the sole voter, now and before the last change, so no other can lead. */
   get isOnlyVoter(): boolean {
     const { current, previous } = this.memberships;
     if (!isOnlyVoterOf(current.membership, this.config.self)) return false;
-    // Who removed all others may hold a lease on this node's silence.
+    // A leader that has just removed itself may still hold a lease that relies on this node.
     if (previous === null) return current.index === 0;
     return isOnlyVoterOf(previous.membership, this.config.self);
   }
@@ -195,9 +188,9 @@ export class RaftState {
   }
 
   /**
-   * Learners never campaign (Raft thesis §4.2.1), nor does who was removed. But while the
-   * configuration that leaves a node out may still be undone, the log of that node may be the only
-   * one that a leader can have: it campaigns, without a vote of its own (§4.2.2).
+   * Learners and removed nodes never campaign (Raft thesis §4.2.1). But while a voter's removal is
+   * not committed, it may have the only log that can win an election. So it still campaigns,
+   * without counting its own vote (§4.2.2).
    */
   get mayCampaign(): boolean {
     const { current, previous } = this.memberships;
@@ -208,9 +201,9 @@ export class RaftState {
   }
 
   /**
-   * Whether this disk is the one that the cluster counts on under this node's name. A new one has
-   * made no promise and could not keep those of the one before: it gives no vote and asks for none
-   * until a configuration that cannot be undone names it.
+   * Whether this disk is the one that the cluster has recorded for this node. A new disk lacks the
+   * votes and the entries of its predecessor, so the node neither votes nor campaigns until a
+   * committed configuration lists the disk.
    */
   get hasStanding(): boolean {
     const { disk, self } = this.config;
@@ -219,40 +212,34 @@ export class RaftState {
     return settled === undefined ? !disk.isNew : settled === disk.id;
   }
 
-  /**
-   * A member said that a committed configuration leaves this node out, and no newer one is here.
-   */
+  /** Whether a peer has reported this node's removal, and the log has no newer configuration. */
   get isToldRemoved(): boolean {
     return this.removedAtIndex > 0 && this.removedAtIndex >= this.memberships.current.index;
   }
 
-  /**
-   * A vote now could depose a leader that others still hear and whose lease may run (Raft thesis
-   * §4.2.3).
-   */
+  /** If true, a vote could depose a live leader that may hold a lease (Raft thesis §4.2.3). */
   get mayALeaderBeAlive(): boolean {
     if (this.isOnlyVoter) return false;
     return this.role.kind === 'leader' || this.leaderSilenceTicks < this.config.electionTicksMin;
   }
 
-  /** See `BirthStage`. */
   get birthStage(): BirthStage {
     // Empty nodes would tell each other of a lost cluster for ever, and no permit could end that.
-    const isHeardOf =
+    const hasBootstrappedPeer =
       this.config.needsBootstrapPermit !== true &&
       [...this.disks.values()].some(({ stage }) => stage === 'born');
-    if (this.log.lastIndex > 0 || isHeardOf) return 'born';
+    if (this.log.lastIndex > 0 || hasBootstrappedPeer) return 'born';
     return this.tick < (this.config.birthTicks ?? 0) ? 'waiting' : 'ready';
   }
 
-  /** It comes with another disk than the configuration in effect means by its name. */
+  /** Whether the node reports another disk than the current configuration records for it. */
   hasOtherDisk(id: NodeId): boolean {
-    const told = this.disks.get(id);
-    const meant = memberOf(this.memberships.current.membership, id)?.disk;
-    return told !== undefined && meant !== undefined && meant !== told.id;
+    const reported = this.disks.get(id);
+    const recorded = memberOf(this.memberships.current.membership, id)?.disk;
+    return reported !== undefined && recorded !== undefined && recorded !== reported.id;
   }
 
-  /** It may have been in a later term, and voted there: its answers prove no leadership. */
+  /** A node that lost data may have voted in a later term, so it cannot confirm leadership. */
   hasForgotten(id: NodeId): boolean {
     return this.hasOtherDisk(id) || this.disks.get(id)?.hasForgotten === true;
   }
@@ -261,10 +248,7 @@ export class RaftState {
     return id === this.config.self ? this.memberKind !== null : this.#peers.includes(id);
   }
 
-  /**
-   * A member by the configuration that a truncation of the current one, not known to be committed,
-   * would bring back.
-   */
+  /** Whether a truncation of the current, uncommitted configuration would make it a member. */
   mayBeMemberAgain(id: NodeId): boolean {
     const { current, previous } = this.memberships;
     if (current.index <= this.log.commitIndex || previous === null) return false;
@@ -308,10 +292,7 @@ export class RaftState {
     this.writes.stageCompaction(snapshot);
   }
 
-  /**
-   * The snapshot takes the place of the whole log, and of the configurations in it. What it covers
-   * is committed.
-   */
+  /** Replaces the whole log and its configurations with a snapshot, which is committed. */
   resetTo(snapshot: SnapshotMeta): void {
     const { commitIndex: committedBefore, lastIndex: lastIndexBefore } = this.log;
     this.log.reset(snapshot);
@@ -321,7 +302,7 @@ export class RaftState {
     this.emit({ kind: 'committed', commitIndex: this.log.commitIndex });
   }
 
-  /** Whether a configuration was among them: it is in effect from here on (Raft thesis §4.1). */
+  /** Returns whether an entry is a configuration, which applies at once (Raft thesis §4.1). */
   append(entries: readonly Entry[]): boolean {
     this.log.append(entries);
     this.writes.stageEntries(entries);
@@ -338,10 +319,7 @@ export class RaftState {
     this.#effects.push({ kind: 'send', to, message, after: this.#after(condition) });
   }
 
-  /**
-   * What the step ordered: its write first, because appends to followers are read back from what it
-   * carries.
-   */
+  /** Returns the step's effects. The write comes first, because appends are sent from it. */
   takeEffects(): readonly Effect[] {
     const effects = this.#effects;
     const persist = this.writes.take(this.log.lastIndex);
@@ -380,9 +358,8 @@ export class RaftState {
 
   #drawElectionTimeout(): number {
     const { electionTicksMin, electionTicksMax } = this.config;
-    // Whoever can serve campaigns before a witness, which would only hand on. Witnesses differ like
-    // all others: a majority of them that fell silent at once would else ask at once, and split its
-    // votes for ever.
+    // Nodes with a database campaign before a witness, which would only transfer leadership.
+    // Witnesses need random timeouts too, or a majority of them could split the vote forever.
     if (this.isWitness) {
       return this.random.below(electionTicksMax, 2 * electionTicksMax - electionTicksMin);
     }
@@ -395,7 +372,7 @@ function isOnlyVoterOf(membership: Membership, id: NodeId): boolean {
   return voters.length === 1 && voters[0] === id;
 }
 
-/** What the members are while no entry of the log says it. */
+/** The initial members, which apply while the log has no configuration. */
 function configuredMembership({ initialMembers }: RaftConfig): MembershipRecord {
   return { index: logIndex(0), membership: { incoming: initialMembers, outgoing: [] } };
 }

@@ -7,17 +7,17 @@ import { isRemoved } from './removal.ts';
 import type { RaftState } from './state.ts';
 import type { LogIndex, NodeId, Role, Term } from './types.ts';
 
-/** Another member as this node sees it; what a leader alone can know is null elsewhere. */
+/** Another member as this node sees it. The nullable fields are known only on the leader. */
 export interface PeerProgress {
   readonly id: NodeId;
   readonly kind: MemberKind;
-  /** At a leader, of a learner: whether it may be made a voter now. Null otherwise. */
+  /** Whether this learner may be promoted now. Null for other kinds. */
   readonly isCaughtUp: boolean | null;
   readonly matchIndex: LogIndex | null;
   readonly appliedIndex: LogIndex | null;
 }
 
-/** A consistent view of one member after its latest step, as far as it is anybody's business. */
+/** The public state of a member, consistent as of its latest step. */
 export interface MemberView {
   readonly id: NodeId;
   readonly role: Role;
@@ -29,21 +29,18 @@ export interface MemberView {
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
   /**
-   * The own-term no-op of this leader, once it is committed: only then may anything be served (Raft
-   * thesis §6.4). Null on every other node and before.
+   * The index of this leader's no-op once it is committed; otherwise null. Nothing may be served
+   * before that (Raft thesis §6.4).
    */
   readonly leaderReadyIndex: LogIndex | null;
   /**
-   * A leader of the current term is known, and an entry of the current term is committed here. Then
-   * nothing this node wrote in an earlier term and that is not in its log up to `commitIndex` can
-   * ever commit: "the log decides, then the database starts".
+   * True when the current term has a known leader, and an entry that is committed here. Then an
+   * entry of an earlier term is either in the log up to `commitIndex`, or can never commit. A
+   * former primary waits for this before it starts MySQL, to know which transactions to keep.
    */
   readonly isTailDecided: boolean;
   readonly isTransferring: boolean;
-  /**
-   * The newest entry in the snapshot that is being fetched and put in place here: until then
-   * nothing else is. Null otherwise.
-   */
+  /** The last index of the snapshot that is being fetched and installed; otherwise null. */
   readonly installingIndex: LogIndex | null;
   /** The other members by the configuration in effect. */
   readonly peers: readonly PeerProgress[];
@@ -52,16 +49,13 @@ export interface MemberView {
    * object until it changes.
    */
   readonly membership: Membership;
-  /** The entry it stands in: it is committed once that is. 0 is what the cluster began with. */
+  /** The index of the configuration's entry; 0 for the initial members. */
   readonly membershipIndex: LogIndex;
-  /**
-   * What this node is in it; null if it is not named: it waits to be added, or is being removed.
-   */
+  /** This node's kind; null while it waits to be added, or is being removed. */
   readonly memberKind: MemberKind | null;
   /**
-   * Null when the disk of this node counts. Else whom it waits for: members that have not said that
-   * theirs are empty, before a cluster is born; nobody in particular where a leader has to admit
-   * it.
+   * Null if this node's disk is admitted. Before a bootstrap, it lists the members that have not
+   * reported their disks. It is empty if the node waits for a leader to admit it.
    */
   readonly waitsFor: readonly NodeId[] | null;
   /**
@@ -71,17 +65,11 @@ export interface MemberView {
   readonly isRemoved: boolean;
 }
 
-/**
- * What the machine knows after its latest step: the view of others, and what its shell needs for
- * reads and leases.
- */
+/** The public state, plus the fields that `RaftNode` needs for reads and leases. */
 export interface MachineStatus extends MemberView {
   /** The newest quorum round opened in this term; 0 when this node does not lead. */
   readonly readRound: number;
-  /**
-   * The newest round that a quorum answered in this term: at its sending this node led. 0 when it
-   * does not lead.
-   */
+  /** The newest round that a quorum has confirmed in this term; 0 if this node does not lead. */
   readonly quorumRound: number;
   /**
    * Whether a lease may rest on `quorumRound`. False on every node but a leader, and for the rest

@@ -7,14 +7,13 @@ export interface TermRun {
   readonly firstIndex: LogIndex;
 }
 
-/** What stands before the first entry of a log that was never compacted. */
+/** The id before the first entry of a log that was never compacted. */
 export const logStart: EntryId = { term: term(0), index: logIndex(0) };
 
 /**
- * Which term stands at which index, without a read: terms only grow along a log (Raft thesis §3.5),
- * so the first index of each is enough. One run per election that appended something. The log
- * begins behind `base`, the newest entry that was compacted away, of which the term is still known
- * (Raft thesis §5.1).
+ * Maps log indexes to terms without reading the log. Terms never decrease along a log (Raft thesis
+ * §3.5), so the first index of each is enough. The log begins after `base`, the newest compacted
+ * entry, whose term is still known (§5.1).
  */
 export class TermRuns {
   /** Ascending in term and in index; the oldest begins at the base. */
@@ -26,7 +25,7 @@ export class TermRuns {
     this.#lastIndex = base.index;
   }
 
-  /** What stands just before the oldest entry held. */
+  /** The entry just before the oldest one in the log. */
   get base(): EntryId {
     const { term: baseTerm, firstIndex } = this.#at(0);
     return { term: baseTerm, index: firstIndex };
@@ -46,7 +45,7 @@ export class TermRuns {
     return this.#runAt(index).term;
   }
 
-  /** Puts entries of one term up to `lastIndex` behind the newest. */
+  /** Appends entries of one term, up to `lastIndex`. */
   extend(runTerm: Term, lastIndex: LogIndex): void {
     assert(runTerm >= this.#newest.term, `term ${runTerm} behind term ${this.#newest.term}`);
     assert(lastIndex > this.#lastIndex, `index ${lastIndex} behind index ${this.#lastIndex}`);
@@ -63,7 +62,7 @@ export class TermRuns {
     this.#lastIndex = logIndex(index - 1);
   }
 
-  /** Forgets everything up to `index` but the term that stands there. */
+  /** Makes `index` the new base. */
   compactTo(index: LogIndex): void {
     const covering = this.termAt(index);
     assert(covering !== null, `no entry ${index} to compact`);
@@ -71,7 +70,7 @@ export class TermRuns {
     this.#runs = [{ term: covering, firstIndex: index }, ...later];
   }
 
-  /** Forgets everything: the log is empty, and goes on behind `base`. */
+  /** Empties the log, which then continues after `base`. */
   resetTo(base: EntryId): void {
     this.#runs = [{ term: base.term, firstIndex: base.index }];
     this.#lastIndex = base.index;
@@ -102,7 +101,7 @@ export class TermRuns {
     return this.#at(this.#positionAt(index));
   }
 
-  /** The newest run that begins at or before `index`. The newest of all is asked for most. */
+  /** Finds the run that contains `index`. The newest run is the usual case, and is tried first. */
   #positionAt(index: number): number {
     let high = this.#runs.length - 1;
     if (this.#at(high).firstIndex <= index) return high;

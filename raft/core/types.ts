@@ -1,11 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import type { Brand } from '../../base/brand.ts';
 
-/** Names a node for ever: `n1`, `n2`, … Lower-case letters, digits and dashes, at most 32. */
+/** A node's permanent name, such as `n1`: at most 32 lower-case letters, digits and dashes. */
 export type NodeId = Brand<string, 'NodeId'>;
 /** Raft election number; 0 before the first election (Raft thesis §3.3). */
 export type Term = Brand<number, 'Term'>;
-/** Place in the Raft log, from 1; 0 = before the first entry. */
+/** The number of an entry in the Raft log, from 1. Index 0 is before the first entry. */
 export type LogIndex = Brand<number, 'LogIndex'>;
 
 const nodeIdPattern = /^[a-z0-9][a-z0-9-]{0,31}$/;
@@ -29,7 +29,7 @@ export function logIndex(value: number): LogIndex {
   return value as LogIndex;
 }
 
-/** Names an entry for ever (Log Matching, Raft thesis §3.5). `{0, 0}` stands before the first. */
+/** Identifies an entry on all nodes (Raft thesis §3.5). `{0, 0}` comes before the first entry. */
 export interface EntryId {
   readonly term: Term;
   readonly index: LogIndex;

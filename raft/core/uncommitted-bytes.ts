@@ -12,7 +12,7 @@ interface Proposal {
 export class UncommittedBytes {
   readonly #bytesMax: number;
   #proposals: Proposal[] = [];
-  /** Proposals before this place are committed. */
+  /** Proposals before this position are committed. */
   #head = 0;
   #bytes = 0;
 
@@ -20,10 +20,7 @@ export class UncommittedBytes {
     this.#bytesMax = bytesMax;
   }
 
-  /**
-   * One proposal of any size fits when nothing else is uncommitted, so that none is too large for
-   * ever.
-   */
+  /** A proposal of any size fits when nothing else is uncommitted, so none is refused forever. */
   hasRoomFor(bytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
   }
@@ -40,7 +37,7 @@ export class UncommittedBytes {
       this.#head += 1;
       oldest = this.#proposals[this.#head];
     }
-    // Copying only once half is waste keeps the cost per proposal constant.
+    // Copying only when half of the array is unused keeps the cost per proposal constant.
     if (this.#head * 2 >= this.#proposals.length) {
       this.#proposals = this.#proposals.slice(this.#head);
       this.#head = 0;

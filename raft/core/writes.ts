@@ -7,7 +7,7 @@ import { logIndex } from './types.ts';
 
 interface Write {
   readonly ioId: number;
-  /** Last index of what this write leaves durable, cut back by later truncations. */
+  /** The last index that this write makes durable. Later truncations lower it. */
   durableIndex: LogIndex;
 }
 
@@ -19,12 +19,12 @@ interface Draft {
 }
 
 /**
- * What is on its way to the disk, and what is there. Everything one step changes becomes one
- * `persist` effect, so term, vote and entries are durable together or not at all (HAZARDS R2).
+ * Tracks pending and completed disk writes. All changes of one step become one `persist` effect, so
+ * term, vote and entries are durable together or not at all (HAZARDS R2).
  *
- * Invariant: `persistedIndex` counts only entries of the log as it now is. A truncation cuts the
- * promise of every write still under way, so the late completion of an overwritten append counts
- * for nothing (HAZARDS R13).
+ * Invariant: `persistedIndex` counts only entries of the current log. A truncation lowers the
+ * `durableIndex` of every pending write, so the late completion of an overwritten append is not
+ * counted (HAZARDS R13).
  */
 export class Writes {
   #draft: Draft | null = null;
@@ -38,7 +38,7 @@ export class Writes {
     this.#persistedIndex = persistedIndex;
   }
 
-  /** Newest entry durable here, of the log as it now is. */
+  /** The newest entry of the current log that is durable here. */
   get persistedIndex(): LogIndex {
     return this.#persistedIndex;
   }
@@ -63,7 +63,7 @@ export class Writes {
     this.#hardStateIoId = this.#lastIoId + 1;
   }
 
-  /** Invariant: within a step, what is removed is removed before anything is appended. */
+  /** Invariant: a step truncates before it appends. */
   stageTruncation(from: LogIndex): void {
     const draft = this.#open();
     assert(draft.entries.length === 0, 'a step truncates before it appends');
@@ -71,7 +71,7 @@ export class Writes {
     this.#cutTo(logIndex(from - 1));
   }
 
-  /** Entries go that are durable here: what is known to be so is not touched by it. */
+  /** Only durable entries are compacted, so `persistedIndex` does not change. */
   stageCompaction(snapshot: SnapshotMeta): void {
     const { index } = snapshot.last;
     assert(index <= this.#persistedIndex, `entry ${index} is not durable and stays`);
@@ -79,8 +79,8 @@ export class Writes {
   }
 
   /**
-   * The whole log goes, for a snapshot. Until that is durable only `committedBefore` is certain:
-   * what was behind it may differ from every other log.
+   * Replaces the whole log with a snapshot. Until that is durable, only the entries up to
+   * `committedBefore` count as persisted, because later ones may differ from every other log.
    */
   stageReset(
     snapshot: SnapshotMeta,

@@ -13,8 +13,8 @@ export interface CallerCheckOptions {
 type Admit = (socket: Socket, channel: Channel) => void;
 
 /**
- * Nodes with TLS and without arrive at one port. The first byte tells them apart; of those with TLS
- * only nodes of this cluster pass.
+ * Authenticates incoming Raft connections. TLS and plaintext share one port, and the first byte
+ * distinguishes them. A TLS client must have a certificate of this cluster.
  */
 export class CallerCheck {
   readonly #options: CallerCheckOptions;
@@ -26,14 +26,14 @@ export class CallerCheck {
     this.#acceptor = new TlsAcceptor(security.acceptOptions, (error, socket) => {
       const { authorizationError, remoteAddress } = socket;
       socket.destroy();
-      // Whoever hangs up has seen why.
+      // A client that closed the connection itself knows the reason.
       if (codeOf(error) === 'ECONNRESET' && !authorizationError) return;
       const reason = authorizationError ? String(authorizationError) : messageOf(error);
       logger.warn('link-refused', { peer: String(remoteAddress), reason });
     });
   }
 
-  /** Called back once, when it is known who speaks: everything said is still to be read then. */
+  /** Calls back once, when the channel is known. No frame has been consumed by then. */
   admit(socket: Socket, onAdmitted: Admit): void {
     const { security } = this.#options;
     socket.on('error', () => socket.destroy());

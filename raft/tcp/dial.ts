@@ -12,11 +12,11 @@ export interface DialOptions {
   readonly security: LinkSecurity | null;
 }
 
-/** A connection to another node. `onReady`: it may be spoken to, and over TLS it is that node. */
+/** Connects to a node. `onReady` is called when it is connected and, with TLS, authenticated. */
 export function dial(options: DialOptions, onReady: (channel: Channel['kind']) => void): Socket {
   const { host, port, to, security } = options;
-  const place = { host, port, lookup: lookupHost, noDelay: true };
+  const target = { host, port, lookup: lookupHost, noDelay: true };
   return security === null
-    ? connectPlain(place, () => onReady('plain'))
-    : connectTls({ ...place, ...security.dialOptions(to) }, () => onReady('tls'));
+    ? connectPlain(target, () => onReady('plain'))
+    : connectTls({ ...target, ...security.dialOptions(to) }, () => onReady('tls'));
 }

@@ -5,37 +5,37 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FrameKind, FrameReader, frameHeader, frameOf } from './frame-reader.ts';
 
-/** A peer whose process runs is heard several times in what `keepaliveMs` allows. */
+/** A running peer sends several frames before it could time out. */
 const pingsPerKeepalive = 2;
-/** So many intervals in a row without a byte of the peer. Less than twice `keepaliveMs` then. */
+/** A peer times out after this many silent intervals, which is less than twice `keepaliveMs`. */
 const silentIntervalsMax = 3;
-/** Up to here a copy costs less than a second piece. */
+/** Up to this size, copying the content costs less than writing a second buffer. */
 const copiedBytesMax = 64 * 1024;
 const reasonCharactersMax = 256;
-const lastWordsMs = 1000;
+const lingerMs = 1000;
 
 export interface FrameConnectionOptions {
   readonly socket: Socket;
   readonly clock: Clock;
   /** The largest content the other side may send. */
   readonly contentBytesMax: number;
-  /** Pings and endings are dealt with here. Nothing comes after the end. */
+  /** Not called for `ping` and `ending` frames, or after the connection has ended. */
   readonly onFrame: (kind: number, content: Uint8Array) => void;
-  /** The system has taken what `write` said there was no room for. */
+  /** Called when the socket has drained after `write` returned false. */
   readonly onRoom?: () => void;
-  /** Once, with the reason. The socket is closed, or about to be. */
+  /** Called once. The socket is closed, or about to be. */
   readonly onEnd: (reason: string) => void;
 }
 
 /**
- * Frames over one socket, from either side of it. Bytes that mean nothing end it, and so does a
- * peer that is not heard: a machine that is gone, or a stopped process, closes nothing.
+ * Sends and receives frames on one socket. The connection ends on a malformed frame, and when the
+ * peer is silent, because a dead machine or a paused process does not close its sockets.
  */
 export class FrameConnection {
   readonly #options: FrameConnectionOptions;
   readonly #reader: FrameReader;
   #isOver = false;
-  #wasHeard = false;
+  #hasReceived = false;
   #hasWritten = false;
   #silentIntervals = 0;
   #stopTimer: () => void = () => undefined;
@@ -58,64 +58,62 @@ export class FrameConnection {
     return this.#isOver;
   }
 
-  /** The other side as a log names it. */
+  /** The remote address, for log lines. */
   get peer(): string {
     const { remoteAddress, remotePort } = this.#options.socket;
     return `${remoteAddress}:${remotePort}`;
   }
 
-  /** From now on the other side may send so much at once: it has said who it is. */
+  /** Raises the limit on incoming frames, once the peer has identified itself. */
   allow(contentBytesMax: number): void {
     this.#reader.contentBytesMax = contentBytesMax;
   }
 
   /**
-   * False when the system takes no more at present: the frame waits, and what follows should wait
-   * where it can still be packed.
+   * Returns false if the socket's buffer is full. This frame is still sent, but later messages
+   * should wait in the `SendQueue`, where they can be batched.
    */
-  write(kind: number, ...pieces: readonly Uint8Array[]): boolean {
+  write(kind: number, ...buffers: readonly Uint8Array[]): boolean {
     if (this.#isOver) return true;
     this.#hasWritten = true;
     const { socket } = this.#options;
-    const bytes = totalLength(pieces);
-    if (bytes <= copiedBytesMax) return socket.write(frameOf(kind, concatBytes(pieces)));
+    const bytes = totalLength(buffers);
+    if (bytes <= copiedBytesMax) return socket.write(frameOf(kind, concatBytes(buffers)));
     socket.cork();
-    let hasRoom = socket.write(frameHeader(kind, bytes));
-    for (const piece of pieces) hasRoom = socket.write(piece);
+    let isWritable = socket.write(frameHeader(kind, bytes));
+    for (const buffer of buffers) isWritable = socket.write(buffer);
     socket.uncork();
-    return hasRoom;
+    return isWritable;
   }
 
   /**
-   * Says now and then that this side is there, and ends the connection when the other one is not
-   * heard. Intervals are counted and not time: a process that was stopped finds what came meanwhile
-   * in its socket, behind the first of its timers.
+   * Sends pings, and ends the connection when the peer is silent. It counts intervals instead of
+   * time, because after a pause of this process the first timer fires before the socket is read.
    */
   keepAlive(keepaliveMs: number): void {
     this.#stopTimer();
     const intervalMs = keepaliveMs / pingsPerKeepalive;
     const silenceMsMax = scaledDeadline(silentIntervalsMax * intervalMs);
     this.#stopTimer = this.#options.clock.every(intervalMs, () => {
-      this.#silentIntervals = this.#wasHeard ? 0 : this.#silentIntervals + 1;
+      this.#silentIntervals = this.#hasReceived ? 0 : this.#silentIntervals + 1;
       if (this.#silentIntervals * intervalMs >= silenceMsMax) {
         this.destroy('the peer is not heard');
         return;
       }
       if (!this.#hasWritten) this.write(FrameKind.ping, new Uint8Array(0));
-      this.#wasHeard = false;
+      this.#hasReceived = false;
       this.#hasWritten = false;
     });
   }
 
-  /** Sends what was written, and closes; after `lastWordsMs` in any case. */
+  /** Flushes and closes the socket, within `lingerMs` at most. */
   finish(): void {
     if (this.#isOver) return;
-    this.#over('done');
+    this.#markEnded('done');
     this.#options.socket.end();
-    // What still comes is read and thrown away: to close upon unread bytes would cut the last words
-    // short.
+    // Discard further input: closing with unread bytes sends a reset, and loses the last frames.
     this.#options.socket.resume();
-    this.#stopTimer = after(this.#options.clock, lastWordsMs, () => this.#options.socket.destroy());
+    this.#stopTimer = after(this.#options.clock, lingerMs, () => this.#options.socket.destroy());
   }
 
   /** Tells the other side why, and closes. */
@@ -126,11 +124,11 @@ export class FrameConnection {
   }
 
   destroy(reason: string): void {
-    this.#over(reason);
+    this.#markEnded(reason);
     this.#options.socket.destroy();
   }
 
-  #over(reason: string): void {
+  #markEnded(reason: string): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#stopTimer();
@@ -138,7 +136,7 @@ export class FrameConnection {
   }
 
   #receive(bytes: Uint8Array): void {
-    this.#wasHeard = true;
+    this.#hasReceived = true;
     if (this.#isOver) return;
     const fault = this.#reader.push(bytes, (kind, content) => this.#take(kind, content));
     if (fault !== null && !this.#isOver) this.refuse(`malformed frame: ${fault}`);

@@ -1,7 +1,7 @@
 import { concatBytes } from '../../base/bytes.ts';
 
 /**
- * What passes on a connection, either way. The first frame of whoever dialled says what for.
+ * The frames of a Raft connection. The caller's first frame determines the connection's purpose.
  *
  * ```text
  * 0  u32  length of the content, big-endian
@@ -10,24 +10,24 @@ import { concatBytes } from '../../base/bytes.ts';
  * ```
  */
 export const FrameKind = {
-  /** From the caller: who it is. From then on it sends `messages`. */
+  /** From the caller: its identity. Afterwards it sends `messages`. */
   hello: 1,
   /** To the caller: accepted, or refused and why. */
   answer: 2,
   /** From the caller: messages of Raft. */
   messages: 3,
-  /** Either way, without content: still there. */
+  /** In either direction: a keepalive without content. */
   ping: 4,
   /** Either way: why the connection is about to be closed, as text. */
   ending: 5,
-  // 6 and 7 mean something to version 0.1.0a, which never sends them.
+  // Version 0.1.0a reserves 6 and 7, but never sends them.
   /** From the caller, instead of a hello: links without TLS are refused from now on. */
   requireTls: 8,
 } as const;
 
 export const frameHeaderBytes = 5;
 
-/** A frame with its header, in one piece: one buffer is one call of the system. */
+/** Builds a frame in one buffer, so that it takes one system call. */
 export function frameOf(kind: number, content: Uint8Array): Uint8Array {
   const frame = Buffer.allocUnsafe(frameHeaderBytes + content.length);
   writeHeader(frame, kind, content.length);
@@ -35,7 +35,7 @@ export function frameOf(kind: number, content: Uint8Array): Uint8Array {
   return frame;
 }
 
-/** For a content that follows by itself. */
+/** Builds only the header, for content that is written separately. */
 export function frameHeader(kind: number, contentBytes: number): Uint8Array {
   const header = Buffer.allocUnsafe(frameHeaderBytes);
   writeHeader(header, kind, contentBytes);
@@ -48,25 +48,22 @@ function writeHeader(frame: Buffer, kind: number, contentBytes: number): void {
 }
 
 /**
- * Cuts what a socket brings into frames. Memory is what was received, not what a header claims; the
- * content of a frame is a view of the bytes it came in.
+ * Splits a byte stream into frames. Memory grows with the received bytes, and not with the length
+ * that a header claims. A frame's content is a view of the received bytes.
  */
 export class FrameReader {
   /** A frame whose header claims more is a fault. */
   contentBytesMax: number;
   #parts: Uint8Array[] = [];
   #bytes = 0;
-  /** From so many bytes on there is something to look at. */
+  /** The number of bytes that complete the next header or frame. */
   #wanted: number = frameHeaderBytes;
 
   constructor(contentBytesMax: number) {
     this.contentBytesMax = contentBytesMax;
   }
 
-  /**
-   * Calls back for each frame that is whole now. Not null: these bytes cannot be understood, and
-   * nothing behind them.
-   */
+  /** Calls back for each complete frame. Returns an error text if the stream is malformed. */
   push(chunk: Uint8Array, onFrame: (kind: number, content: Uint8Array) => void): string | null {
     this.#parts.push(chunk);
     this.#bytes += chunk.length;

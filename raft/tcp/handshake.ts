@@ -6,50 +6,47 @@ import type { RefusalReason } from './refusal-reason.ts';
 import { plainWireVersion, wireVersion } from './wire-codec.ts';
 import { packValues, type TupleReader, unpackValues, WireFault } from './wire-values.ts';
 
-/**
- * First field of a hello, so that a stranger is told apart from a binraft node of another version.
- */
+/** The first field of a hello. It distinguishes another program from another binraft version. */
 const magic = 'binraft';
 const helloValuesMax = 16;
 
-/** What both sides must agree on before any message passes (HAZARDS I12, R3). */
+/** Both sides must agree on these before any message passes (HAZARDS I12, R3). */
 export interface Cluster {
   readonly clusterId: string;
-  /** Of the settings that must be equal on all nodes. */
+  /** A hash of the settings that must be equal on all nodes. */
   readonly fingerprint: string;
   /**
-   * Of the members the cluster began with; empty at a node that waits to be added, and once another
-   * configuration is in the log. Two nodes that would begin with different members must never make
-   * each other a majority.
+   * A fingerprint of the initial members. It is empty on a node that waits to be added, and once
+   * the log has a configuration. Nodes with different initial members must never form a majority.
    */
   readonly initialMembers: string;
 }
 
-/** First frame of a stream: who calls, whom it means to call, and from which cluster. */
+/** The first frame of a connection: the caller, the intended receiver, and their cluster. */
 export interface Hello extends Cluster {
-  /** Of the hello itself, `plainWireVersion`: the answer says how much more may be said. */
+  /** Always `plainWireVersion`. The answer carries the newest version that may be used. */
   readonly wireVersion: number;
   readonly from: NodeId;
   readonly to: NodeId;
-  /** Where the caller can be called: the other side may not know it yet. */
+  /** The caller's Raft address, which the receiver may not know yet. */
   readonly address: MemberAddress | null;
-  /** The entry that the caller's newest configuration stands in; said over TLS alone. */
+  /** The index of the caller's newest configuration. It is sent only over TLS. */
   readonly membershipIndex: LogIndex;
-  /** Said over TLS alone. */
+  /** The caller's rule for plaintext links. It is sent only over TLS. */
   readonly plainLinks: PlainLinkRule;
 }
 
 export type HelloAnswer =
-  /** `wireVersion`: what the called side speaks. */
+  /** `wireVersion` is the newest version that the receiver supports. */
   | {
       readonly kind: 'accepted';
       readonly wireVersion: number;
-      /** What the called side holds to; null: it has not said it. */
+      /** The receiver's rule for plaintext links; null if it sent none. */
       readonly plainLinks: PlainLinkRule | null;
     }
   | { readonly kind: 'refused'; readonly reason: string; readonly detail: string };
 
-/** Nodes of releases before TLS take no field more than these had. */
+/** Version 0.1.0a has no TLS and rejects extra fields, so they are sent only over TLS. */
 export function encodeHello(hello: Hello, channel: Channel['kind']): Uint8Array {
   const { clusterId, fingerprint, initialMembers, from, to, address } = hello;
   return packValues([
@@ -64,15 +61,15 @@ export type HelloVerdict =
       readonly kind: 'accepted';
       readonly from: NodeId;
       readonly address: MemberAddress | null;
-      /** Null: the caller has not said it. */
+      /** Null if the caller did not send it. */
       readonly membershipIndex: LogIndex | null;
       readonly plainLinks: PlainLinkRule | null;
     }
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly detail: string };
 
 /**
- * Judges the first frame of a stream at the side that was called. Whoever belongs to the cluster is
- * let in, member or not: it may have become one by a configuration that is not here yet.
+ * Validates a hello on the receiving side. Any node of the cluster is accepted, because it may be a
+ * member in a configuration that has not arrived here yet.
  */
 export function judgeHello(
   bytes: Uint8Array,
@@ -81,21 +78,21 @@ export function judgeHello(
 ): HelloVerdict {
   if (bytes.length > helloBytesMax) return refused('malformed', `${bytes.length} bytes`);
   try {
-    return judge(unpackValues(bytes, { valuesMax: helloValuesMax }), here, channel);
+    return validateFields(unpackValues(bytes, { valuesMax: helloValuesMax }), here, channel);
   } catch (error) {
     if (error instanceof WireFault) return refused('malformed', error.message);
     throw error;
   }
 }
 
-function judge(
+function validateFields(
   tuple: TupleReader,
   here: Cluster & { readonly self: NodeId },
   channel: Channel,
 ): HelloVerdict {
   if (tuple.text() !== magic) return refused('malformed', 'no hello of a binraft node');
   const version = tuple.natural();
-  // A later version may have more fields: nothing behind it is looked at.
+  // Another version may have other fields, so check the version before reading on.
   if (version !== plainWireVersion) {
     const detail = `${version} called ${plainWireVersion}: run releases that follow each other`;
     return refused('wire-version', detail);
@@ -114,7 +111,7 @@ function judge(
   const from = tuple.text();
   const to = tuple.text();
   const address = { host: tuple.text(), port: tuple.natural() };
-  // Behind it, later releases may say more.
+  // Over TLS, later releases may append more fields.
   const isSecured = channel.kind === 'tls';
   const membershipIndex = isSecured ? logIndex(tuple.natural()) : null;
   const plainLinks = isSecured ? plainLinkRule(tuple.text()) : null;
@@ -153,14 +150,14 @@ function refused(reason: RefusalReason, detail: string): HelloVerdict {
   return { kind: 'refused', reason, detail };
 }
 
-/** Nodes of version 0.1.0a read no further than the `true`. */
+/** Version 0.1.0a reads no further than the `true`. */
 export function encodeAnswer(verdict: HelloVerdict, plainLinks: PlainLinkRule): Uint8Array {
   return verdict.kind === 'accepted'
     ? packValues([true, wireVersion, plainLinks])
     : packValues([false, verdict.reason, verdict.detail]);
 }
 
-/** What the called side answered; anything unexpected counts as a refusal. */
+/** Decodes the answer to a hello. Anything unexpected counts as a refusal. */
 export function decodeAnswer(bytes: Uint8Array): HelloAnswer {
   if (bytes.length > helloBytesMax) return { ...malformedAnswer, detail: `${bytes.length} bytes` };
   try {

@@ -19,24 +19,19 @@ import { decodeFrame } from './wire-codec.ts';
 export interface InboundServerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly here: () => Cluster & { readonly self: NodeId };
-  /** Null: whoever says the right things is taken for a node. */
+  /** If null, callers are not authenticated: a valid hello is enough. */
   readonly security: LinkSecurity | null;
-  /**
-   * Whether the node is no member any more, although it knows the members that stand in that entry.
-   */
+  /** Whether the node was removed, given that its newest configuration is at this index. */
   readonly hasLeft: (id: NodeId, membershipIndex: LogIndex) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits: TransportLimits;
   readonly onMessage: (from: NodeId, message: Message) => void;
-  /** The peer's hello was accepted; it can be reached at the address, if it says so. */
+  /** Called for an accepted hello, with the address that the peer advertises. */
   readonly onHello: (from: NodeId, address: MemberAddress | null) => void;
 }
 
-/**
- * What a connection has said so far: nothing, who it is, or something that leaves it no more to
- * say.
- */
+/** A connection is `unknown` before its hello, and `done` after a `requireTls` request. */
 type Caller =
   | { readonly kind: 'unknown' }
   | { readonly kind: 'peer'; readonly id: NodeId; readonly membershipIndex: LogIndex | null }
@@ -49,8 +44,8 @@ interface Accepted {
   caller: Caller;
 }
 
-/** What a node that was removed may still say: it asks, and hears that it is out. */
-const questions: ReadonlySet<Message['kind']> = new Set([
+/** The messages that a removed node may still send, so that it can learn of its removal. */
+const allowedAfterRemoval: ReadonlySet<Message['kind']> = new Set([
   'introduction',
   'pre-vote-request',
   'append-response',
@@ -58,9 +53,8 @@ const questions: ReadonlySet<Message['kind']> = new Set([
 const removedText = 'removed: this node is no member of the cluster';
 
 /**
- * Accepts the connections of the other nodes. Nothing of one reaches Raft before its hello was
- * accepted; of each peer the newest stream counts, so that a peer that was restarted is not heard
- * twice.
+ * Accepts the connections of other nodes. No message reaches Raft before its connection's hello is
+ * accepted. A peer's new connection replaces its old one, which a restart may have left open.
  */
 export class InboundServer {
   readonly #options: InboundServerOptions;
@@ -88,7 +82,7 @@ export class InboundServer {
     return typeof address === 'object' && address !== null ? address.port : 0;
   }
 
-  /** Rejects with FatalError PORT_TAKEN, or with what the system said. */
+  /** Rejects with FatalError PORT_TAKEN, or with the system's error. */
   async open(): Promise<void> {
     const { host, port } = this.#options.listen;
     await new Promise<void>((resolve, reject) => {
@@ -151,7 +145,7 @@ export class InboundServer {
     const { here, limits, logger, onHello } = this.#options;
     const { connection, channel } = accepted;
     const verdict = judgeHello(content, here(), channel);
-    this.#heedRule(verdict);
+    this.#adoptPlainLinkRule(verdict);
     connection.write(FrameKind.answer, encodeAnswer(verdict, this.#plainLinks));
     if (verdict.kind === 'refused') {
       const { reason, detail } = verdict;
@@ -170,10 +164,10 @@ export class InboundServer {
     onHello(verdict.from, verdict.address);
   }
 
-  /** The answer leaves once the order is durable. */
+  /** Handles a request to refuse plaintext links. The answer is sent once the rule is durable. */
   #requireTls({ connection, channel }: Accepted, content: Uint8Array): void {
     const { security, logger } = this.#options;
-    let verdict = this.#judgeCall(content, channel);
+    let verdict = this.#validateRequest(content, channel);
     if (verdict.kind === 'accepted') {
       try {
         if (channel.kind === 'tls') security?.plainLinks.refuse();
@@ -187,9 +181,9 @@ export class InboundServer {
     connection.finish();
   }
 
-  #heedRule(verdict: HelloVerdict): void {
+  #adoptPlainLinkRule(verdict: HelloVerdict): void {
     if (verdict.kind === 'refused' || verdict.plainLinks === null) return;
-    if (this.#isOut(verdict.from, verdict.membershipIndex)) return;
+    if (this.#isRemoved(verdict.from, verdict.membershipIndex)) return;
     this.#options.security?.plainLinks.hear(verdict.plainLinks);
   }
 
@@ -201,16 +195,16 @@ export class InboundServer {
     return this.#plainLinks === 'allowed';
   }
 
-  /** Of a call that is for something else than messages. */
-  #judgeCall(hello: Uint8Array, channel: Channel): HelloVerdict {
+  /** Validates the hello of a `requireTls` request, which a removed node may not send. */
+  #validateRequest(hello: Uint8Array, channel: Channel): HelloVerdict {
     const verdict = judgeHello(hello, this.#options.here(), channel);
-    return verdict.kind === 'accepted' && this.#isOut(verdict.from, verdict.membershipIndex)
+    return verdict.kind === 'accepted' && this.#isRemoved(verdict.from, verdict.membershipIndex)
       ? { kind: 'refused', reason: 'removed', detail: removedText }
       : verdict;
   }
 
-  /** Without TLS nobody knows who speaks, and Raft alone decides whom it heeds. */
-  #isOut(id: NodeId, membershipIndex: LogIndex | null): boolean {
+  /** Without TLS the caller is not authenticated, so only Raft filters its messages. */
+  #isRemoved(id: NodeId, membershipIndex: LogIndex | null): boolean {
     return membershipIndex !== null && this.#options.hasLeft(id, membershipIndex);
   }
 
@@ -225,8 +219,8 @@ export class InboundServer {
       connection.refuse(`malformed frame: ${frame.reason}`);
       return;
     }
-    const isQuestion = frame.messages.every(({ kind }) => questions.has(kind));
-    if (!isQuestion && this.#isOut(from, membershipIndex)) {
+    const isAlwaysAllowed = frame.messages.every(({ kind }) => allowedAfterRemoval.has(kind));
+    if (!isAlwaysAllowed && this.#isRemoved(from, membershipIndex)) {
       // It dials again, and may then know of a newer configuration that names it.
       connection.refuse(removedText);
       return;

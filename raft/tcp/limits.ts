@@ -1,9 +1,6 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 
-/**
- * Maxima of the transport. Defaults fit the core's defaults; every queue refuses what is past its
- * maximum.
- */
+/** The limits of the transport. Their defaults fit those of the Raft core. */
 export interface TransportLimits {
   /** Content of one frame of messages: one append with one huge entry must fit. */
   readonly frameBytesMax: number;
@@ -16,19 +13,17 @@ export interface TransportLimits {
    * heartbeats.
    */
   readonly queueBytesMax: number;
-  /**
-   * From the dial to the answer of the other side, and from an accepted connection to its hello.
-   */
+  /** The time from connecting to the peer's answer, and from accepting to the peer's hello. */
   readonly handshakeTimeoutMs: number;
   readonly reconnectMsMin: number;
   readonly reconnectMsMax: number;
-  /** A connection on which nothing of the peer came for less than twice as long is kept. */
+  /** A connection is closed after a silence of up to twice this time. */
   readonly keepaliveMs: number;
-  /** TCP connections at once. At most half of them may be waiting to say their hello. */
+  /** The limit on TCP connections. At most half of them may be waiting for their hello. */
   readonly connectionsMax: number;
-  /** Nodes that are no members here, and called: so many are answered at once, */
+  /** The limit on outgoing links to non-members that have connected to this node. */
   readonly strangersMax: number;
-  /** and each is given up after so many dials in a row that failed. */
+  /** The link to a non-member is dropped after this many failed connection attempts in a row. */
   readonly strangerDialsMax: number;
 }
 

@@ -4,28 +4,28 @@ import { foundNoTls } from '../../base/tls-acceptor.ts';
 import type { NodeId } from '../core/types.ts';
 import type { RefusalReason } from './refusal-reason.ts';
 
-/** How the nodes of a cluster know each other: mutual TLS, each by the certificate of its node. */
+/** Mutual TLS between the nodes of a cluster, each with its own certificate. */
 export interface LinkSecurity {
-  /** For `tls.connect`: whoever answers must be that node. */
+  /** Options for `tls.connect`. The server must be this node. */
   dialOptions(to: NodeId): ConnectionOptions;
-  /** For `tls.createServer`: whoever calls must be a node of this cluster. */
+  /** Options for `tls.createServer`. The client must be a node of this cluster. */
   readonly acceptOptions: TlsOptions;
   nodeOf(socket: TLSSocket): LinkedNode;
   readonly plainLinks: PlainLinkPolicy;
 }
 
 /**
- * Whether nodes of releases before TLS are still spoken to. `unknown` at a node that knows nothing
- * of its cluster yet: it speaks to nobody without TLS, and believes the first node that says.
+ * Version 0.1.0a has no TLS, and this rule says whether plaintext links to it are allowed. It is
+ * `unknown` on a new node, which uses only TLS until it adopts the rule of a peer.
  */
 export type PlainLinkRule = 'allowed' | 'refused' | 'unknown';
 
 export interface PlainLinkPolicy {
-  /** Now. `refused` is for ever. */
+  /** The current rule. `refused` is permanent. */
   readonly rule: PlainLinkRule;
-  /** What another node of the cluster holds to, which has shown its certificate. */
+  /** Receives the rule of a peer that has authenticated with its certificate. */
   hear(rule: PlainLinkRule): void;
-  /** Durable when it returns; throws when it cannot be. */
+  /** Sets the rule to `refused` durably, or throws. */
   refuse(): void;
 }
 
@@ -33,12 +33,12 @@ export function plainLinkRule(text: string): PlainLinkRule {
   return text === 'allowed' || text === 'refused' ? text : 'unknown';
 }
 
-/** Which node speaks at the other end of a link, or why nobody who counts. */
+/** The authenticated node at the other end of a link, or why authentication failed. */
 export type LinkedNode =
   | { readonly kind: 'node'; readonly id: NodeId }
   | { readonly kind: 'nobody'; readonly reason: string };
 
-/** What a link runs over; over TLS it is known which node speaks. */
+/** Whether a link is plaintext or TLS. Only TLS authenticates the caller. */
 export type Channel =
   | { readonly kind: 'plain'; readonly isAllowed: boolean }
   | { readonly kind: 'tls'; readonly caller: NodeId };
@@ -51,10 +51,7 @@ export interface LinkFault {
 /** Error codes of the system, such as `ECONNRESET`. */
 const systemCode = /^E[A-Z]+$/;
 
-/**
- * What the two sides of a TLS handshake have against each other. Null when the connection just
- * broke: that says nothing of either.
- */
+/** Explains a failed TLS handshake. Null if the connection merely broke. */
 export function handshakeFault(thrown: unknown): LinkFault | null {
   const code = codeOf(thrown);
   if (foundNoTls(thrown)) {

@@ -4,7 +4,7 @@ import type { NodeId } from '../core/types.ts';
 export interface PeerLinkStatus {
   readonly id: NodeId;
   readonly isConnected: boolean;
-  /** What messages to it travel over; null while it is not connected. */
+  /** Null while the peer is not connected. */
   readonly channel: 'tls' | 'plain' | null;
   /** `refused: cluster-id, …` while the peer refuses this node; null otherwise. */
   readonly lastRefusal: string | null;

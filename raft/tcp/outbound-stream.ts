@@ -8,15 +8,15 @@ import { handshakeFault, type LinkFault } from './link-security.ts';
 
 export interface OutboundStreamOptions extends Omit<DialOptions, 'to'> {
   readonly hello: Hello;
-  /** What the call is for: `hello` when nothing else is said. */
+  /** The kind of the first frame. Default: `hello`. */
   readonly purpose?: typeof FrameKind.hello | typeof FrameKind.requireTls;
   readonly clock: Clock;
   readonly limits: Pick<TransportLimits, 'keepaliveMs'>;
-  /** There is room again for what `write` could not take at once. */
+  /** Called when the socket has drained after `write` returned false. */
   readonly onRoom?: () => void;
 }
 
-/** What this node sends to one peer: one connection, from the dial to its end. */
+/** One outgoing connection to a peer. */
 export class OutboundStream {
   readonly #connection: FrameConnection;
   readonly #answer: PromiseWithResolvers<HelloAnswer> = Promise.withResolvers<HelloAnswer>();
@@ -33,7 +33,7 @@ export class OutboundStream {
     this.#connection = new FrameConnection({
       socket,
       clock,
-      // Nothing but the answer is expected here: what comes later settles nothing.
+      // Only the answer to the hello is expected on this connection.
       contentBytesMax: helloBytesMax,
       onFrame: (kind, content) => {
         if (kind !== FrameKind.answer) return;
@@ -48,22 +48,22 @@ export class OutboundStream {
     });
   }
 
-  /** What the peer said to the hello; pending for ever when the stream ends first. */
+  /** The peer's answer to the hello. It stays pending if the stream ends first. */
   get answer(): Promise<HelloAnswer> {
     return this.#answer.promise;
   }
 
-  /** Settles with the reason when the stream is no more. */
+  /** Resolves with the reason when the stream has ended. */
   get ended(): Promise<string> {
     return this.#ended.promise;
   }
 
-  /** Why there was no TLS, once the stream has ended by it. */
+  /** Why the TLS handshake failed, if that ended the stream. */
   get fault(): LinkFault | null {
     return this.#fault;
   }
 
-  /** Messages as `encodeFrame` packs them. False when the next should wait for `onRoom`. */
+  /** Writes the output of `encodeFrame`. After false, the caller should wait for `onDrain`. */
   write(messages: readonly Uint8Array[]): boolean {
     return this.#connection.write(FrameKind.messages, ...messages);
   }

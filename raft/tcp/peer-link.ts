@@ -26,21 +26,16 @@ export interface PeerLinkOptions {
   readonly logger: Logger;
   readonly limits: TransportLimits;
   readonly onState: (state: 'up' | 'down') => void;
-  /** Asked after each dial, with how many failed since the link was last up. */
+  /** Called after each attempt, with the number of failures since the link was last up. */
   readonly mayDialAgain: (failedDials: number) => boolean;
-  /** The link is not dialled again. */
+  /** Called when the link stops reconnecting. */
   readonly onEnd: (link: PeerLink) => void;
 }
 
-/**
- * How one dial went: a link that was up is dialled again soon, one that never was ever less often.
- */
+/** The result of one connection attempt. `was-up` resets the backoff. */
 type DialOutcome = 'was-up' | 'failed';
 
-/**
- * Keeps a stream to one peer, dialling again and again with growing pauses; carries what is sent
- * while it is up.
- */
+/** Keeps a connection to one peer open, and reconnects with exponential backoff. */
 export class PeerLink {
   readonly #options: PeerLinkOptions;
   readonly #closing = new AbortController();
@@ -60,7 +55,7 @@ export class PeerLink {
     return this.#queue !== null;
   }
 
-  /** What the link runs over; null while it is down. */
+  /** Null while the link is down. */
   get channel(): Channel['kind'] | null {
     return this.#channel;
   }
@@ -74,19 +69,19 @@ export class PeerLink {
     this.#running ??= this.#run();
   }
 
-  /** Dropped unless the link is up and has room. */
+  /** The message is dropped if the link is down or its queue is full. */
   send(message: Message): void {
     if (this.#isOutdated) this.#stream?.close('nodes speak TLS alone');
     else this.#queue?.push(message);
   }
 
-  /** It runs without TLS, and that has ceased to be allowed. */
+  /** Whether the link is plaintext although that is no longer allowed. */
   get #isOutdated(): boolean {
     const { security } = this.#options;
     return this.#channel === 'plain' && security !== null && security.plainLinks.rule !== 'allowed';
   }
 
-  /** The peer was just heard of: no need to sit out the pause. */
+  /** Skips the backoff, because the peer has just connected to this node. */
   nudge(): void {
     this.#pause?.abort();
   }
@@ -106,7 +101,7 @@ export class PeerLink {
       failedDials = outcome === 'was-up' ? 0 : failedDials + 1;
       if (!this.#options.mayDialAgain(failedDials)) break;
       pauseMs = outcome === 'was-up' ? reconnectMsMin : Math.min(pauseMs * 2, reconnectMsMax);
-      await this.#rest(pauseMs);
+      await this.#backOff(pauseMs);
     }
     this.#options.onEnd(this);
   }
@@ -119,8 +114,8 @@ export class PeerLink {
   }
 
   /**
-   * One stream from its dial to its end. `no-tls`: the peer may be of a release before TLS, and is
-   * spoken to as such.
+   * Runs one connection until it ends. Version 0.1.0a has no TLS, so `no-tls` asks for another
+   * attempt in plaintext.
    */
   async #call(security: LinkSecurity | null): Promise<DialOutcome | 'no-tls'> {
     const { peer, hello, limits, clock } = this.#options;
@@ -190,7 +185,7 @@ export class PeerLink {
 
   #refuse(reason: string, detail: string): void {
     const refusal = `refused: ${reason}, ${detail}`;
-    // Said once, not at every dial: it stays true until somebody changes a setting.
+    // Log a refusal only once, because it repeats until somebody changes a setting.
     if (refusal !== this.#lastRefusal) {
       this.#options.logger.error('peer-refused', { peer: this.#options.peer.id, reason, detail });
     }
@@ -204,11 +199,11 @@ export class PeerLink {
     this.#lastFailure = failure;
   }
 
-  async #rest(pauseMs: number): Promise<void> {
+  async #backOff(pauseMs: number): Promise<void> {
     if (this.#closing.signal.aborted) return;
     const pause = new AbortController();
     this.#pause = pause;
-    // Between half and the whole, so that nodes that lost each other do not dial in step.
+    // The jitter keeps nodes that lost each other from reconnecting in step.
     const ms = this.#options.random.below(Math.ceil(pauseMs / 2), pauseMs + 1);
     await this.#options.clock.delay(ms, { signal: pause.signal }).catch(() => undefined);
     this.#pause = null;

@@ -7,8 +7,8 @@ import type { PeerAddress, PeerLink } from './peer-link.ts';
 
 export interface PeerLinksOptions {
   /**
-   * Where peers are by the settings of this node. This counts before what the log says: nodes that
-   * have moved could not reach each other to change that.
+   * The peers' addresses from this node's settings. They override those in the log, because nodes
+   * that have moved could not reach each other to change the log.
    */
   readonly known: readonly PeerAddress[];
   readonly limits: Pick<TransportLimits, 'strangersMax' | 'strangerDialsMax'>;
@@ -22,16 +22,15 @@ export interface PeerLinksOptions {
 }
 
 /**
- * The links of this node: one to each member, for as long as it is one, and one to any other node
- * that called, to answer it. Such a stranger may be a leader that this node has not heard of yet,
- * or a node that was removed and asks why nobody answers. A link to a stranger is not dialled for
- * ever, and there are only so many.
+ * This node's outgoing links: one to each member, and one to each non-member that has connected,
+ * for the responses. A non-member may be a leader that this node does not know yet, or a removed
+ * node. Links to non-members are limited in number and in reconnection attempts.
  */
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
   readonly #links = new Map<NodeId, { readonly link: PeerLink; readonly address: MemberAddress }>();
   #members: ReadonlySet<NodeId>;
-  /** Links that are on their way out. */
+  /** Links that are closing. */
   readonly #ending = new Set<Promise<void>>();
   #isClosed = false;
 
@@ -44,7 +43,6 @@ export class PeerLinks {
     return this.#links.get(peer)?.link ?? null;
   }
 
-  /** Where a peer is called, as far as is known. */
   addressOf(peer: NodeId): MemberAddress | null {
     return this.#links.get(peer)?.address ?? this.#knownAddress(peer);
   }
@@ -62,20 +60,17 @@ export class PeerLinks {
     this.#links.get(to)?.link.send(message);
   }
 
-  /** Dials whom the settings name. */
+  /** Connects to the peers in the settings. */
   open(): void {
     for (const { id, host, port } of this.#options.known) this.#connect(id, { host, port });
   }
 
-  /**
-   * Links to those that ceased to be members end with their stream: they may still have to be told
-   * so.
-   */
+  /** An open link to a removed member stays, so that it can learn of its removal. */
   setMembers(members: readonly PeerPlace[]): void {
     this.#members = new Set(members.map(({ id }) => id));
     for (const { id, address } of members) {
-      const place = this.#knownAddress(id) ?? address;
-      if (place !== null) this.#connect(id, place);
+      const target = this.#knownAddress(id) ?? address;
+      if (target !== null) this.#connect(id, target);
     }
     for (const [id, { link }] of this.#links) {
       if (this.#members.has(id) || link.isConnected) continue;
@@ -84,18 +79,15 @@ export class PeerLinks {
     }
   }
 
-  /**
-   * The peer called. It says where it can be reached; a member's record or the settings say it
-   * better.
-   */
+  /** The peer has connected. Its advertised address is used only if it has no link yet. */
   called(from: NodeId, address: MemberAddress | null): void {
     const known = this.#links.get(from);
     if (known !== undefined) {
       known.link.nudge();
       return;
     }
-    const place = address ?? this.#knownAddress(from);
-    if (place !== null && this.#hasRoomFor(from)) this.#connect(from, place);
+    const target = address ?? this.#knownAddress(from);
+    if (target !== null && this.#mayAddLink(from)) this.#connect(from, target);
   }
 
   async close(): Promise<void> {
@@ -124,15 +116,15 @@ export class PeerLinks {
       },
     );
     this.#links.set(id, { link, address });
-    // The peer moved: the old link must not go on knocking where somebody else may live now.
+    // The peer has moved, and its old address may now belong to another node.
     if (existing !== undefined) this.#end(existing.link);
     link.start();
   }
 
-  #hasRoomFor(id: NodeId): boolean {
+  #mayAddLink(id: NodeId): boolean {
     if (this.#members.has(id)) return true;
-    const strangers = [...this.#links.keys()].filter((known) => !this.#members.has(known));
-    return strangers.length < this.#options.limits.strangersMax;
+    const nonMembers = [...this.#links.keys()].filter((known) => !this.#members.has(known));
+    return nonMembers.length < this.#options.limits.strangersMax;
   }
 
   #knownAddress(id: NodeId): MemberAddress | null {

@@ -2,19 +2,19 @@ import type { NodeId } from '../core/types.ts';
 import type { PeerLinkStatus } from './link-status.ts';
 import type { OutboundStream } from './outbound-stream.ts';
 
-/** How the order to speak TLS alone ended, which holds for all nodes of a cluster. */
+/** The outcome of a request to require TLS between all nodes. */
 export interface RequireTlsReport {
   /**
-   * `required`: each member has it on its disk. `refused`: nothing was changed. `unknown`: some
-   * have it, and the others hear of it at their next link.
+   * `required`: every member has stored the rule. `refused`: nothing was changed. `unknown`: some
+   * members have stored it, and the others learn it at their next connection.
    */
   readonly outcome: 'required' | 'refused' | 'unknown';
   readonly reason: string;
 }
 
 /**
- * Why it is too early: a member that is away may be of a release without TLS, and would be shut
- * out. Null when all are there.
+ * Returns why TLS cannot be required yet, or null if all members are connected over TLS. Version
+ * 0.1.0a has no TLS, and a disconnected member that still runs it would be locked out.
  */
 export function tooEarly(members: readonly PeerLinkStatus[]): string | null {
   const reasons = members.flatMap(({ id, channel, lastRefusal }) => {
@@ -27,7 +27,7 @@ export function tooEarly(members: readonly PeerLinkStatus[]): string | null {
   return reasons.length === 0 ? null : reasons.join('; ');
 }
 
-/** What one member says to the order; null when it has carried it out. */
+/** Waits for one member's answer. Returns why the request failed, or null if it succeeded. */
 export async function faultOf(
   id: NodeId,
   call: OutboundStream,

@@ -5,7 +5,7 @@ import { encodeFrame, isUnderstood, wireBytes } from './wire-codec.ts';
 
 export interface SendQueueOptions {
   readonly limits: TransportLimits;
-  /** What the other side speaks: what is newer is not sent. */
+  /** The peer's protocol version. Newer kinds of messages are not sent. */
   readonly wireVersion: number;
   /** Hands a frame to the stream; false when the next should wait for `resume`. */
   readonly write: (frame: readonly Uint8Array[]) => boolean;
@@ -19,9 +19,9 @@ interface Waiting {
 }
 
 /**
- * Messages on their way into one stream. What is sent in one go of the event loop leaves as one
- * frame, and so does what piles up while the socket has not taken the frames before. Bounded: when
- * full, the newest is dropped, and Raft sends it again.
+ * Batches the messages for one connection. Those of one turn of the event loop share a frame, and
+ * so do those that pile up while the socket is full. A full queue drops the new message, and Raft
+ * sends it again.
  */
 export class SendQueue {
   readonly #options: SendQueueOptions;
@@ -40,8 +40,8 @@ export class SendQueue {
   }
 
   /**
-   * False when the message was dropped. Entries give way first: a vote or a heartbeat is small and
-   * matters now.
+   * Returns false if the message was dropped. Only appends with entries are subject to the byte
+   * limit, because votes and heartbeats are small and urgent.
    */
   push(message: Message): boolean {
     if (!isUnderstood(message, this.#options.wireVersion)) return false;
@@ -58,7 +58,7 @@ export class SendQueue {
     return true;
   }
 
-  /** The stream has room again. */
+  /** Called when the socket has drained. */
   resume(): void {
     this.#isBlocked = false;
     this.#flush();

@@ -22,25 +22,22 @@ import { plainWireVersion } from './wire-codec.ts';
 export interface TcpTransportOptions {
   readonly self: NodeId;
   readonly listen: { readonly host: string; readonly port: number };
-  /**
-   * Other nodes that the settings name. Who is a member, and where, the configuration says from
-   * `setMembers` on.
-   */
+  /** The other nodes in the settings. They count as the members until `setMembers` is called. */
   readonly peers: readonly PeerAddress[];
-  /** Where others can call this node; null leaves them to their settings. */
+  /** The address that this node advertises. If null, peers use their own settings. */
   readonly advertise?: MemberAddress | null;
   /** Names the cluster; nodes of another are refused. */
   readonly clusterId: string;
-  /** Of the settings that must be equal on all nodes. */
+  /** A hash of the settings that must be equal on all nodes. */
   readonly fingerprint: string;
-  /** Of the members the cluster begins with; empty at a node that waits to be added. */
+  /** A fingerprint of the initial members; empty on a node that waits to be added. */
   readonly initialMembers?: string;
-  /** Without it nodes neither encrypt nor prove who they are. */
+  /** Without it, links are neither encrypted nor authenticated. */
   readonly security?: LinkSecurity | null;
   /** Whether a committed configuration has left this node out, as far as is known here. */
   readonly hasLeft?: (id: NodeId) => boolean;
   readonly logger: Logger;
-  /** For pauses between dials only: must not be the machine's. */
+  /** For the reconnection jitter. It must not be the state machine's random source. */
   readonly random: Random;
   readonly clock: Clock;
   readonly limits?: Partial<TransportLimits>;
@@ -59,12 +56,12 @@ export class TcpTransport implements Transport {
     this.#limits = { ...defaultTransportLimits, ...options.limits };
   }
 
-  /** The port in use: of interest when 0 was asked for. */
+  /** The port in use, which the system chooses if `listen.port` is 0. */
   get port(): number {
     return this.#server?.port ?? 0;
   }
 
-  /** Null: this node speaks no TLS. */
+  /** Null if this node does not use TLS. */
   get plainLinks(): PlainLinkRule | null {
     return this.#security?.plainLinks.rule ?? null;
   }
@@ -109,7 +106,7 @@ export class TcpTransport implements Transport {
     links.open();
   }
 
-  /** Where a member is called, or another node that has called. */
+  /** The Raft address of a member, or of another node that has connected. */
   addressOf(id: NodeId): MemberAddress | null {
     return this.#links?.addressOf(id) ?? null;
   }
@@ -124,8 +121,8 @@ export class TcpTransport implements Transport {
   }
 
   /**
-   * Has all members refuse links without TLS, for ever. Can be repeated: whoever has heard of it
-   * tells the others.
+   * Makes all members refuse plaintext links permanently. It is safe to repeat, and members also
+   * pass the rule on to each other.
    */
   async requireTls(): Promise<RequireTlsReport> {
     const security = this.#security;
@@ -137,16 +134,16 @@ export class TcpTransport implements Transport {
     } catch (thrown) {
       return { outcome: 'refused', reason: `it cannot be kept here: ${messageOf(thrown)}` };
     }
-    const faults = await Promise.all(members.map(({ id }) => this.#orderTls(id, security)));
+    const faults = await Promise.all(members.map(({ id }) => this.#requestTls(id, security)));
     const failed = faults.filter((fault) => fault !== null);
     return failed.length === 0
       ? { outcome: 'required', reason: `by ${members.length + 1} nodes` }
       : { outcome: 'unknown', reason: failed.join('; ') };
   }
 
-  async #orderTls(to: NodeId, security: LinkSecurity): Promise<string | null> {
-    const place = this.#links?.addressOf(to) ?? null;
-    if (place === null) return `nobody knows where ${to} is`;
+  async #requestTls(to: NodeId, security: LinkSecurity): Promise<string | null> {
+    const address = this.#links?.addressOf(to) ?? null;
+    if (address === null) return `nobody knows where ${to} is`;
     const { clock } = this.#options;
     const { handshakeTimeoutMs } = this.#limits;
     const waiting = new AbortController();
@@ -155,8 +152,8 @@ export class TcpTransport implements Transport {
       .then(() => `nothing for ${handshakeTimeoutMs} ms`);
     tooLate.catch(() => undefined);
     const call = new OutboundStream({
-      host: place.host,
-      port: place.port,
+      host: address.host,
+      port: address.port,
       security,
       clock,
       limits: this.#limits,
@@ -175,9 +172,7 @@ export class TcpTransport implements Transport {
     await this.#server?.close();
   }
 
-  /**
-   * As it is now: what the cluster began with matters until another configuration is in the log.
-   */
+  /** The initial members are compared only until the log has a configuration. */
   get #cluster(): Cluster {
     const { clusterId, fingerprint, initialMembers = '' } = this.#options;
     const isInitial = this.#membershipIndex === 0;
@@ -197,9 +192,9 @@ export class TcpTransport implements Transport {
     };
   }
 
-  /** Asked for each frame, and mostly answered at once. */
-  #hasLeft(id: NodeId, toldIndex: LogIndex): boolean {
-    if (this.#links?.isMember(id) === true || toldIndex > this.#membershipIndex) return false;
+  /** This may run for each frame, so the cheap checks come first. */
+  #hasLeft(id: NodeId, reportedIndex: LogIndex): boolean {
+    if (this.#links?.isMember(id) === true || reportedIndex > this.#membershipIndex) return false;
     return this.#options.hasLeft?.(id) ?? false;
   }
 

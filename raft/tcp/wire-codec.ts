@@ -26,12 +26,12 @@ import { frameValuesMax } from './limits.ts';
 import { packPieces, type TupleReader, unpackValues, WireFault } from './wire-values.ts';
 
 /**
- * What this node speaks. Raised with every new tuple below; a tuple once released stays as it is.
- * Who answers a hello says its version, and is sent nothing that is newer.
+ * This node's protocol version. Raise it with every new tuple below, and never change a released
+ * tuple. A node reports its version in the answer to a hello, and is sent nothing newer.
  */
 export const wireVersion = 4;
 
-/** What every node understands: the version of the hello, and of nodes that say none. */
+/** The version that every node understands. It is assumed for a node that reports none. */
 export const plainWireVersion = 3;
 
 /**
@@ -69,9 +69,8 @@ const Tag = {
 } as const;
 
 /**
- * Terms and indexes of a peer are at most this: no cluster gets there, and whoever takes one over
- * counts on from it. A campaign in the term behind the last whole number, or an entry behind such a
- * snapshot, would be an assertion.
+ * The limit on terms and indexes from a peer. No cluster reaches it. It leaves headroom below the
+ * largest safe integer, where the next term or index would fail an assertion.
  */
 const positionMax = 2 ** 52;
 
@@ -79,14 +78,12 @@ export type DecodedFrame =
   | { readonly kind: 'messages'; readonly messages: readonly Message[] }
   | { readonly kind: 'malformed'; readonly reason: string };
 
-/** The frame is these pieces in a row. */
+/** The frame is the concatenation of the returned buffers. */
 export function encodeFrame(messages: readonly Message[]): readonly Uint8Array[] {
   return packPieces(messages.map(tupleOf));
 }
 
-/**
- * The gateway for everything a peer says: types, ranges, order of terms. All or nothing of a frame.
- */
+/** Decodes a frame, and validates types, ranges and terms. One fault rejects the whole frame. */
 export function decodeFrame(bytes: Uint8Array): DecodedFrame {
   try {
     const frame = unpackValues(bytes, { valuesMax: frameValuesMax });
@@ -100,7 +97,7 @@ export function decodeFrame(bytes: Uint8Array): DecodedFrame {
   }
 }
 
-/** Whether a node of that version can read it. */
+/** Whether a peer with this protocol version can read the message. */
 export function isUnderstood(message: Message, version: number): boolean {
   return message.kind !== 'introduction' || version >= 4;
 }
@@ -270,9 +267,9 @@ function takeIntroduction(tuple: TupleReader, sent: Term): Introduction {
 }
 
 function takeStage(tuple: TupleReader): BirthStage {
-  const place = tuple.natural();
-  const stage = birthStages[place];
-  if (stage === undefined) throw new WireFault(`birth stage ${place}`);
+  const code = tuple.natural();
+  const stage = birthStages[code];
+  if (stage === undefined) throw new WireFault(`birth stage ${code}`);
   return stage;
 }
 
@@ -301,7 +298,7 @@ function takeNodeId(tuple: TupleReader): NodeId {
   return nodeId(text);
 }
 
-/** A snapshot of a log without entries would say nothing, and no member of it stands behind it. */
+/** A snapshot must cover at least one entry, including that of its configuration. */
 function takeSnapshot(tuple: TupleReader, sent: Term): SnapshotMeta {
   const last = takeEntryId(tuple, sent);
   const index = takeIndex(tuple);
@@ -329,10 +326,7 @@ function takePosition(tuple: TupleReader): number {
   return position;
 }
 
-/**
- * Nobody holds an entry of a term past the one it speaks in; only what stands before the first
- * entry has term 0.
- */
+/** An entry's term cannot exceed the sender's, and only index 0 has term 0. */
 function takeEntryId(tuple: TupleReader, sent: Term): EntryId {
   const entryTerm = takeTerm(tuple);
   const index = takeIndex(tuple);

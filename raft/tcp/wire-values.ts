@@ -1,20 +1,19 @@
 import { Packr } from 'msgpackr';
 import { joinSmallParts } from '../../base/join-small-parts.ts';
 
+// The subset of MessagePack that Raft connections use.
+
 /**
  * Arrays of plain values only: no records, no extensions, so that the bytes mean the same to every
  * decoder.
  */
 const packr = new Packr({ useRecords: false });
 const decoder = new TextDecoder();
-/** Longer bytes have a length of 32 bits, and cost more to copy than to send as a piece. */
+/** A longer binary value has a 32-bit length, and is cheaper to send separately than to copy. */
 const packedBytesMax = 0xffff;
 const [fixedArrayType, array16Type, array32Type, bytes32Type] = [0x90, 0xdc, 0xdd, 0xc6];
 
-/**
- * A peer sent bytes that mean nothing here. Caught at the boundary of each decoder and turned into
- * a value.
- */
+/** A peer sent malformed bytes. Each decoder catches this, and turns it into its return value. */
 export class WireFault extends Error {
   override readonly name = 'WireFault';
 }
@@ -23,9 +22,9 @@ export function packValues(values: readonly unknown[]): Uint8Array {
   return packr.pack(values);
 }
 
-/** The bytes of `packValues` in pieces. Large values are among them as they are, not as copies. */
+/** Like `packValues`, but returns several buffers, so that large values are not copied. */
 export function packPieces(values: readonly unknown[]): readonly Uint8Array[] {
-  return hasLargeBytes(values) ? joinSmallParts(piecesOf(values)) : [packValues(values)];
+  return hasLargeBytes(values) ? joinSmallParts(buffersOf(values)) : [packValues(values)];
 }
 
 function hasLargeBytes(value: unknown): boolean {
@@ -33,11 +32,11 @@ function hasLargeBytes(value: unknown): boolean {
   return value instanceof Uint8Array && value.length > packedBytesMax;
 }
 
-function piecesOf(value: unknown): Uint8Array[] {
+function buffersOf(value: unknown): Uint8Array[] {
   if (!hasLargeBytes(value)) return [packr.pack(value)];
   if (value instanceof Uint8Array) return [headOf(bytes32Type, value.length, 4), value];
   const items = value as readonly unknown[];
-  return [arrayHead(items.length), ...items.flatMap(piecesOf)];
+  return [arrayHead(items.length), ...items.flatMap(buffersOf)];
 }
 
 function arrayHead(length: number): Uint8Array {
@@ -52,10 +51,9 @@ function headOf(type: number, length: number, lengthBytes: number): Uint8Array {
 }
 
 /**
- * The fields of the array that these bytes are. They are read in place, one by one, each as what it
- * must be: a general decoder would reserve memory by what a header claims, knows extension types,
- * and makes objects that are then looked through. Past `valuesMax` values it is a fault, since what
- * is made of a value may take a hundred times its bytes.
+ * Returns a reader for the fields of an encoded array. A general decoder is avoided because it
+ * would allocate whatever a header claims, accept extension types, and build objects before they
+ * are validated. `valuesMax` is needed because a decoded value may take a hundred times its bytes.
  */
 export function unpackValues(
   bytes: Uint8Array,
@@ -66,8 +64,8 @@ export function unpackValues(
 }
 
 /**
- * Takes the fields of a tuple in order, each checked for its type and range. A tuple within is read
- * to its end before what stands behind it.
+ * Reads the fields of a tuple in order, and checks the type and range of each. A nested tuple must
+ * be read to its end before the next field.
  */
 export class TupleReader {
   readonly #cursor: Cursor;
@@ -87,7 +85,7 @@ export class TupleReader {
     return this.#left;
   }
 
-  /** A whole number from 0 that a double holds exactly. */
+  /** Reads a non-negative safe integer. */
   natural(): number {
     this.#take();
     const value = this.#cursor.number();
@@ -121,7 +119,7 @@ export class TupleReader {
     return bytes;
   }
 
-  /** Whether nil comes next; it is then taken. */
+  /** Consumes the next field if it is nil, and returns whether it was. */
   isNil(): boolean {
     if (this.#left === 0 || this.#cursor.nextType() !== Type.nil) return false;
     this.#take();
@@ -148,7 +146,7 @@ export class TupleReader {
   }
 }
 
-/** https://github.com/msgpack/msgpack/blob/master/spec.md, as far as it is spoken here. */
+/** The type bytes in use, from https://github.com/msgpack/msgpack/blob/master/spec.md. */
 const Type = {
   fixArray: 0x90,
   fixText: 0xa0,
@@ -164,8 +162,8 @@ const Type = {
 } as const;
 
 /**
- * Walks over the bytes of values. Null is the answer when the next value is of another type; what
- * claims more than is there is a fault.
+ * Reads encoded values. A method returns null if the next value has another type, and throws if the
+ * value is truncated.
  */
 class Cursor {
   readonly #bytes: Uint8Array;
@@ -184,7 +182,7 @@ class Cursor {
     return this.#bytes.length - this.#offset;
   }
 
-  /** The byte that says what the next value is, not taken. */
+  /** Returns the type byte of the next value without consuming it. */
   nextType(): number {
     return this.#bytes[this.#offset] ?? this.#cutOff(1);
   }
@@ -231,7 +229,7 @@ class Cursor {
     return type < Type.array16 ? null : this.#length(type, Type.array16 - 1);
   }
 
-  /** Three types in a row: with a number of 8, 16 and 32 bits behind. */
+  /** Reads an integer of 8, 16 or 32 bits, for the three consecutive types from `first` on. */
   #length(type: number, first: number): number | null {
     switch (type - first) {
       case 0:
@@ -245,7 +243,7 @@ class Cursor {
     }
   }
 
-  /** Where the next bytes begin; they are taken. */
+  /** Consumes `count` bytes, and returns their offset. */
   #advance(count: number): number {
     const start = this.#offset;
     if (count > this.#bytes.length - start) this.#cutOff(count);

@@ -28,7 +28,7 @@ export const peopleMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'raft/core/introductions.ts',
-        find: '  if (leader?.followers.has(from) === true && isReplaced) beginAnew(state, leader, from);\n',
+        find: '  if (leader?.followers.has(from) === true && isReplaced) resetProgress(state, leader, from);\n',
         replace: '',
       },
       {

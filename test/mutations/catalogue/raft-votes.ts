@@ -28,8 +28,8 @@ export const raftVoteMutations: readonly Mutation[] = [
       },
       {
         file: 'raft/core/election.ts',
-        find: "state.send(voter, questionOf(state, role), 'everything');",
-        replace: "state.send(voter, questionOf(state, role), 'nothing');",
+        find: "state.send(voter, voteRequestOf(state, role), 'everything');",
+        replace: "state.send(voter, voteRequestOf(state, role), 'nothing');",
       },
     ],
     scenario: 'raft',
