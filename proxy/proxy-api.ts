@@ -40,7 +40,7 @@ export interface ProxyView {
   /** All replicas that the read-only port chooses from. Without any, it leads to `readOnly`. */
   readonly replicas?: readonly ReplicaTarget[];
   readonly leaderLoss?: LeaderLoss;
-  /** Version 0.1.0 has no TLS between nodes. Sessions to and from these nodes are unencrypted. */
+  /** Version 0.1.0a has no TLS between nodes. Sessions to and from these nodes are unencrypted. */
   readonly plainNodes?: readonly NodeId[];
   /** Nodes that were removed from the cluster: they forward no sessions any more. */
   readonly removedNodes?: readonly NodeId[];

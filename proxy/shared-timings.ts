@@ -19,8 +19,8 @@ const slotCells = 2;
  * ```
  *
  * The binlog names the connection of each transaction, and so does the server's greeting to a
- * session: no answer is looked into. A slot that another connection took is a measurement less,
- * never a wrong one.
+ * session: no response is parsed. If two connections share a slot, a measurement is lost, but it is
+ * never wrong.
  */
 export class SharedTimings {
   readonly buffer: SharedArrayBuffer;

@@ -13,7 +13,7 @@ export interface Binding {
   readonly nodeId: NodeId | null;
   /** Null for another node, whose own gate decides. */
   readonly permission: { readonly kind: EpochKind; readonly epoch: number } | null;
-  /** Version 0.1.0 has no TLS between nodes. True if the other node runs it. */
+  /** Version 0.1.0a has no TLS between nodes. True if the other node runs it. */
   readonly isPlain?: boolean;
 }
 

@@ -10,7 +10,7 @@ import { readHeader } from './header-reader.ts';
 import type { ServerAddress, SessionSocket } from './session-socket.ts';
 
 /**
- * Version 0.1.0 has no TLS between nodes, and waits silently for a greeting. Newer nodes send
+ * Version 0.1.0a has no TLS between nodes, and waits silently for a greeting. Newer nodes send
  * first. One that takes longer than this is mistaken for an old node, and connects again.
  */
 const silenceMs = 100;

@@ -325,7 +325,7 @@ export class SessionTable implements SessionHost {
 
   connect({ host, port, nodeId, isPlain }: Binding, { origin, tls }: SessionClient): SessionSocket {
     const node = { host, port, lookup: this.#lookup };
-    // Version 0.1.0 neither sends nor accepts the client's address.
+    // Version 0.1.0a neither sends nor accepts the client's address.
     if (origin === null || isPlain === true) return this.world.connect(node);
     if (nodeId !== null) return this.links?.dial(node, nodeId, origin) ?? this.world.connect(node);
     const { address } = origin;

@@ -33,25 +33,25 @@ import type { LogNode } from './cluster-log.ts';
 import { openNodeCopy, tellPlace } from './cluster-log.ts';
 
 const dayMs = 24 * 3_600_000;
-/** A proof that failed is repeated so much later. */
+/** The delay before a failed proof is repeated. */
 const retryMs = 3_600_000;
 
-interface CareShell {
+interface MaintenanceShell {
   readonly terminal: Terminal;
   readonly clock: Clock;
 }
 
-/** What a proof needs from the running backup. */
+/** The parts of the running backup that a proof (a test restore) uses. */
 export interface ProofSubject {
   findPrimary(): Promise<LogNode | undefined>;
-  /** Settles once the archive has this log index. */
+  /** Resolves once the backup has this log index. */
   archiveUpTo(index: number, signal: AbortSignal): Promise<Archive>;
 }
 
 export interface CareOptions {
-  /** Every moment of so many days can be restored; absent: all. */
+  /** The retention period for point-in-time recovery. If absent, nothing is removed. */
   readonly keepDays?: number | undefined;
-  /** Restores the archive, and rejects unless it equals the cluster; absent: there is no proof. */
+  /** Restores the backup, and rejects unless it equals the cluster. If absent, no proof runs. */
   readonly prove?: ((subject: ProofSubject, signal: AbortSignal) => Promise<void>) | undefined;
   /** Has the cluster take a snapshot, which is then copied however recent the last one is. */
   readonly takeSnapshot?: (() => Promise<void>) | undefined;
@@ -59,33 +59,35 @@ export interface CareOptions {
   readonly node?: string | undefined;
 }
 
-/** The log of a node does not continue the archive, and the node has no snapshot to go on from. */
+/** A node's log does not continue the backup, and the node has no snapshot to bridge the gap. */
 export class NoSnapshotError extends Error {
   override readonly name = 'NoSnapshotError';
 }
 
-/** All that a backup does besides copying the log: snapshots, proofs, retention. */
+/**
+ * The work of a backup besides copying the log: snapshots, proofs (test restores) and retention.
+ */
 export class ArchiveCare {
   readonly #writer: ArchiveWriter;
   readonly #options: CareOptions;
-  readonly #shell: CareShell;
+  readonly #shell: MaintenanceShell;
   /** Snapshots that arrived damaged, by node and name. They are not fetched again. */
   readonly #damaged = new Set<string>();
   /** The index of the snapshot whose copy is under way, or was interrupted. */
   #copying: number | undefined;
-  /** The index of the snapshot from which the archive goes on, until the log has caught up. */
+  /** The index of the snapshot from which the backup continues, until its log has caught up. */
   #resumedAt: number | undefined;
   /** The cluster was asked for a snapshot, which is then copied however recent the last one is. */
-  #isOrdered = false;
+  #isRequested = false;
   #provedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(writer: ArchiveWriter, options: CareOptions, shell: CareShell) {
+  constructor(writer: ArchiveWriter, options: CareOptions, shell: MaintenanceShell) {
     this.#writer = writer;
     this.#options = options;
     this.#shell = shell;
   }
 
-  /** What the cluster must retain for this backup. */
+  /** The log position and snapshot that the cluster must retain for this backup. */
   get place(): Omit<ReaderPlace, 'seenAt'> {
     const { store, identity, pieces } = this.#writer.archive;
     const name = targetName({ store, node: this.#options.node });
@@ -110,11 +112,11 @@ export class ArchiveCare {
     );
   }
 
-  /** No node has the next entry: the archive goes on from a snapshot of this one. */
+  /** Continues the backup from a snapshot of this node, because no node has the next log entry. */
   async leap(node: LogNode, signal: AbortSignal): Promise<void> {
     const writer = this.#writer;
     const { store, pieces } = writer.archive;
-    await this.#suspect(node.snapshots?.suspicions ?? {});
+    await this.#recordUntrusted(node.snapshots?.suspicions ?? {});
     const snapshot = await this.#choose(node, ({ index }) => index >= node.firstIndex - 1);
     if (snapshot === undefined)
       throw new NoSnapshotError(
@@ -135,17 +137,17 @@ export class ArchiveCare {
       );
   }
 
-  /** The archive has all of the log, so the cluster need not retain what came during a copy. */
+  /** The backup has the whole log, so the cluster can release the log since the snapshot. */
   caughtUp(): void {
     this.#resumedAt = undefined;
   }
 
-  /** Whether the archive should get a snapshot that no node has, or will take by itself. */
+  /** Whether the backup needs a snapshot that no node has, or will take by itself. */
   async wantsSnapshot(nodes: readonly LogNode[]): Promise<boolean> {
     const [node] = nodes;
     if (node === undefined || nodes.some(({ snapshots }) => snapshots?.isStanding !== false))
       return false;
-    await this.#suspect(node.snapshots?.suspicions ?? {});
+    await this.#recordUntrusted(node.snapshots?.suspicions ?? {});
     if (nodes.some((one) => this.#fitting(one, (held) => this.#isWanted(held)).length > 0))
       return false;
     const planned = {
@@ -155,19 +157,19 @@ export class ArchiveCare {
       mysqlVersion: node.mysqlVersion,
       bytes: node.dataBytes,
     };
-    this.#isOrdered = isWorthOrdering(planned, this.#writer.archive);
-    return this.#isOrdered;
+    this.#isRequested = isWorthOrdering(planned, this.#writer.archive);
+    return this.#isRequested;
   }
 
-  /** Copies a snapshot of this node, if the archive should have it. */
+  /** Copies a snapshot of this node, if the backup needs it. */
   async copySnapshot(node: LogNode, signal: AbortSignal): Promise<void> {
-    await this.#suspect(node.snapshots?.suspicions ?? {});
+    await this.#recordUntrusted(node.snapshots?.suspicions ?? {});
     const snapshot = await this.#choose(node, (held) => this.#isWanted(held));
     if (snapshot === undefined) this.#copying = undefined;
     else await this.#copy(node, await openNodeCopy(node, snapshot, { ...this.#shell, signal }));
   }
 
-  /** Does what is due. Nothing is removed while the newest proof has failed. */
+  /** Runs the tasks that are due. Nothing is removed while the newest proof has failed. */
   async tend(node: LogNode, subject: ProofSubject, signal: AbortSignal): Promise<void> {
     const writer = this.#writer;
     const { clock, terminal } = this.#shell;
@@ -211,7 +213,7 @@ export class ArchiveCare {
   }
 
   #isWanted(offered: Held): boolean {
-    const isAskedFor = this.#isOrdered || this.#options.takeSnapshot !== undefined;
+    const isAskedFor = this.#isRequested || this.#options.takeSnapshot !== undefined;
     return isWorthCopying(offered, this.#writer.archive, { isAskedFor });
   }
 
@@ -255,7 +257,7 @@ export class ArchiveCare {
         ].toSorted((left, right) => left.index - right.index),
       }));
       this.#copying = undefined;
-      this.#isOrdered = false;
+      this.#isRequested = false;
       await writer.sweep();
     } catch (thrown) {
       // The node keeps a snapshot whose copy was only interrupted.
@@ -267,9 +269,9 @@ export class ArchiveCare {
     }
   }
 
-  async #suspect(news: Suspicions): Promise<void> {
+  async #recordUntrusted(reported: Suspicions): Promise<void> {
     const known = this.#writer.archive.identity.suspicions;
-    const suspicions = joinSuspicions([known, news]);
+    const suspicions = joinSuspicions([known, reported]);
     if (JSON.stringify(suspicions) !== JSON.stringify(known))
       await this.#writer.note(() => ({ suspicions }));
   }

@@ -17,7 +17,7 @@ import { isUrl } from './open-store.ts';
 
 const answerTimeoutMs = scaledDeadline(3000);
 const textLengthMax = 400;
-/** Times that were lost to compaction cannot be brought back, so their alarm ends. */
+/** A gap from compaction cannot be repaired, so it is reported only for this long. */
 const gapAlarmMs = 24 * 3_600_000;
 
 export interface BackupLeaseOptions {
@@ -27,9 +27,9 @@ export interface BackupLeaseOptions {
   readonly node?: string | undefined;
 }
 
-/** What a backup process knows of its own progress. */
+/** The progress that a backup process reports with its lease. */
 export interface BackupProgress {
-  /** Null until the archive is open. */
+  /** Null until the backup is open. */
   readonly archive: Archive | null;
   readonly completeUntil: string | null;
   readonly failure: string | null;
@@ -48,9 +48,9 @@ export function targetName({ store, node }: Omit<BackupLeaseOptions, 'isFollowed
 export class BackupLease {
   readonly writer: string = randomUUID();
   readonly #options: BackupLeaseOptions;
-  /** The writer that the archive named when it was last read. */
+  /** The writer that `archive.json` named when it was last read. */
   #replaces: string | null | undefined;
-  /** Every node that was ever seen, so that one that restarts hears from the holder at once. */
+  /** Every node that was ever seen, so that a restarted node learns the holder at once. */
   readonly #nodes = new Map<string, LogNode>();
   /** Nodes that refused the password. More tries would lock this host out of them. */
   readonly #refusing = new Set<string>();
@@ -72,13 +72,13 @@ export class BackupLease {
   async claim(nodes: readonly LogNode[]): Promise<BackupReport | null> {
     const { store } = this.#options;
     // Of two processes that claim at once, the first node refuses one before it asks the others.
-    const inOrder = nodes.toSorted((left, right) => left.id.localeCompare(right.id));
-    // The archive's writer identifies a holder that spells the target differently.
+    const sorted = nodes.toSorted((left, right) => left.id.localeCompare(right.id));
+    // The writer in `archive.json` identifies a holder that spells the target differently.
     const readWriter = async (): Promise<string | null> => (await writerOf(store)) || null;
     if (this.#replaces === undefined) this.#replaces = await readWriter();
     for (;;) {
       const progress = { archive: null, completeUntil: null, failure: null, nowMs: 0 };
-      for (const node of inOrder) {
+      for (const node of sorted) {
         const answer = await this.#send(node, this.#reportOf('claiming', progress));
         if (answer?.outcome === 'held') return answer.holder;
       }
@@ -94,7 +94,7 @@ export class BackupLease {
   /** Never rejects. */
   async renew(nodes: readonly LogNode[], progress: BackupProgress): Promise<void> {
     if (!this.#isHeld) return;
-    await this.#tellAll(nodes, this.#reportOf('running', progress));
+    await this.#sendToAll(nodes, this.#reportOf('running', progress));
   }
 
   /** Lets another process take over at once. Never rejects. */
@@ -102,10 +102,10 @@ export class BackupLease {
     if (!this.#isHeld) return;
     this.#isHeld = false;
     this.#lock?.close();
-    await this.#tellAll(nodes, this.#reportOf('stopped', progress));
+    await this.#sendToAll(nodes, this.#reportOf('stopped', progress));
   }
 
-  async #tellAll(nodes: readonly LogNode[], report: BackupReport): Promise<void> {
+  async #sendToAll(nodes: readonly LogNode[], report: BackupReport): Promise<void> {
     for (const node of nodes) this.#nodes.set(node.id, node);
     await Promise.all([...this.#nodes.values()].map((node) => this.#send(node, report)));
   }

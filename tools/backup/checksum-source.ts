@@ -12,7 +12,7 @@ export interface ChecksumShell {
   readonly isPrimaryOnly: boolean;
 }
 
-/** A replica is left out for so long after so many faults in a row. */
+/** A replica is avoided for `avoidMs` after `faultsMax` consecutive failures. */
 const avoidMs = 10 * 60_000;
 const faultsMax = 3;
 
@@ -47,7 +47,10 @@ export class ChecksumSource {
     this.#faults = 0;
   }
 
-  /** A replica of release 0.2.0 refuses for good. Another comparison keeps all nodes busy. */
+  /**
+   * Version 0.2.0 always refuses on a replica (`never`). `busy` does not count against the replica,
+   * because another comparison occupies all nodes.
+   */
   failed({ kind }: CompareError): void {
     if (this.#replica === null || kind === 'busy') return;
     this.#faults += 1;

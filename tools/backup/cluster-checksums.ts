@@ -29,7 +29,7 @@ import type { LogNode } from './cluster-log.ts';
 // read view stays open for long, so the checksums of a large database belong to several log
 // indexes.
 
-/** What a node held at one log index. */
+/** The checksums of one node's data at one log index. */
 export interface ClusterChecksums {
   readonly node: string;
   readonly isOfReplica: boolean;
@@ -47,7 +47,7 @@ export interface ChecksumFindings {
 
 /** MySQL keeps old row versions while a view is open. */
 const viewMsMax = 60_000;
-/** For a question that a node answers without its server. */
+/** The timeout for a request that a node answers without MySQL. */
 const quickTimeoutMs = scaledDeadline(5000);
 const pauseMs = 1000;
 
@@ -110,7 +110,7 @@ async function hashTable(
   return null;
 }
 
-/** Read views, one after the other. Each may be on another node. */
+/** A sequence of read views, of which one is open at a time. Each may be on another node. */
 class ReadViews {
   readonly views: ClusterChecksums[] = [];
   readonly #shell: ChecksumShell;
@@ -123,7 +123,7 @@ class ReadViews {
     this.#source = new ChecksumSource(shell);
   }
 
-  /** Repeats `work` with a new view after faults that pass, such as a change of the primary. */
+  /** Repeats `work` with a new view after a transient failure, such as a change of the primary. */
   async persist<Result>(work: () => Promise<Result>): Promise<Result> {
     const { clock, signal } = this.#shell;
     let failing: ProgressDeadline | undefined;
@@ -189,7 +189,7 @@ class ReadViews {
   }
 }
 
-/** An answer is awaited for as long as the node makes progress. Release 0.2.0 reports none. */
+/** Waits for each answer as long as the node makes progress. Version 0.2.0 reports no progress. */
 function checksumNode(node: LogNode, { clock, signal }: ChecksumShell): ComparedNode {
   const session = randomUUID();
   const quickly = (name: 'end' | 'progress'): Promise<CompareAnswers[CompareName]> =>

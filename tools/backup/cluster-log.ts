@@ -17,7 +17,7 @@ import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snaps
 import type { AdminAddress } from '../client/admin-client.ts';
 import { answerOf, askNode, fetchCluster, localNodeAt, refusalOf } from '../client/admin-client.ts';
 
-/** A node says each second that it is there, and that it still hears of a leader. */
+/** The read timeout. A node that is in contact with a leader sends a heartbeat every second. */
 const silenceMs = scaledDeadline(5000);
 
 /** A node whose log can be copied. */
@@ -29,7 +29,7 @@ export interface LogNode {
   readonly commitIndex: number;
   /** The GTID set of its server. */
   readonly executed: string;
-  /** Where its log begins. */
+  /** The first index that its log still has. */
   readonly firstIndex: number;
   readonly snapshots: SnapshotStatus | undefined;
   readonly mysqlVersion: string;
@@ -40,8 +40,8 @@ export interface LogNode {
 }
 
 /**
- * The nodes that answer, the best one to read from first: a follower that has all, so that the
- * leader is left alone. `known` grows by those that the cluster names. Rejects when none answers.
+ * Returns the nodes that answer, with the best log source first: an up-to-date follower, to spare
+ * the leader. Adds their addresses to `known`. Rejects if no node answers.
  */
 export async function findLogNodes(known: Map<string, AdminAddress>): Promise<readonly LogNode[]> {
   const attempts = [...known.values()].map(async (address) => ({
@@ -58,14 +58,14 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
       !raft.isRemoved,
   );
   const settings = settingsOf(statuses.find(({ raft }) => raft.role === 'leader'));
-  // Who was asked is reached as it was; its own name for itself may mean nothing here.
-  const placeOf = (status: NodeStatus): AdminAddress =>
+  // The queried node keeps the address that reached it, because its own name may not resolve here.
+  const adminOf = (status: NodeStatus): AdminAddress =>
     status.node === cluster.askedNode ? admin : addressOf(status, admin);
-  const secret = await localSecret(admin, reachedOf(cluster).map(placeOf));
-  const nodes = statuses.toSorted(byEase).map((status) => ({
+  const secret = await localSecret(admin, reachedOf(cluster).map(adminOf));
+  const nodes = statuses.toSorted(byPreference).map((status) => ({
     id: status.node,
     clusterId: status.clusterId,
-    address: { ...placeOf(status), ...secret },
+    address: { ...adminOf(status), ...secret },
     isPrimary: status.mysql.role === 'primary',
     commitIndex: status.raft.commitIndex,
     executed: status.mysql.gtidExecuted,
@@ -97,10 +97,10 @@ function settingsOf(leader: NodeStatus | undefined): ServerSettings | null {
   return { mysqlSeries: seriesOf(leader.mysql.version), options: leader.sharedOptions };
 }
 
-/** Followers before the leader, and those that have more of the log before others. */
-function byEase(left: NodeStatus, right: NodeStatus): number {
-  const ease = ({ raft }: NodeStatus): number => (raft.role === 'follower' ? 1 : 0);
-  return ease(right) - ease(left) || right.raft.commitIndex - left.raft.commitIndex;
+/** Sorts followers before the leader, and then by descending commit index. */
+function byPreference(left: NodeStatus, right: NodeStatus): number {
+  const preference = ({ raft }: NodeStatus): number => (raft.role === 'follower' ? 1 : 0);
+  return preference(right) - preference(left) || right.raft.commitIndex - left.raft.commitIndex;
 }
 
 function addressOf({ admin = '' }: NodeStatus, asked: AdminAddress): AdminAddress {
@@ -109,15 +109,15 @@ function addressOf({ admin = '' }: NodeStatus, asked: AdminAddress): AdminAddres
 }
 
 /**
- * What the node has committed from `first` on. Ends when the node has said all, is gone, or has
- * been silent for too long: whoever reads looks at what came.
+ * Streams the node's committed log from `first` on. The stream also ends if the node goes away or
+ * is silent for too long, so the caller must check how far it got.
  */
 export async function* readNodeLog(
   { address }: LogNode,
-  order: { readonly first: number; readonly isFollowed: boolean; readonly clock: Clock },
+  request: { readonly first: number; readonly isFollowed: boolean; readonly clock: Clock },
   signal: AbortSignal,
 ): AsyncGenerator<readonly LogFrame[]> {
-  const { first, isFollowed, clock } = order;
+  const { first, isFollowed, clock } = request;
   const path = `/log?first=${first}${isFollowed ? '&follow' : ''}`;
   const response = await askNode(address, path, {});
   if (!response.ok) throw await refusalOf(response);
@@ -128,8 +128,8 @@ export async function* readNodeLog(
   const cutter = new FrameCutter();
   try {
     for (;;) {
-      const endPatience = after(clock, silenceMs, stop);
-      const { value } = await reader.read().finally(endPatience);
+      const cancelTimeout = after(clock, silenceMs, stop);
+      const { value } = await reader.read().finally(cancelTimeout);
       if (value === undefined || signal.aborted) return;
       yield cutter.push(value);
     }
@@ -144,7 +144,7 @@ export function newestSnapshotNode(nodes: readonly LogNode[]): LogNode | undefin
   return nodes.toSorted((one, other) => newest(other) - newest(one))[0];
 }
 
-/** A snapshot that the node holds. */
+/** Opens a snapshot that the node holds. */
 export function openNodeCopy(
   { address }: LogNode,
   snapshot: SnapshotLabel,
@@ -158,12 +158,12 @@ export function openNodeCopy(
   return openRemoteCopy(snapshot, get, around);
 }
 
-/** Has the cluster keep what the backup needs next. Never rejects: it is said again and again. */
+/** Asks the cluster to retain what the backup needs next. Never rejects, because it is repeated. */
 export async function tellPlace(
   { address }: LogNode,
-  place: Omit<ReaderPlace, 'seenAt'>,
+  position: Omit<ReaderPlace, 'seenAt'>,
 ): Promise<void> {
-  await askNode(address, '/backup', { body: place, timeoutMs: silenceMs })
+  await askNode(address, '/backup', { body: position, timeoutMs: silenceMs })
     .then(answerOf)
     .catch(() => undefined);
 }

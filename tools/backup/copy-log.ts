@@ -28,15 +28,15 @@ import {
 import { isUrl } from './open-store.ts';
 import { SnapshotOrders } from './snapshot-orders.ts';
 
-/** Without `--follow`: so long without anything new, and the copy is given up. */
-const patienceMs = scaledDeadline(60_000);
+/** Without `--follow`, the backup fails after this long without progress. */
+const stallTimeoutMs = scaledDeadline(60_000);
 const retryMs = 500;
-/** The archive is written so often. */
+/** The interval at which the copied log is saved to the store. */
 const saveMs = 1000;
-/** A lease is renewed so often, and asked for so often while another process holds it. */
+/** The interval at which the lease is renewed, or requested while another process holds it. */
 const leaseMs = 2000;
-const tellMs = 5000;
-const tendMs = 60_000;
+const positionReportMs = 5000;
+const maintenanceMs = 60_000;
 
 export interface LogCopyOptions extends CareOptions {
   readonly store: ObjectStore;
@@ -49,49 +49,47 @@ export interface LogCopyShell {
   readonly clock: Clock;
 }
 
-/** Copies the log of a cluster into an archive, from whichever node gives it. */
+/** Copies the log of a cluster into a backup, from any node that serves it. */
 export class LogCopy {
   readonly #options: LogCopyOptions;
   readonly #shell: LogCopyShell;
   readonly #known: Map<string, AdminAddress>;
-  #open: { readonly writer: ArchiveWriter; readonly care: ArchiveCare } | null = null;
+  #open: { readonly writer: ArchiveWriter; readonly maintenance: ArchiveCare } | null = null;
   readonly #lease: BackupLease;
-  readonly #orders: SnapshotOrders;
+  readonly #snapshotRequests: SnapshotOrders;
   /** The nodes that answered last. */
   #nodes: readonly LogNode[] = [];
   /** The node that the log is read from. */
   #node: LogNode | null = null;
-  /** What runs beside the copy of the log. */
-  #tending: { readonly stop: AbortController; readonly over: Promise<void> } | null = null;
+  /** The maintenance that runs concurrently with the copy of the log. */
+  #maintenanceTask: { readonly stop: AbortController; readonly over: Promise<void> } | null = null;
   /** Settles when the snapshot that was asked for is taken; null if none was. */
   #taking: Promise<void> | null = null;
   #savedMs = 0;
-  /** How far the lease's holder was when this process last asked. */
+  /** The log index that the lease's holder had reached when this process last asked. */
   #holderIndex = -1;
-  #heardMs: number;
-  #wasLetIn = false;
+  #progressedAtMs: number;
+  #wasAuthorized = false;
   #completeUntil: string | null = null;
   /** Why nothing is being copied; null while the log arrives. */
   #failure: string | null = null;
   /** The last line that was printed. It is not printed twice. */
-  #said = '';
+  #lastLine = '';
 
   constructor(options: LogCopyOptions, shell: LogCopyShell) {
     this.#options = options;
     this.#shell = shell;
     this.#lease = new BackupLease(options);
-    this.#orders = new SnapshotOrders(shell);
+    this.#snapshotRequests = new SnapshotOrders(shell);
     this.#known = new Map([['', options.admin]]);
-    this.#heardMs = shell.clock.monotonicMs();
+    this.#progressedAtMs = shell.clock.monotonicMs();
   }
 
-  /**
-   * Settles with the archive's writer. Null: it was stopped early, or another backup did the work.
-   */
+  /** Returns the backup's writer; null if it was stopped early, or another process did the work. */
   async run(signal: AbortSignal): Promise<ArchiveWriter | null> {
     const { clock } = this.#shell;
     const stopTimers = [
-      clock.every(tellMs, () => void this.#tellPlace()),
+      clock.every(positionReportMs, () => void this.#reportPosition()),
       clock.every(leaseMs, () => void this.#lease.renew(this.#nodes, this.#progress)),
     ];
     try {
@@ -100,7 +98,7 @@ export class LogCopy {
       await this.#open?.writer.save(
         this.#completeUntil === null ? null : Date.parse(this.#completeUntil),
       );
-      if (!signal.aborted) await this.#tend(signal);
+      if (!signal.aborted) await this.#maintain(signal);
       this.#failure = null;
       return this.#open?.writer ?? null;
     } catch (thrown) {
@@ -108,8 +106,8 @@ export class LogCopy {
       throw thrown;
     } finally {
       for (const stop of stopTimers) stop();
-      await this.#stopTending();
-      await this.#tellPlace();
+      await this.#stopMaintenance();
+      await this.#reportPosition();
       await this.#lease.release(this.#nodes, this.#progress);
     }
   }
@@ -129,7 +127,7 @@ export class LogCopy {
     let wanted: number | undefined;
     while (!signal.aborted) {
       const nodes = await this.#findNodes().catch((thrown: unknown) =>
-        this.#noteFailures([this.#judge(thrown)]),
+        this.#noteFailures([this.#throwIfPermanent(thrown)]),
       );
       // A node that is cut off would get the lease from itself, and stop a backup that works.
       const isCutOff =
@@ -145,7 +143,9 @@ export class LogCopy {
     return false;
   }
 
-  /** Whether the lease's holder has done this command's work. Otherwise it says that it waits. */
+  /**
+   * Whether the lease's holder has done this command's work. If not, prints that this one waits.
+   */
   #isServedBy({ target, runsOn, index }: BackupReport, wanted: number): boolean {
     const { clock, terminal } = this.#shell;
     const running = `a backup to ${target} is running on ${runsOn}`;
@@ -153,7 +153,7 @@ export class LogCopy {
       terminal.line(`${running}, and has everything that had committed. Nothing else was done.`);
       return true;
     }
-    if (index !== this.#holderIndex) this.#heardMs = clock.monotonicMs();
+    if (index !== this.#holderIndex) this.#progressedAtMs = clock.monotonicMs();
     this.#holderIndex = index;
     this.#noteFailures([running]);
     return false;
@@ -164,10 +164,12 @@ export class LogCopy {
     return this.#nodes;
   }
 
-  /** Until all is there that had committed; with `isFollowed`, until `signal` aborts. */
+  /**
+   * Copies all that was committed at the start; with `isFollowed`, copies until `signal` aborts.
+   */
   async #copy(signal: AbortSignal): Promise<void> {
     const { clock } = this.#shell;
-    this.#heardMs = clock.monotonicMs();
+    this.#progressedAtMs = clock.monotonicMs();
     while (!(signal.aborted || (await this.#round(signal))))
       await clock.delay(retryMs, { signal }).catch(() => undefined);
   }
@@ -180,21 +182,21 @@ export class LogCopy {
     if (this.#nodes.every(({ firstIndex }) => firstIndex > 1))
       await Promise.race([taken, aborted(signal)]);
     await this.#copy(signal);
-    await this.#tending?.over;
-    const isOrdered = await this.#orderIfDue(signal);
+    await this.#maintenanceTask?.over;
+    const isRequested = await this.#requestSnapshotIfDue(signal);
     // A restore can start from a snapshot only if the log reaches its end.
-    if (isOrdered || this.#taking !== null) await this.#copy(signal);
+    if (isRequested || this.#taking !== null) await this.#copy(signal);
   }
 
   /** True if a snapshot was taken. The log is safe without it, so a failure only warns. */
-  async #orderIfDue(signal: AbortSignal): Promise<boolean> {
+  async #requestSnapshotIfDue(signal: AbortSignal): Promise<boolean> {
     if (signal.aborted) return false;
     const nodes = await this.#findNodes();
     const [node] = nodes;
-    if (node === undefined || !(await this.#open?.care.wantsSnapshot(nodes))) return false;
-    const reason = await this.#orders.order(node, signal);
+    if (node === undefined || !(await this.#open?.maintenance.wantsSnapshot(nodes))) return false;
+    const reason = await this.#snapshotRequests.order(node, signal);
     if (reason !== null && !signal.aborted)
-      this.#tell(`Warning: the backup should get a new snapshot, but ${reason}`);
+      this.#print(`Warning: the backup should get a new snapshot, but ${reason}`);
     return reason === null;
   }
 
@@ -208,69 +210,69 @@ export class LogCopy {
     }
   }
 
-  async #tellPlace(): Promise<void> {
+  async #reportPosition(): Promise<void> {
     if (this.#node !== null && this.#open !== null)
-      await tellPlace(this.#node, this.#open.care.place);
+      await tellPlace(this.#node, this.#open.maintenance.place);
   }
 
-  async #tend(signal: AbortSignal): Promise<void> {
+  async #maintain(signal: AbortSignal): Promise<void> {
     const node = newestSnapshotNode(await this.#findNodes());
     const subject: ProofSubject = {
       findPrimary: async () => (await this.#findNodes()).find(({ isPrimary }) => isPrimary),
       archiveUpTo: (index, stop) => this.#archiveUpTo(index, stop),
     };
-    if (node !== undefined) await this.#open?.care.tend(node, subject, signal);
+    if (node !== undefined) await this.#open?.maintenance.tend(node, subject, signal);
   }
 
-  /** For a backup that ends: the log and the snapshot then do not wait for each other. */
-  #copySnapshotBeside(care: ArchiveCare, outer: AbortSignal): void {
-    if (this.#tending !== null) return;
+  /** Without `--follow`, copies the snapshot concurrently, so that neither it nor the log waits. */
+  #copySnapshotBeside(maintenance: ArchiveCare, outer: AbortSignal): void {
+    if (this.#maintenanceTask !== null) return;
     const stop = new AbortController();
     const signal = AbortSignal.any([outer, stop.signal]);
     const copy = async (): Promise<void> => {
       await Promise.race([this.#taking, aborted(signal)]);
       try {
         const node = newestSnapshotNode(await this.#findNodes());
-        if (node !== undefined && !signal.aborted) await care.copySnapshot(node, signal);
+        if (node !== undefined && !signal.aborted) await maintenance.copySnapshot(node, signal);
       } catch (thrown) {
         endOnAssertion(thrown);
         // After any other failure, the copy continues when the log is there.
         if (thrown instanceof SnapshotDamagedError) throw thrown;
       }
     };
-    this.#tending = { stop, over: copy() };
-    this.#tending.over.catch(() => undefined);
+    this.#maintenanceTask = { stop, over: copy() };
+    this.#maintenanceTask.over.catch(() => undefined);
   }
 
-  #keepTending(): void {
-    if (this.#tending !== null) return;
+  #startMaintenance(): void {
+    if (this.#maintenanceTask !== null) return;
     const { clock, terminal } = this.#shell;
     const stop = new AbortController();
     const { signal } = stop;
-    const tendOnce = async (): Promise<void> => {
-      await this.#orderIfDue(signal);
+    const maintainOnce = async (): Promise<void> => {
+      await this.#requestSnapshotIfDue(signal);
       signal.throwIfAborted();
-      await this.#tend(signal);
+      await this.#maintain(signal);
     };
-    const tend = async (): Promise<void> => {
+    const maintain = async (): Promise<void> => {
       while (!signal.aborted) {
-        await tendOnce().catch((thrown: unknown) => {
+        await maintainOnce().catch((thrown: unknown) => {
           endOnAssertion(thrown);
           if (!signal.aborted) terminal.line(`failed, and tried again later: ${messageOf(thrown)}`);
         });
-        await clock.delay(tendMs, { signal }).catch(() => undefined);
+        await clock.delay(maintenanceMs, { signal }).catch(() => undefined);
       }
     };
-    this.#tending = { stop, over: tend() };
+    this.#maintenanceTask = { stop, over: maintain() };
   }
 
-  async #stopTending(): Promise<void> {
-    this.#tending?.stop.abort();
-    await this.#tending?.over.catch(() => undefined);
-    this.#tending = null;
+  async #stopMaintenance(): Promise<void> {
+    this.#maintenanceTask?.stop.abort();
+    await this.#maintenanceTask?.over.catch(() => undefined);
+    this.#maintenanceTask = null;
   }
 
-  /** One try with each node, until one gives its log. True: all is there that was wanted. */
+  /** Tries each node once, until one serves its log. Returns whether the copy is complete. */
   async #round(signal: AbortSignal): Promise<boolean> {
     const failures: unknown[] = [];
     try {
@@ -279,38 +281,39 @@ export class LogCopy {
         try {
           if (await this.#copyFrom(node, nodes, signal)) return true;
         } catch (thrown) {
-          failures.push(this.#judge(thrown));
+          failures.push(this.#throwIfPermanent(thrown));
         }
         if (signal.aborted) return false;
       }
       const lacking = failures.filter((failure) => failure instanceof NoSnapshotError);
-      if (lacking.length === nodes.length && (await this.#orderFirst(nodes, signal))) return false;
+      if (lacking.length === nodes.length && (await this.#requestFirstSnapshot(nodes, signal)))
+        return false;
     } catch (thrown) {
-      failures.unshift(this.#judge(thrown));
+      failures.unshift(this.#throwIfPermanent(thrown));
     }
     this.#noteFailures(failures);
     return false;
   }
 
-  /** No log continues the archive. True once a node has a snapshot from which it can go on. */
-  async #orderFirst([node]: readonly LogNode[], signal: AbortSignal): Promise<boolean> {
+  /** Requests a snapshot, because no log continues the backup. Returns true once a node has one. */
+  async #requestFirstSnapshot([node]: readonly LogNode[], signal: AbortSignal): Promise<boolean> {
     if (node === undefined) return false;
-    const reason = await this.#orders.order(node, signal);
+    const reason = await this.#snapshotRequests.order(node, signal);
     if (reason !== null && !signal.aborted)
       throw new Error(`the backup must begin with a snapshot, but ${reason}`);
-    this.#heardMs = this.#shell.clock.monotonicMs();
+    this.#progressedAtMs = this.#shell.clock.monotonicMs();
     return true;
   }
 
   /** Says why nothing is copied. Throws when there is no point in waiting any longer. */
   #noteFailures(failures: readonly unknown[]): undefined {
-    const isStranger = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
+    const isUnauthorized = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
     const failure = failures.find((each) => codeOf(each) !== 'ADMIN_UNAUTHORIZED') ?? failures[0];
-    if (!this.#wasLetIn && failures.length > 0 && isStranger) throw failure;
+    if (!this.#wasAuthorized && failures.length > 0 && isUnauthorized) throw failure;
     this.#failure = messageOf(failure ?? 'no node sends its log');
-    this.#tell(`waiting: ${this.#failure}`);
+    this.#print(`waiting: ${this.#failure}`);
     const { clock } = this.#shell;
-    const isOver = clock.monotonicMs() - this.#heardMs > patienceMs;
+    const isOver = clock.monotonicMs() - this.#progressedAtMs > stallTimeoutMs;
     if (isOver && !this.#options.isFollowed)
       throw new BackupError(
         'BACKUP_INTERRUPTED',
@@ -318,10 +321,10 @@ export class LogCopy {
       );
   }
 
-  /** Throws what no other node will cure; answers with the rest. */
-  #judge(thrown: unknown): unknown {
-    // A store that has worked comes back, or gets room again.
-    if (codeOf(thrown) === 'BACKUP_INTERRUPTED' && this.#options.isFollowed && this.#wasLetIn)
+  /** Throws an error that trying another node cannot fix, and returns any other. */
+  #throwIfPermanent(thrown: unknown): unknown {
+    // A store that has worked before may become reachable again, or get free space.
+    if (codeOf(thrown) === 'BACKUP_INTERRUPTED' && this.#options.isFollowed && this.#wasAuthorized)
       this.#open = null;
     else if (thrown instanceof BackupError || thrown instanceof AssertionFailure) throw thrown;
     return thrown;
@@ -331,9 +334,9 @@ export class LogCopy {
     id,
     clusterId,
     executed,
-  }: LogNode): Promise<{ readonly writer: ArchiveWriter; readonly care: ArchiveCare }> {
+  }: LogNode): Promise<{ readonly writer: ArchiveWriter; readonly maintenance: ArchiveCare }> {
     if (this.#open === null) {
-      await this.#stopTending();
+      await this.#stopMaintenance();
       const writer = await ArchiveWriter.open({
         store: this.#options.store,
         clusterId,
@@ -341,7 +344,7 @@ export class LogCopy {
         writer: this.#lease.writer,
       });
       for (const what of writer.repairs) this.#shell.terminal.line(`repairing the backup: ${what}`);
-      this.#open = { writer, care: new ArchiveCare(writer, this.#options, this.#shell) };
+      this.#open = { writer, maintenance: new ArchiveCare(writer, this.#options, this.#shell) };
     }
     const known = this.#open.writer.archive.identity.clusterId;
     if (known !== clusterId)
@@ -355,31 +358,31 @@ export class LogCopy {
   async #copyFrom(node: LogNode, nodes: readonly LogNode[], signal: AbortSignal): Promise<boolean> {
     const { isFollowed } = this.#options;
     const { clock } = this.#shell;
-    const { writer, care } = await this.#opened(node);
+    const { writer, maintenance } = await this.#opened(node);
     const next = writer.ledger.index + 1;
     const goesOn = (one: LogNode): boolean => one.firstIndex <= next;
     if (!goesOn(node) && next > 1 && nodes.some(goesOn)) return false;
     this.#node = node;
-    await care.recordSettings(node);
+    await maintenance.recordSettings(node);
     if (!goesOn(node)) {
-      await this.#stopTending();
-      await care.leap(node, signal);
+      await this.#stopMaintenance();
+      await maintenance.leap(node, signal);
     }
-    await this.#tellPlace();
-    if (!isFollowed) this.#copySnapshotBeside(care, signal);
-    // The entry before is asked for again: it tells whether this is still the same log.
+    await this.#reportPosition();
+    if (!isFollowed) this.#copySnapshotBeside(maintenance, signal);
+    // The previous entry is requested again, to verify that this is still the same log.
     const first = Math.max(node.firstIndex, writer.ledger.settled.index);
     for await (const frames of readNodeLog(node, { first, isFollowed, clock }, signal)) {
-      this.#tell(`copying the log of ${node.id}`);
-      this.#heardMs = clock.monotonicMs();
-      this.#wasLetIn = true;
+      this.#print(`copying the log of ${node.id}`);
+      this.#progressedAtMs = clock.monotonicMs();
+      this.#wasAuthorized = true;
       this.#failure = null;
       for (const frame of frames) if (await this.#take(frame, writer)) return true;
     }
     return false;
   }
 
-  /** True: that was all. */
+  /** Returns whether the copy is complete. */
   async #take(frame: LogFrame, writer: ArchiveWriter): Promise<boolean> {
     if (frame.kind === 'entry') {
       const { entry } = frame;
@@ -397,21 +400,21 @@ export class LogCopy {
     const isIdle = isFollowed && writer.isSaved && this.#completeUntil !== null;
     if (!(isIdle && isUrl(this.#options.store.place))) await writer.save(frame.mark.atMs);
     this.#completeUntil = new Date(frame.mark.atMs).toISOString();
-    this.#open?.care.caughtUp();
-    if (isFollowed) this.#keepTending();
+    this.#open?.maintenance.caughtUp();
+    if (isFollowed) this.#startMaintenance();
     return !isFollowed;
   }
 
-  #tell(text: string): void {
-    if (text !== this.#said) this.#shell.terminal.line(text);
-    this.#said = text;
+  #print(text: string): void {
+    if (text !== this.#lastLine) this.#shell.terminal.line(text);
+    this.#lastLine = text;
   }
 }
 
-function checkSame(entry: Entry, { ledger }: ArchiveWriter, place: string): void {
+function checkSame(entry: Entry, { ledger }: ArchiveWriter, location: string): void {
   const { index, term, payloadCrc32 } = ledger.settled;
   if (entry.index !== index) return;
   if (entry.term === term && crc32(entry.payload) === payloadCrc32) return;
-  const message = `log index ${index} of this cluster is not the one in ${place}: it was made anew, so give another place`;
+  const message = `log index ${index} of this cluster is not the one in ${location}: it was made anew, so give another place`;
   throw new BackupError('BACKUP_FOREIGN', message);
 }

@@ -9,13 +9,13 @@ export interface StoreArguments {
   readonly keyFile?: string;
 }
 
-/** A folder, or `s3://BUCKET/PREFIX`. Rejects with BACKUP_KEY or BACKUP_INTERRUPTED. */
+/** Opens a directory, or `s3://BUCKET/PREFIX`. Rejects with BACKUP_KEY or BACKUP_INTERRUPTED. */
 export async function openStore(target: string, { keyFile }: StoreArguments): Promise<ObjectStore> {
   const secret = keyFile === undefined ? null : readExactPassword(resolve(keyFile));
   if (!isUrl(target)) return await withEncryption(folderStore(resolve(target)), secret);
   if (!/^s3:\/\/[^/]/.test(target))
     throw new BackupError('BACKUP_FOREIGN', `${target} is neither a folder nor s3://BUCKET/PREFIX`);
-  // No other command should have to load its library.
+  // The S3 library is loaded on demand, so that other commands do not pay for it.
   const { s3Store } = await import('../../backup/store/s3-store.ts');
   return await withEncryption(await s3Store(target), secret);
 }

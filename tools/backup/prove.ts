@@ -18,34 +18,34 @@ import { counted } from '../restore/transaction-text.ts';
 import type { ProofSubject } from './archive-care.ts';
 import { type ClusterChecksums, clusterChecksums } from './cluster-checksums.ts';
 
-interface ProofPlace {
+interface ProofLocation {
   readonly directory: string;
   readonly port: number;
 }
 
 /**
- * Has the cluster compute checksums of its data, restores the archive to the same log index, and
+ * Has the cluster compute checksums of its data, restores the backup to the same log index, and
  * compares. Rejects unless they are equal. Nothing stays in `directory`.
  */
 export async function proveArchive(
   subject: ProofSubject,
-  place: ProofPlace,
+  location: ProofLocation,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    await prove({ ...subject, isPrimaryOnly: false }, place, shell, signal);
+    await prove({ ...subject, isPrimaryOnly: false }, location, shell, signal);
   } catch (thrown) {
     // The replica may be the one that is wrong, and the backup must hold the primary's data.
     if (!(thrown instanceof Difference && thrown.isFromReplica)) throw thrown;
     shell.terminal.line(`${visibleLine(thrown.message)}; comparing with the primary`);
-    await prove({ ...subject, isPrimaryOnly: true }, place, shell, signal);
+    await prove({ ...subject, isPrimaryOnly: true }, location, shell, signal);
   }
 }
 
 async function prove(
   subject: ProofSubject & { readonly isPrimaryOnly: boolean },
-  { directory, port }: ProofPlace,
+  { directory, port }: ProofLocation,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
@@ -54,8 +54,8 @@ async function prove(
   const { views, skipped } = await clusterChecksums({ ...subject, clock, signal });
   const sources = new Set(views.map(sourceOf));
   terminal.line(`restoring the backup, to compare it with ${[...sources].join(' and ')}`);
-  const place = { directory: join(directory, `binraft-proof-${port}`), port };
-  const remove = (): Promise<void> => rm(place.directory, { recursive: true, force: true });
+  const location = { directory: join(directory, `binraft-proof-${port}`), port };
+  const remove = (): Promise<void> => rm(location.directory, { recursive: true, force: true });
   const quiet = { ...shell, terminal: { ...terminal, line: () => undefined } };
   const last = views.at(-1)?.point.index ?? 0;
   const archive = await subject.archiveUpTo(last, signal);
@@ -68,7 +68,7 @@ async function prove(
         throw new Difference('the GTID set', view);
       // A restore would start from this snapshot, so no older one may stand in for it.
       starts ??= source.starts.slice(0, 1);
-      await using restored = await restore({ ...source, starts }, place, quiet, signal);
+      await using restored = await restore({ ...source, starts }, location, quiet, signal);
       await compare(restored, view, { clock, signal });
     }
   } finally {

@@ -2,7 +2,7 @@ import { counted } from '../restore/transaction-text.ts';
 import { timeText } from '../text/time-text.ts';
 import { LogCopy, type LogCopyOptions, type LogCopyShell } from './copy-log.ts';
 
-/** `binraft backup`: until all is copied that was committed, or until `signal` aborts. */
+/** `binraft backup`: runs until everything committed is copied, or until `signal` aborts. */
 export async function runBackup(
   options: LogCopyOptions,
   shell: LogCopyShell,

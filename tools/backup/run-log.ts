@@ -17,9 +17,9 @@ export interface LogSearch {
   /** An empty name stands for all tables of the schema. */
   readonly table: TableName | null;
   readonly only: RowOperation | 'statement' | null;
-  /** Only changes of at least so many rows. */
+  /** Matches only changes of at least this many rows. */
   readonly rowsMin: number | null;
-  /** So many of the newest matches are shown. */
+  /** The number of newest matches that are shown. */
   readonly limit: number;
   readonly isJson: boolean;
 }

@@ -9,7 +9,7 @@ import type { Terminal } from '../text/terminal.ts';
 import { timeText } from '../text/time-text.ts';
 import { restoreAdvice, restoreWarnings } from './restore-warnings.ts';
 
-/** `binraft backup verify`. Answers the exit status: 1 when something is damaged or missing. */
+/** `binraft backup verify`. Returns the exit status: 1 if anything is damaged or missing. */
 export async function runVerify(
   store: ObjectStore,
   { terminal }: { readonly terminal: Terminal },

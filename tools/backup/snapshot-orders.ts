@@ -4,7 +4,7 @@ import { runSnapshot, type SnapshotShell } from '../client/request-snapshot.ts';
 import type { LogNode } from './cluster-log.ts';
 
 const pauseMsMin = 5000;
-/** A failure may have cost a whole copy, so the next order waits this many times as long. */
+/** A failure may have cost a whole copy, so the next request waits this many times as long. */
 const pauseFactor = 4;
 
 /** Has the cluster take the snapshots that a backup needs, since most nodes keep none. */

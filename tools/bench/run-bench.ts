@@ -38,12 +38,12 @@ export interface BenchShell {
 
 export interface MeasuredLoad extends LoopResult {
   readonly sessions: number;
-  /** What the nodes counted during the load. Null if the admin port did not say. */
+  /** The nodes' stage latencies during the load. Null if the admin port did not answer. */
   readonly stages: ClusterLatency | null;
 }
 
 export interface BenchResult {
-  /** What was measured, in words. */
+  /** A description of the measured cluster. */
   readonly cluster: string;
   readonly seconds: number;
   /** The load with the fewest sessions is first. */

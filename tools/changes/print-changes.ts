@@ -22,7 +22,7 @@ export interface PrintOrder
 export interface PrintShell {
   /** Gets the events, and nothing else. */
   readonly output: Writable;
-  /** For a person. */
+  /** Gets the messages for the operator. */
   readonly notices: Terminal;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -31,14 +31,14 @@ export interface PrintShell {
 /**
  * `binraft changes`. Settles when the stream has ended, the signal aborts, or the reader leaves.
  */
-export async function printChanges(order: PrintOrder, shell: PrintShell): Promise<void> {
+export async function printChanges(options: PrintOrder, shell: PrintShell): Promise<void> {
   const { notices, clock, signal } = shell;
-  const file = order.cursorFile === null ? null : new CursorFile(order.cursorFile, clock);
-  const cursor = order.cursor || ((await file?.read()) ?? '');
+  const file = options.cursorFile === null ? null : new CursorFile(options.cursorFile, clock);
+  const cursor = options.cursor || ((await file?.read()) ?? '');
   const batches = streamChanges(
-    { ...order, cursor, eventBytesMax: Number.POSITIVE_INFINITY, isGrouped: false },
+    { ...options, cursor, eventBytesMax: Number.POSITIVE_INFINITY, isGrouped: false },
     {
-      ...(await findPorts(order)),
+      ...(await findPorts(options)),
       clock,
       signal,
       isPatient: true,

@@ -21,7 +21,7 @@ export interface AdminAddress {
    * used.
    */
   readonly authorization?: string;
-  /** PEM: who has signed the certificates of its nodes. Absent: any certificate will do. */
+  /** The CA certificate that verifies the nodes, as PEM. If absent, any certificate is accepted. */
   readonly authority?: string;
   /** The node of this host. With its cluster secret, nodes on other hosts need no password. */
   readonly localNode?: NodeOfThisHost;
@@ -55,9 +55,7 @@ export async function fetchCluster(address: AdminAddress): Promise<ClusterStatus
   return (await read(address, '/cluster')) as ClusterStatus;
 }
 
-/**
- * What every node has counted about commits and its log, as the node at this admin port gets it.
- */
+/** Fetches the commit and log latencies of all nodes, through the node at this admin port. */
 export async function fetchLatency(address: AdminAddress): Promise<ClusterLatency> {
   return (await read(address, '/cluster/latency')) as ClusterLatency;
 }
@@ -75,8 +73,8 @@ export interface AdminQuestion {
 }
 
 /**
- * Shows a password only to a node that asks for one, and to no other machine without TLS. Rejects
- * with ADMIN_UNREACHABLE, or ADMIN_UNAUTHORIZED with what would help.
+ * Sends a request to an admin port. A password is sent only if the node asks for one, and to
+ * another machine only over TLS. Rejects with ADMIN_UNREACHABLE or ADMIN_UNAUTHORIZED.
  */
 export async function askNode(
   address: AdminAddress,

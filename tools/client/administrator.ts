@@ -15,7 +15,7 @@ import {
 import { derivePassword } from '../../node/identity/secrets.ts';
 
 const proofTimeoutMs = scaledDeadline(5000);
-/** More than a cluster has nodes. */
+/** The size of the credential cache, which is above the number of nodes in any cluster. */
 const rememberedMax = 32;
 const rememberedMs = 3_600_000;
 const remembered = new Map<string, NodeCredentials>();
@@ -28,10 +28,10 @@ export function basicAuthorization(user: string, password: string): string {
 /** The node of this host, which says where the cluster secret is. */
 export type NodeOfThisHost = Pick<NodeStatus, 'node' | 'clusterId' | 'files'>;
 
-/** What makes a holder of the cluster secret an administrator at every node. */
+/** The credentials with which a holder of the cluster secret administers any node. */
 export interface SecretLogin {
   readonly authorization: string;
-  /** Only a node that has the secret too passes these options, whatever clients are shown. */
+  /** Accepts only a node that has the secret too, whichever certificate it presents to clients. */
   readonly tls: ConnectionOptions;
 }
 

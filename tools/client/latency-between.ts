@@ -6,7 +6,9 @@ import {
   type MemberLatency,
 } from '../../cluster/status/latency-report.ts';
 
-/** A node that was restarted meanwhile, or not reached at first, shows all it has counted since. */
+/**
+ * Subtracts two readings. A node that restarted, or was missed at first, keeps its whole counts.
+ */
 export function latencyBetween(before: ClusterLatency, after: ClusterLatency): ClusterLatency {
   const earlier = new Map(before.nodes.map((member) => [member.id, member]));
   return {
@@ -17,9 +19,9 @@ export function latencyBetween(before: ClusterLatency, after: ClusterLatency): C
 
 function memberBetween(before: MemberLatency | undefined, after: MemberLatency): MemberLatency {
   if (before?.kind !== 'reached' || after.kind !== 'reached') return after;
-  const isSameLife =
+  const isSameProcess =
     before.report.pid === after.report.pid && before.report.uptimeMs <= after.report.uptimeMs;
-  return isSameLife ? { ...after, report: reportBetween(before.report, after.report) } : after;
+  return isSameProcess ? { ...after, report: reportBetween(before.report, after.report) } : after;
 }
 
 function reportBetween(before: LatencyReport, after: LatencyReport): LatencyReport {

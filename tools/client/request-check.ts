@@ -30,31 +30,31 @@ async function requestReport(
   { path, body, verb }: { readonly path: string; readonly body: object; readonly verb: string },
   onShare: (share: number) => void,
 ): Promise<CheckReport> {
-  const place = addressText(address.host, address.port);
+  const endpoint = addressText(address.host, address.port);
   const response = await askNode(address, path, { body });
   if (response.status === 404) {
-    const message = `the node at ${place} runs an older version, which cannot ${verb}; ask another one`;
+    const message = `the node at ${endpoint} runs an older version, which cannot ${verb}; ask another one`;
     throw new OperationalError('ADMIN_REFUSED', message);
   }
   if (!response.ok) throw await refusalOf(response);
   try {
     for await (const line of linesOf(response)) {
-      const news = JSON.parse(line) as CheckLine;
-      if ('report' in news) return news.report;
-      if ('fault' in news) throw new OperationalError('ADMIN_REFUSED', news.fault);
-      onShare(news.progress.share);
+      const event = JSON.parse(line) as CheckLine;
+      if ('report' in event) return event.report;
+      if ('fault' in event) throw new OperationalError('ADMIN_REFUSED', event.fault);
+      onShare(event.progress.share);
     }
   } catch (thrown) {
     if (thrown instanceof OperationalError) throw thrown;
-    throw new AdminUnreachableError(place, thrown);
+    throw new AdminUnreachableError(endpoint, thrown);
   }
-  throw new AdminUnreachableError(place, new Error('it stopped before the end'));
+  throw new AdminUnreachableError(endpoint, new Error('it stopped before the end'));
 }
 
 async function* linesOf({ body }: Response): AsyncGenerator<string> {
   let rest = '';
-  for await (const piece of (body ?? new ReadableStream()).pipeThrough(new TextDecoderStream())) {
-    const lines = `${rest}${piece}`.split('\n');
+  for await (const chunk of (body ?? new ReadableStream()).pipeThrough(new TextDecoderStream())) {
+    const lines = `${rest}${chunk}`.split('\n');
     rest = lines.pop() ?? '';
     yield* lines;
   }

@@ -8,7 +8,7 @@ import { transferText } from '../../cluster/status/transfer-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from './admin-client.ts';
 
-const orderTimeoutMs = scaledDeadline(15_000);
+const requestTimeoutMs = scaledDeadline(15_000);
 const pollMs = 200;
 
 export interface SnapshotShell {
@@ -27,7 +27,7 @@ export async function runSnapshot(
   wanted: string | null,
   { terminal, clock, signal }: SnapshotShell,
 ): Promise<void> {
-  const question = { body: { node: wanted }, timeoutMs: orderTimeoutMs };
+  const question = { body: { node: wanted }, timeoutMs: requestTimeoutMs };
   const response = await askNode(address, '/snapshot', question);
   const { outcome, reason, node } = (await answerOf(response)) as SnapshotReport;
   if (outcome !== 'begun') throw failed(`${node} takes no snapshot: ${reason}`);

@@ -10,6 +10,6 @@ export async function requestTransfer(
   address: AdminAddress,
   target: string | null,
 ): Promise<TransferReport> {
-  const order = { body: { target }, timeoutMs };
-  return (await answerOf(await askNode(address, '/transfer', order))) as TransferReport;
+  const request = { body: { target }, timeoutMs };
+  return (await answerOf(await askNode(address, '/transfer', request))) as TransferReport;
 }

@@ -12,7 +12,7 @@ import { asTyped } from '../text/own-command.ts';
 const pollMs = 500;
 const startMsMax = 60 * 60 * 1000;
 
-/** The rest of `binraft invite` for a new name: its node becomes a member as soon as it runs. */
+/** The last step of `binraft invite` for a new name: adds the node as a member once it runs. */
 export async function admitNewcomer(
   configFile: string,
   {
@@ -30,8 +30,8 @@ export async function admitNewcomer(
     `Start its node, and this command will add it. If you stop this command first, run ${add}`,
   );
   const deadlineMs = clock.monotonicMs() + startMsMax;
-  const place = usualMember(node, address);
-  while ((await dialPeer(place)).some(({ kind }) => kind !== 'open')) {
+  const member = usualMember(node, address);
+  while ((await dialPeer(member)).some(({ kind }) => kind !== 'open')) {
     if (shell.signal?.aborted) return;
     if (clock.monotonicMs() > deadlineMs)
       throw new OperationalError(

@@ -70,8 +70,8 @@ export async function examineHost(
   options: { readonly clock: Clock; readonly isRunning: boolean },
 ): Promise<readonly Finding[]> {
   const resolved = await resolveHost(ownMember(config).host);
-  const place = { own: allOwnAddresses(), listenHost: config.listen.host };
-  return [...(await examineMachine(config, options)), judgeOwnName(resolved, place)];
+  const addresses = { own: allOwnAddresses(), listenHost: config.listen.host };
+  return [...(await examineMachine(config, options)), judgeOwnName(resolved, addresses)];
 }
 
 async function examineMachine(
@@ -95,10 +95,10 @@ async function examineMembers(
   const facts = await Promise.all(
     others.map((member) => readMemberFacts(member, { ...options, self: config.node })),
   );
-  const words = {
+  const ownFacts = {
     programVersion: packageVersion,
     mysqlVersion: own?.mysql.version ?? null,
     isRunning: own !== null,
   };
-  return facts.flatMap((member) => judgeMember(member, words));
+  return facts.flatMap((member) => judgeMember(member, ownFacts));
 }

@@ -6,7 +6,7 @@ export interface Finding {
   readonly check: string;
   readonly verdict: 'ok' | 'warning' | 'failed';
   readonly found: string;
-  /** What it means, and what to do; empty when it is ok. */
+  /** The consequence and the remedy; empty if the verdict is ok. */
   readonly advice: string;
 }
 
@@ -16,17 +16,17 @@ export function isFailed(findings: readonly Finding[]): boolean {
   return findings.some(({ verdict }) => verdict === 'failed');
 }
 
-/** A table, and below it what to do about whatever is not ok. */
+/** Renders a table of the findings, followed by the advice for those that are not ok. */
 export function renderFindings(
   findings: readonly Finding[],
-  look: { readonly colours: boolean },
+  display: { readonly colours: boolean },
 ): string {
   const rows = findings.map(({ check, verdict, found }): readonly Cell[] => [
     check,
     { text: verdict, style: styles[verdict] },
     found,
   ]);
-  const table = renderTable(['check', 'verdict', 'found'], rows, look);
+  const table = renderTable(['check', 'verdict', 'found'], rows, display);
   const steps = findings
     .filter(({ verdict }) => verdict !== 'ok')
     .map(({ check, advice }) => wrap(`${check}: ${advice}`, '  ').join('\n'));

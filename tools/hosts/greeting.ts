@@ -9,7 +9,7 @@ import { dialPort, type PortAnswer } from '../../base/dial-port.ts';
 const dialTimeoutMs = scaledDeadline(3000);
 const greetingLengthMax = 100;
 
-/** Says one line to whoever connects to one of these ports, until it is closed. */
+/** Listens on several ports, and sends one line to each connection, until it is disposed of. */
 export class PortGreeter implements AsyncDisposable {
   readonly #servers: Server[] = [];
 
@@ -48,8 +48,8 @@ export class PortGreeter implements AsyncDisposable {
 }
 
 /**
- * A port counts as open only if it says `challenge`, because another host may have the address. A
- * port that says nothing never counts. Never rejects.
+ * A port counts as open only if it sends `challenge`, because another host may have the address. A
+ * port that sends nothing never counts. Never rejects.
  */
 export async function dialGreeter(
   at: { readonly host: string; readonly port: number },
@@ -57,17 +57,17 @@ export async function dialGreeter(
 ): Promise<PortAnswer> {
   const answer = await dialPort(at, dialTimeoutMs);
   if (answer.kind !== 'open') return answer;
-  const said = await hear(at).catch(() => '');
-  if (said !== '' && said === challenge) return answer;
+  const received = await readGreeting(at).catch(() => '');
+  if (received !== '' && received === challenge) return answer;
   return { ...answer, kind: 'closed', reason: 'another program answers there' };
 }
 
-async function hear(at: { readonly host: string; readonly port: number }): Promise<string> {
+async function readGreeting(at: { readonly host: string; readonly port: number }): Promise<string> {
   const socket = connect({ ...at, signal: AbortSignal.timeout(dialTimeoutMs) });
-  let said = '';
+  let received = '';
   for await (const chunk of socket) {
-    said += chunk;
-    if (said.length > greetingLengthMax) break;
+    received += chunk;
+    if (received.length > greetingLengthMax) break;
   }
-  return said;
+  return received;
 }

@@ -45,7 +45,7 @@ export function readCapacity(dataDirectory: string): HostCapacity {
   };
 }
 
-/** What this machine offers a node. Leaves nothing behind. Never rejects. */
+/** Measures this machine for a node, and leaves no files behind. Never rejects. */
 export async function readHostFacts(
   config: NodeConfig,
   { clock, isRunning }: { readonly clock: Clock; readonly isRunning: boolean },

@@ -11,9 +11,9 @@ const head = '# Every field: docs/reference/configuration.md\n';
 
 /** Throws CONFIG_INVALID if this host already has a node's files, which are never overwritten. */
 export function checkNoHostFiles(configFile: string): void {
-  const folder = dirname(configFile);
-  const names = [configFile, ...Object.values(accountFiles).map((name) => join(folder, name))];
-  const data = join(folder, dataFolder);
+  const directory = dirname(configFile);
+  const names = [configFile, ...Object.values(accountFiles).map((name) => join(directory, name))];
+  const data = join(directory, dataFolder);
   const found = [...names.filter(existsSync), ...(isClaimed(data) ? [data] : [])];
   if (found.length === 0) return;
   const message = `this host has a node already, and nothing was changed: ${found.join(', ')}. Start it with \`binraft node\`, or choose another path with --config`;
@@ -21,21 +21,21 @@ export function checkNoHostFiles(configFile: string): void {
 }
 
 /**
- * Writes `node.yaml` and the files beside it for their owner alone: all or none, and `node.yaml` as
- * the last. Root writes them for whoever the folder belongs to.
+ * Writes `node.yaml` and its secret files with mode 600: all or none, and `node.yaml` last. If root
+ * runs this, the files get the owner of the directory.
  */
 export function writeHostFiles(
   configFile: string,
   settings: HostSettings,
   files: ReadonlyMap<string, Buffer>,
 ): void {
-  const folder = dirname(configFile);
+  const directory = dirname(configFile);
   const written: string[] = [];
   try {
-    makeFolder(folder);
-    const owner = statSync(folder);
+    makeFolder(directory);
+    const owner = statSync(directory);
     const all = [
-      ...[...files].map(([name, content]) => [join(folder, name), content] as const),
+      ...[...files].map(([name, content]) => [join(directory, name), content] as const),
       [configFile, `${head}${stringify(settings)}`] as const,
     ];
     for (const [path, content] of all) {
@@ -46,6 +46,6 @@ export function writeHostFiles(
   } catch (cause) {
     for (const path of written) rmSync(path, { force: true });
     const reason = codeOf(cause) === 'ENOSPC' ? 'DISK_FULL' : 'DATA_NOT_WRITABLE';
-    throw new FatalError(reason, `cannot write to ${folder}: ${messageOf(cause)}`, { cause });
+    throw new FatalError(reason, `cannot write to ${directory}: ${messageOf(cause)}`, { cause });
   }
 }

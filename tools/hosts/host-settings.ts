@@ -90,8 +90,8 @@ export function resizedSettings(
 }
 
 /** The name that the password file of an entry of `accounts.others` gets on a joining host. */
-export function otherAccountFile(place: number): string {
-  return `account-${place + 1}.password`;
+export function otherAccountFile(index: number): string {
+  return `account-${index + 1}.password`;
 }
 
 export function isAccountFile(name: string): boolean {
@@ -99,8 +99,8 @@ export function isAccountFile(name: string): boolean {
 }
 
 /**
- * What a host that joins takes over of the settings of another one: all that must be equal, and
- * what somebody has added there. Not its zone and priority, or what names its files. Pure.
+ * Derives a joining host's settings from the inviting host's. It keeps all that must be equal, and
+ * the operator's additions, but not the zone, the priority or file paths. Pure.
  */
 export function joinedSettings(
   there: HostSettings,
@@ -116,9 +116,9 @@ export function joinedSettings(
     return [[role, { ...recordOf(account), passwordFile }] as const];
   });
   const named = recordOf(there['accounts'])['others'];
-  const others = (Array.isArray(named) ? named : []).map((account, place) => ({
+  const others = (Array.isArray(named) ? named : []).map((account, index) => ({
     ...recordOf(account),
-    passwordFile: otherAccountFile(place),
+    passwordFile: otherAccountFile(index),
   }));
   return {
     ...shared,
@@ -135,8 +135,8 @@ export function joinedSettings(
 }
 
 /**
- * What guests are told once the members are no longer those of this host's file: who the members
- * are now. Such a guest begins no cluster. Pure.
+ * The settings for invited hosts once the membership differs from this host's file: they list the
+ * current members. A node with these settings never bootstraps a cluster. Pure.
  */
 export function laterSettings(
   input: HostSettings,
@@ -162,9 +162,9 @@ export function isOwnAddress(address: string, own: readonly string[]): boolean {
 }
 
 /**
- * Where a node listens that others know by `host`: there alone if this machine has that address. A
- * name may lead elsewhere tomorrow, or to loopback on its own machine, and an address of others may
- * be translated: then everywhere. Pure.
+ * Returns the listen address for a node that others reach as `host`: that address if this machine
+ * has it, and otherwise all interfaces. A name may resolve differently later, or to loopback on its
+ * own machine, and a foreign address may be translated by NAT. Pure.
  */
 export function listenHostOf(
   host: string,

@@ -37,8 +37,9 @@ interface NewCluster {
 }
 
 /**
- * `binraft init`: makes the files of a new cluster's first host, and invites the others. FatalError
- * CONFIG_INVALID for wrong hosts and where files are, HOST_UNFIT when no node could run here.
+ * `binraft init`: writes the files of a new cluster's first host, and invites the others. Rejects
+ * with CONFIG_INVALID for invalid hosts or existing files, and with HOST_UNFIT if a node could not
+ * run here.
  */
 export async function runInit(
   options: NewCluster & { readonly configFile: string },
@@ -68,8 +69,8 @@ export async function runInit(
 }
 
 /**
- * `binraft init --into`: writes the files of all hosts at once, each into a folder of its own, for
- * a provisioning tool to distribute. No host is checked, and only `memoryMiB` tells their size.
+ * `binraft init --into`: writes the files of all hosts at once, each into its own directory, for a
+ * provisioning tool to distribute. No host is checked, and only `memoryMiB` gives their size.
  */
 export function runInitInto(
   { folder, hosts, hasWitness = false, memoryMiB }: NewCluster & { readonly folder: string },
@@ -147,13 +148,15 @@ export function hostUnfitError(): OperationalError {
 async function ownListenHost(hosts: readonly string[]): Promise<string> {
   const own = allOwnAddresses();
   const resolved = await Promise.all(hosts.map(resolveHost));
-  const places = resolved.map((one) => ('fault' in one ? [] : one.addresses));
-  const isHere = places.map((addresses) => addresses.some((address) => isOwnAddress(address, own)));
+  const addressLists = resolved.map((one) => ('fault' in one ? [] : one.addresses));
+  const isHere = addressLists.map((addresses) =>
+    addresses.some((address) => isOwnAddress(address, own)),
+  );
   const [first = '', ...others] = hosts;
   if (isHere[0] !== true && isHere.includes(true)) {
     const here = others[isHere.indexOf(true) - 1];
     const message = `the first address must be the address of this host, but this host is ${here}, not ${first}`;
     throw new FatalError('CONFIG_INVALID', message);
   }
-  return listenHostOf(first, places[0] ?? [], own);
+  return listenHostOf(first, addressLists[0] ?? [], own);
 }

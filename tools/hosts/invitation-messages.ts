@@ -3,13 +3,13 @@ import { z } from 'zod';
 import { isAccountFile } from './host-settings.ts';
 import { nodeSizesSchema } from './sizing.ts';
 
-// What two hosts say to each other while one joins, as JSON lines over TLS:
+// The messages between two hosts while one joins, as JSON lines over TLS:
 //
 //   the host that joins                     the host that invites
 //   { key }                          ──▶
 //                                    ◀──    its settings, without any secret, and a challenge
 //   { node, greeting }               ──▶
-//                                           dials that member, and must hear the challenge
+//                                           dials that member, and must read the challenge
 //                                    ◀──    { ports, files }
 //   { written }                      ──▶
 
@@ -21,7 +21,7 @@ const portAnswer = z.object({
 });
 
 export const helloMessage = z.object({ key: z.string() });
-/** `greeting` repeats the challenge, which the joining host now says at each port of `node`. */
+/** `greeting` repeats the challenge, which the joining host now serves at each port of `node`. */
 export const claimMessage = z.object({ node: z.string(), greeting: z.string() });
 export const writtenMessage = z.object({ written: z.literal(true) });
 
@@ -31,12 +31,12 @@ export const settingsMessage = z.object({
   programVersion: z.string(),
   mysqlVersion: z.string().nullable(),
   clockMs: z.number(),
-  /** Absent from version 0.1.0b, where the joining host chose the greeting. */
+  /** Version 0.1.0b does not send it, and lets the joining host choose the greeting. */
   challenge: z.string().optional(),
-  /** What `init` would choose on the inviting host. Absent up to version 0.2.0. */
+  /** The sizes that `init` would choose on the inviting host. Version 0.2.0 does not send them. */
   sizes: nodeSizesSchema.optional(),
 });
-/** `files`: name and content, as base64, and no other names; null when a port did not greet. */
+/** `files` maps the allowed file names to base64 content. It is null if a port did not greet. */
 export const filesMessage = z.object({
   ports: z.array(portAnswer),
   files: z.record(z.string().refine(isAccountFile), z.string()).nullable(),
@@ -45,7 +45,7 @@ export type FilesMessage = z.infer<typeof filesMessage>;
 
 const lineLengthMax = 1024 * 1024;
 
-/** Messages on a connection, one after the other. */
+/** Sends and receives JSON lines on a connection. */
 export class MessageLine {
   readonly #socket: Socket;
   readonly #chunks: AsyncIterator<Buffer>;
@@ -66,12 +66,12 @@ export class MessageLine {
     this.#socket.write(`${JSON.stringify(message)}\n`);
   }
 
-  /** Rejects when the other side refuses, hangs up, or says anything else. */
+  /** Rejects if the other side refuses, closes the connection, or sends another message. */
   async receive<Message>(schema: z.ZodType<Message>): Promise<Message> {
-    const said: unknown = JSON.parse(await this.#line());
-    const refused = refusal.safeParse(said);
+    const received: unknown = JSON.parse(await this.#line());
+    const refused = refusal.safeParse(received);
     if (refused.success) throw new RefusedError(refused.data.refused);
-    return schema.parse(said);
+    return schema.parse(received);
   }
 
   async #line(): Promise<string> {

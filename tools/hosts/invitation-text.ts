@@ -3,16 +3,16 @@ import { OperationalError } from '../../base/errors.ts';
 
 /** The content of a join token. */
 export interface InvitationText {
-  /** Where the host that invites waits. */
+  /** The address at which the inviting host listens. */
   readonly host: string;
   readonly port: number;
-  /** Whoever shows it is invited. */
+  /** The secret that a joining host must present. */
   readonly key: Buffer;
   /** Fingerprint of the inviting host's certificate, checked before the key is sent. */
   readonly fingerprint: Buffer;
 }
 
-/** 128 bits each: nobody guesses one, or makes a certificate that fits. */
+/** The key and the fingerprint have 128 bits each, too many to guess or to forge. */
 export const keyBytes = 16;
 const format = 1;
 const hostAt = 3 + 2 * keyBytes;

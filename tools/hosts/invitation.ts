@@ -21,7 +21,7 @@ import {
 } from './invitation-messages.ts';
 import { keyBytes, writeInvitation } from './invitation-text.ts';
 
-/** What a host hands on to others, and to whom. */
+/** The hosts that are invited ("guests"), and the settings and secrets that they get. */
 export interface InvitationOptions {
   /** The members that may join, each once. */
   readonly guests: readonly MemberConfig[];
@@ -42,8 +42,8 @@ const keyTimeoutMs = scaledDeadline(10_000);
 const messageTimeoutMs = scaledDeadline(120_000);
 
 /**
- * Waits for hosts that show the key of one join token. The key and the certificate live in this
- * process alone: when it ends, the token is invalid.
+ * Waits for hosts that present the key of one join token. The key and the certificate exist only in
+ * this process, so the token is invalid once it ends.
  */
 export class Invitation implements AsyncDisposable {
   readonly #options: InvitationOptions;
@@ -110,7 +110,7 @@ export class Invitation implements AsyncDisposable {
   async #admit(line: MessageLine, address: string): Promise<void> {
     const { guests, welcome, files, onSecretsSent, onJoined } = this.#options;
     line.waitFor(messageTimeoutMs);
-    // A guest that chose the challenge could choose what the member's ports say anyway.
+    // If the guest chose the challenge, it could choose a text that the member's ports send anyway.
     const challenge = randomUUID();
     line.send({ ...welcome(), challenge });
 

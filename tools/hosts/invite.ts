@@ -84,7 +84,7 @@ export async function runInvite(
       onRefused: (address, reason) => terminal.line(`refused ${address}: ${reason}`),
     },
   );
-  // A node that runs has these ports itself, and answers there.
+  // If this host's node runs, it holds these ports and answers there itself.
   await using _greeter = await PortGreeter.open({ host: listen, ports: peerPorts(self) }, '').catch(
     () => null,
   );
@@ -109,7 +109,7 @@ interface Newcomer {
   readonly isWitness: boolean;
 }
 
-/** Who is invited, and what they are told. FatalError CONFIG_INVALID. */
+/** Chooses the invited members and their settings. Throws the FatalError CONFIG_INVALID. */
 function planInvitation(
   configFile: string,
   names: readonly string[],
@@ -212,7 +212,7 @@ function filesOf({ accounts }: NodeConfig): ReadonlyMap<string, Buffer> {
     [accountFiles.app, app?.passwordFile],
     [accountFiles.administrator, administrator?.passwordFile],
     [accountFiles.binlog, binlog?.passwordFile],
-    ...others.map(({ passwordFile }, place) => [otherAccountFile(place), passwordFile] as const),
+    ...others.map(({ passwordFile }, index) => [otherAccountFile(index), passwordFile] as const),
   ] as const;
   return new Map(
     paths.flatMap(([name, path]) => (path === undefined ? [] : [[name, readFileSync(path)]])),

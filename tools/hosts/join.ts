@@ -79,7 +79,7 @@ export async function runJoin(
     const answer = isFailed(findings) ? null : await claim(line, config, welcome);
     if (answer !== null) {
       const seen = { ...welcome, ...answer, clockAheadMs };
-      findings.push(...(await judgeInviter(memberOf(config, welcome.self), seen, config)));
+      findings.push(...(await checkInviter(memberOf(config, welcome.self), seen, config)));
     }
     terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
     const files = answer?.files ?? null;
@@ -206,7 +206,7 @@ async function claim(
   return await line.receive(filesMessage);
 }
 
-async function judgeInviter(
+async function checkInviter(
   inviter: MemberConfig,
   seen: Welcome & FilesMessage & { readonly clockAheadMs: number },
   config: NodeConfig,
@@ -218,8 +218,8 @@ async function judgeInviter(
     there: await dialPeer(inviter),
     said: { ...seen, here: seen.ports },
   };
-  const words = { programVersion: packageVersion, mysqlVersion: own?.version ?? null };
-  return judgeMember(facts, { ...words, isRunning: true });
+  const versions = { programVersion: packageVersion, mysqlVersion: own?.version ?? null };
+  return judgeMember(facts, { ...versions, isRunning: true });
 }
 
 function memberOf({ members }: NodeConfig, wanted: string): MemberConfig {

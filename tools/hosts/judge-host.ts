@@ -27,9 +27,9 @@ export type MySqlFact =
 export interface DiskFact {
   readonly folder: string;
   readonly freeBytes: number;
-  /** What statfs(2) calls the type. */
+  /** The file system type of statfs(2). */
   readonly type: number;
-  /** How long each write took to be on the disk, or why none could be made. */
+  /** The duration of each synced write, or the reason why writing failed. */
   readonly syncsMs: readonly number[] | string;
 }
 
@@ -38,7 +38,7 @@ export type PortsFact =
   | { readonly kind: 'free' | 'used-by-node' }
   | { readonly kind: 'fault'; readonly reason: string };
 
-/** What the node is going to need, by its settings. */
+/** The resources that the node needs according to its settings. */
 export interface HostNeeds extends NodeSizes {
   /** False for a witness. */
   readonly hasServer: boolean;
@@ -80,17 +80,17 @@ const sizeChecks = [
   },
 ] as const;
 
-/** Pure. */
+/** Compares a host's measurements with the needs of its node. Pure. */
 export function judgeHost(facts: HostFacts, needs: HostNeeds): readonly Finding[] {
   return [
     ok('program', `binraft ${facts.programVersion}, Node ${facts.nodeVersion.replace('v', '')}`),
-    judgeMySql(facts.mysql),
-    judgeMemory(facts.memoryBytes, needs),
-    ...(needs.hasServer ? judgeSizes(facts, needs) : []),
-    judgeFiles(facts.openFilesMax, needs),
-    judgeSpace(facts.disk, needs),
-    judgeSyncs(facts.disk.syncsMs, needs),
-    judgePorts(facts.ports),
+    checkMySql(facts.mysql),
+    checkMemory(facts.memoryBytes, needs),
+    ...(needs.hasServer ? checkSizes(facts, needs) : []),
+    checkOpenFiles(facts.openFilesMax, needs),
+    checkSpace(facts.disk, needs),
+    checkSyncs(facts.disk.syncsMs, needs),
+    checkPorts(facts.ports),
   ];
 }
 
@@ -98,7 +98,7 @@ export function ok(check: string, found: string): Finding {
   return { check, verdict: 'ok', found, advice: '' };
 }
 
-function judgeMySql(mysql: MySqlFact): Finding {
+function checkMySql(mysql: MySqlFact): Finding {
   const check = 'MySQL';
   switch (mysql.kind) {
     case 'found':
@@ -110,7 +110,7 @@ function judgeMySql(mysql: MySqlFact): Finding {
   }
 }
 
-function judgeMemory(bytes: number, { bufferPoolMiB }: HostNeeds): Finding {
+function checkMemory(bytes: number, { bufferPoolMiB }: HostNeeds): Finding {
   const check = 'memory';
   const neededMiB = bufferPoolMiB + baseMemoryMiB;
   const found = sizeText(bytes);
@@ -120,7 +120,7 @@ function judgeMemory(bytes: number, { bufferPoolMiB }: HostNeeds): Finding {
 }
 
 /** A size is too small if it is less than half of what `binraft init` would choose. */
-function judgeSizes(capacity: HostCapacity, sizes: NodeSizes): readonly Finding[] {
+function checkSizes(capacity: HostCapacity, sizes: NodeSizes): readonly Finding[] {
   const advised = {
     ...sizesFor(capacity),
     redoLogMiB: redoLogFor(sizes.bufferPoolMiB, capacity.diskBytes),
@@ -134,7 +134,7 @@ function judgeSizes(capacity: HostCapacity, sizes: NodeSizes): readonly Finding[
   });
 }
 
-function judgeFiles(openFilesMax: number | null, { sessionsMax }: HostNeeds): Finding {
+function checkOpenFiles(openFilesMax: number | null, { sessionsMax }: HostNeeds): Finding {
   const check = 'open files';
   if (openFilesMax === null) return ok(check, 'unlimited');
   const needed = openFilesFor(sessionsMax);
@@ -144,16 +144,16 @@ function judgeFiles(openFilesMax: number | null, { sessionsMax }: HostNeeds): Fi
   return { check, verdict: 'warning', found, advice };
 }
 
-function judgeSpace({ folder, freeBytes, type }: DiskFact, { freeBytesMin }: HostNeeds): Finding {
+function checkSpace({ folder, freeBytes, type }: DiskFact, { freeBytesMin }: HostNeeds): Finding {
   const check = 'disk space';
   const found = `${sizeText(freeBytes)} free in ${folder}`;
   if (freeBytes < freeBytesMin) {
     const advice = `a node does not start with less than ${sizeText(freeBytesMin)}. Free some space`;
     return { check, verdict: 'failed', found, advice };
   }
-  const passing = volatileFileSystems[type];
-  if (passing !== undefined) {
-    const advice = `${folder} ${passing}. Keep the data of a node on a disk or a volume`;
+  const volatility = volatileFileSystems[type];
+  if (volatility !== undefined) {
+    const advice = `${folder} ${volatility}. Keep the data of a node on a disk or a volume`;
     return { check, verdict: 'warning', found, advice };
   }
   if (freeBytes >= freeBytesAdvised) return ok(check, found);
@@ -161,7 +161,7 @@ function judgeSpace({ folder, freeBytes, type }: DiskFact, { freeBytesMin }: Hos
   return { check, verdict: 'warning', found, advice };
 }
 
-function judgeSyncs(syncsMs: readonly number[] | string, { diskTimeoutMs }: HostNeeds): Finding {
+function checkSyncs(syncsMs: readonly number[] | string, { diskTimeoutMs }: HostNeeds): Finding {
   const check = 'disk sync';
   if (typeof syncsMs === 'string') {
     const advice = `${syncsMs}. Give this user write access, or run this command as the user that runs the node`;
@@ -180,7 +180,7 @@ function judgeSyncs(syncsMs: readonly number[] | string, { diskTimeoutMs }: Host
   return { check, verdict: 'warning', found, advice };
 }
 
-function judgePorts(ports: PortsFact): Finding {
+function checkPorts(ports: PortsFact): Finding {
   const check = 'own ports';
   switch (ports.kind) {
     case 'free':

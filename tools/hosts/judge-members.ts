@@ -8,30 +8,32 @@ export type ResolvedHost =
   | { readonly host: string; readonly addresses: readonly string[] }
   | { readonly host: string; readonly fault: string };
 
-/** What was seen of another member. */
+/** The results of probing another member. */
 export interface MemberFacts {
   readonly id: string;
   readonly resolved: ResolvedHost;
-  /** How its ports answer this host. */
+  /** The results of connecting from this host to the member's ports. */
   readonly there: readonly PortAnswer[];
-  /** What the member reports about itself, or why it could not be asked. */
+  /** The member's own report, or why it could not be asked. */
   readonly said: MemberWords | { readonly fault: string };
 }
 
 export interface MemberWords {
   readonly programVersion: string;
-  /** Null: it has no server yet. */
+  /** Null if the member has no server yet. */
   readonly mysqlVersion: string | null;
-  /** How the ports of this host answer it; null: it is of a release that cannot tell. */
+  /**
+   * The results of connecting from the member to this host; null if its version cannot test that.
+   */
   readonly here: readonly PortAnswer[] | null;
-  /** How far its wall clock is ahead of this host's; null as above. */
+  /** How far its wall clock is ahead of this host's; null if its version does not report it. */
   readonly clockAheadMs: number | null;
 }
 
 /** The facts about this host that other members are compared with. */
 export interface OwnWords {
   readonly programVersion: string;
-  /** Null: unknown yet. */
+  /** Null if it is not known yet. */
   readonly mysqlVersion: string | null;
   /** Whether this host's node runs; if not, closed ports are expected. */
   readonly isRunning: boolean;
@@ -49,7 +51,7 @@ export function judgeOwnName(
   if ('fault' in resolved) return unresolved(check, resolved);
   const { addresses } = resolved;
   const found = isIP(host) === 0 ? `${host}, which is ${addresses.join(', ')}` : host;
-  // Many machines know their own name so. It does no harm, unless the node listens by that name.
+  // Many hosts resolve their own name to loopback. That matters only if the node listens by name.
   if (isIP(host) === 0 && host === listenHost && addresses.every(isLoopback)) {
     const advice = `this name resolves to loopback, so no other host can reach the node. Set listen.host to 0.0.0.0, or to an address of this machine`;
     return { check, verdict: 'failed', found, advice };
@@ -60,11 +62,11 @@ export function judgeOwnName(
   return { check, verdict: 'warning', found, advice };
 }
 
-/** Pure. */
+/** Checks the connections to and from a member, its clock and its versions. Pure. */
 export function judgeMember(facts: MemberFacts, own: OwnWords): readonly Finding[] {
   const { id, resolved, there, said } = facts;
   if ('fault' in resolved) return [unresolved(`to ${id}`, resolved)];
-  const outbound = judgeOutbound(id, resolved.host, there);
+  const outbound = checkOutbound(id, resolved.host, there);
   if (there.every(({ kind }) => kind !== 'open')) return [outbound];
   if ('fault' in said) {
     const advice = `its admin port does not answer as a node of this cluster: ${said.fault}. Do both have the same cluster secret?`;
@@ -72,9 +74,9 @@ export function judgeMember(facts: MemberFacts, own: OwnWords): readonly Finding
   }
   return [
     outbound,
-    ...judgeInbound(id, said.here, own),
-    ...judgeClock(id, said.clockAheadMs),
-    judgeVersions(id, said, own),
+    ...checkInbound(id, said.here, own),
+    ...checkClock(id, said.clockAheadMs),
+    checkVersions(id, said, own),
   ];
 }
 
@@ -83,7 +85,7 @@ function unresolved(check: string, resolved: ResolvedHost & { readonly fault: st
   return { check, verdict: 'failed', found: `${resolved.host} is unknown`, advice };
 }
 
-function judgeOutbound(id: string, host: string, there: readonly PortAnswer[]): Finding {
+function checkOutbound(id: string, host: string, there: readonly PortAnswer[]): Finding {
   const check = `to ${id}`;
   const silent = there.filter(({ kind }) => kind === 'silent');
   const closed = there.filter(({ kind }) => kind === 'closed');
@@ -98,7 +100,7 @@ function judgeOutbound(id: string, host: string, there: readonly PortAnswer[]): 
   return { check, verdict: 'failed', found, advice };
 }
 
-function judgeInbound(id: string, here: readonly PortAnswer[] | null, own: OwnWords): Finding[] {
+function checkInbound(id: string, here: readonly PortAnswer[] | null, own: OwnWords): Finding[] {
   const check = `from ${id}`;
   if (here === null) return [];
   const silent = here.filter(({ kind }) => kind === 'silent');
@@ -120,7 +122,7 @@ function firewalled(check: string, silent: readonly PortAnswer[], way: string): 
   return { check, verdict: 'failed', found, advice };
 }
 
-function judgeClock(id: string, aheadMs: number | null): Finding[] {
+function checkClock(id: string, aheadMs: number | null): Finding[] {
   if (aheadMs === null) return [];
   const check = `clock of ${id}`;
   const seconds = Math.abs(aheadMs / 1000);
@@ -131,7 +133,7 @@ function judgeClock(id: string, aheadMs: number | null): Finding[] {
   return [{ check, verdict: 'warning', found, advice }];
 }
 
-function judgeVersions(id: string, said: MemberWords, own: OwnWords): Finding {
+function checkVersions(id: string, said: MemberWords, own: OwnWords): Finding {
   const check = `version of ${id}`;
   const found = `binraft ${said.programVersion}, MySQL ${said.mysqlVersion ?? 'not yet'}`;
   // A witness reports an empty MySQL version.

@@ -24,7 +24,7 @@ export async function resolveHost(host: string): Promise<ResolvedHost> {
   }
 }
 
-/** What the node of this host says; null when it does not run. Never rejects. */
+/** Returns the status of this host's node; null if it does not run. Never rejects. */
 export async function askOwnNode(
   config: NodeConfig,
   access: PeerAccess,
@@ -43,11 +43,11 @@ export async function readMemberFacts(
   const resolved = await resolveHost(host);
   const there = 'fault' in resolved ? [] : await dialPeer(member);
   const isThere = there.some(({ kind }) => kind === 'open');
-  const said = isThere ? await hear(member, options) : { fault: 'it was not asked' };
+  const said = isThere ? await readReport(member, options) : { fault: 'it was not asked' };
   return { id, resolved, there, said };
 }
 
-async function hear(
+async function readReport(
   member: MemberConfig,
   options: { readonly self: string; readonly access: PeerAccess; readonly clock: Clock },
 ): Promise<MemberWords | { readonly fault: string }> {

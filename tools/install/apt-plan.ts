@@ -8,7 +8,7 @@ export interface PlannedPackage {
   readonly digest: string;
 }
 
-/** Folders of an apt that shares nothing with the machine's own. */
+/** The directories of a private apt, which shares nothing with the machine's own. */
 export interface AptFolders {
   readonly state: string;
   readonly cache: string;
@@ -30,10 +30,9 @@ export function aptFolders(work: string): AptFolders {
 }
 
 /**
- * An `apt.conf` for `APT_CONFIG`. The machine's own configuration files are not read, because their
- * hooks act on the machine; of its settings only how to reach the network is carried over.
- * Signatures stay demanded: nothing here says otherwise. With `sourcesPath` null the machine's own
- * sources are used.
+ * Returns an `apt.conf` for `APT_CONFIG`. The machine's own configuration is not read, because its
+ * hooks act on the machine; only its network settings are copied. Signatures remain required. If
+ * `sourcesPath` is null, the machine's own sources are used.
  */
 export function aptConfiguration(options: {
   readonly work: string;
@@ -41,13 +40,13 @@ export function aptConfiguration(options: {
   readonly sourcesPath: string | null;
   readonly acquireLines: readonly string[];
 }): string {
-  const folders = aptFolders(options.work);
+  const directories = aptFolders(options.work);
   const nothing = '/dev/null';
   const settings: readonly (readonly [string, string])[] = [
-    ['Dir::State', folders.state],
-    // An empty status: apt believes that nothing is installed and brings every library along.
-    ['Dir::State::status', join(folders.state, 'status')],
-    ['Dir::Cache', folders.cache],
+    ['Dir::State', directories.state],
+    // With an empty status file, apt assumes that nothing is installed, and fetches every library.
+    ['Dir::State::status', join(directories.state, 'status')],
+    ['Dir::Cache', directories.cache],
     ['Dir::Etc::main', nothing],
     ['Dir::Etc::parts', nothing],
     ['Dir::Etc::preferences', nothing],
@@ -61,21 +60,18 @@ export function aptConfiguration(options: {
     ['APT::Architecture', options.architecture],
     ['APT::Install-Recommends', 'false'],
     ['APT::Install-Suggests', 'false'],
-    // The download user of a root apt cannot enter a private cache folder.
+    // Under root, apt's download user could not enter the private cache directory.
     ['APT::Sandbox::User', 'root'],
     ['Acquire::Languages', 'none'],
     ['Acquire::Retries', '3'],
-    // Only which digest --print-uris names; apt verifies all that the signed index holds.
+    // This only selects the digest that --print-uris prints. apt verifies all in the signed index.
     ['Acquire::ForceHash', 'SHA256'],
   ];
   const lines = settings.map(([name, value]) => `${name} "${value}";`);
   return `${[...lines, ...options.acquireLines].join('\n')}\n`;
 }
 
-/**
- * How this machine reaches the network, out of `apt-config dump`: proxies, certificates, time
- * checks; no extra indexes.
- */
+/** Extracts the network settings from `apt-config dump`: proxies, certificates and time checks. */
 export function networkSettings(dump: string): readonly string[] {
   const left = /^Acquire::(?:IndexTargets|Languages|Changelogs|Retries|cdrom|CompressionTypes)\b/;
   return dump
@@ -104,7 +100,7 @@ export function mirrorsOf(targets: string, codename: string): readonly string[] 
     .map((line) => line.trim().split(' '))
     .filter(([, release]) => release === codename)
     .map(([uri = '']) => uri)
-    // A snapshot of the past may hold no MySQL, or one whose archive has moved on.
+    // A snapshot mirror may have no MySQL, or only an outdated one.
     .filter((uri) => /^https?:\/\//.test(uri) && !uri.includes('snapshot'));
   return [...new Set(mirrors)];
 }

@@ -19,7 +19,7 @@ import {
 } from './package-fetch.ts';
 
 export type { FetchProgress };
-/** Trees are kept below the cache folder, in `mysql/`. */
+/** The unpacked packages are kept in `mysql/` below the cache directory. */
 export type FetchOptions = PackageFetchOptions;
 
 /** Ubuntu carries the version in the name, up to 24.04. */
@@ -29,10 +29,10 @@ const packageNames: Readonly<Record<'debian' | 'ubuntu', readonly (readonly stri
 };
 
 /**
- * Fetches MySQL's server and client from the distribution's signed packages into a folder of its
- * own, touching nothing outside `cacheDirectory`, as whatever user this is. A half fetch is never
- * used: the tree is checked by running it, then moved into place by one rename. Rejects with
- * MYSQL_FETCH_FAILED, or FatalError DISK_FULL.
+ * Fetches MySQL's server and client from the distribution's signed packages. It needs no root, and
+ * writes only below `cacheDirectory`. An incomplete download is never used: the tree is tested by
+ * running it, and then moved into place by one rename. Rejects with MYSQL_FETCH_FAILED, or the
+ * FatalError DISK_FULL.
  */
 export async function fetchMySql(options: FetchOptions): Promise<MySqlInstallation> {
   const { machine, cacheDirectory } = options;
@@ -47,10 +47,7 @@ export async function fetchMySql(options: FetchOptions): Promise<MySqlInstallati
   });
 }
 
-/**
- * Runs what was fetched: a tree that cannot say its version here would fail later, with less to go
- * on.
- */
+/** Runs the fetched mysqld and returns its version. A later failure would be harder to diagnose. */
 async function verify(packages: PackageFetch, architecture: string): Promise<string> {
   const candidate = installationOfTree({ root: packages.tree, architecture, version: '' });
   if (candidate === null) {
@@ -80,14 +77,17 @@ async function moveIntoPlace(
   const { tree, version } = fetched;
   const packages = fetched.plan.map(({ digest, fileName }) => `${digest} ${fileName}`);
   await writeManifest(tree, { version, architecture: machine.architecture, packages });
-  const place = join(
+  const destination = join(
     treesFolder(cacheDirectory),
     `${machine.family}-${machine.architecture}-${version}`,
   );
-  // What is there has no valid manifest, or it would have been used instead of fetching.
-  await rm(place, { recursive: true, force: true });
-  await rename(tree, place);
+  // An existing tree here is unusable, or it would have been chosen instead of fetching.
+  await rm(destination, { recursive: true, force: true });
+  await rename(tree, destination);
   const installation = await newestFetchedTree(cacheDirectory, machine.architecture);
   if (installation !== null) return installation;
-  throw new MySqlServerError('MYSQL_FETCH_FAILED', `the tree moved to ${place} is not complete`);
+  throw new MySqlServerError(
+    'MYSQL_FETCH_FAILED',
+    `the tree moved to ${destination} is not complete`,
+  );
 }

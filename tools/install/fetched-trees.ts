@@ -9,7 +9,9 @@ import {
 import { runProgram } from '../../mysql-bridge/replication/server/run-program.ts';
 import { installationOfTree } from './mysql-tree.ts';
 
-/** Written into a tree as the last thing before it is moved into place. */
+/**
+ * Describes a tree of unpacked packages. It is written last, before the tree is moved into place.
+ */
 export interface TreeManifest {
   readonly version: string;
   readonly architecture: string;
@@ -20,7 +22,7 @@ export interface TreeManifest {
 const askTimeoutMs = scaledDeadline(20_000);
 const manifestName = 'binraft-tree.json';
 
-/** The folder below a cache folder that holds fetched trees, each in one folder of its own. */
+/** The directory in the cache that has one subdirectory for each fetched tree. */
 export function treesFolder(cacheDirectory: string): string {
   return join(cacheDirectory, 'mysql');
 }
@@ -36,9 +38,11 @@ export async function newestFetchedTree(
   cacheDirectory: string,
   architecture: string,
 ): Promise<MySqlInstallation | null> {
-  const folder = treesFolder(cacheDirectory);
-  const names = await readdir(folder).catch(() => []);
-  const found = await Promise.all(names.map((name) => readTree(join(folder, name), architecture)));
+  const directory = treesFolder(cacheDirectory);
+  const names = await readdir(directory).catch(() => []);
+  const found = await Promise.all(
+    names.map((name) => readTree(join(directory, name), architecture)),
+  );
   const newestFirst = found
     .flatMap((installation) => {
       const version = installation === null ? null : parseVersion(installation.version);

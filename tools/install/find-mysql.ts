@@ -25,7 +25,7 @@ import { newestFetchedTree } from './fetched-trees.ts';
 import { fetchableArchitectures } from './mysql-tree.ts';
 
 export interface FindMySqlOptions {
-  /** What the user named with `--mysqld` or `BINRAFT_MYSQLD`; null: look for one. */
+  /** The path from `--mysqld` or `BINRAFT_MYSQLD`; null to search for a server. */
   readonly mysqld: string | null;
   /** The PATH of this process. */
   readonly searchPath: string;
@@ -37,11 +37,8 @@ export interface FindMySqlOptions {
   readonly signal?: AbortSignal;
 }
 
-/**
- * Folders that are searched besides PATH: servers are often installed where ordinary users do not
- * look.
- */
-const usualFolders = ['/usr/sbin', '/usr/libexec', '/usr/local/mysql/bin', '/usr/local/sbin'];
+/** These are searched too, because servers are often installed outside an ordinary user's PATH. */
+const usualDirectories = ['/usr/sbin', '/usr/libexec', '/usr/local/mysql/bin', '/usr/local/sbin'];
 const askTimeoutMs = scaledDeadline(20_000);
 const mariaDbReason =
   'MariaDB lets a commit through when the session that waits for it is killed, and a table change of it ' +
@@ -68,7 +65,7 @@ export async function findMySql(options: FindMySqlOptions): Promise<MySqlInstall
   return present ?? (await fetchOrExplain(options, await readHostSystem()));
 }
 
-/** As `findMySql`, and changes nothing: null when a start would fetch one. */
+/** Like `findMySql`, but changes nothing. Returns null if a start would fetch a server. */
 export async function presentMySql(options: FindMySqlOptions): Promise<MySqlInstallation | null> {
   if (options.mysqld !== null) return await namedMySql(options.mysqld, options);
   const installed = await installedMySql(options);
@@ -105,7 +102,7 @@ async function namedMySql(path: string, options: FindMySqlOptions): Promise<MySq
 }
 
 async function installedMySql(options: FindMySqlOptions): Promise<MySqlInstallation | null> {
-  const searchPath = [options.searchPath, ...usualFolders].join(':');
+  const searchPath = [options.searchPath, ...usualDirectories].join(':');
   for (const path of await programsOnPath('mysqld', searchPath)) {
     const answer = await askProgram([path]);
     const confinement = answer.kind === 'suitable' ? await confinementOf(path) : null;
@@ -123,7 +120,7 @@ type ProgramAnswer =
   | { readonly kind: 'unsuitable'; readonly reason: string }
   | { readonly kind: 'unusable'; readonly reason: string };
 
-/** Asks a program what it is. */
+/** Identifies a server by its `--version`. */
 async function askProgram(command: readonly string[]): Promise<ProgramAnswer> {
   const result = await runProgram([...command, '--version'], { timeoutMs: askTimeoutMs });
   if (result.status !== 0) return { kind: 'unusable', reason: failureOf(result) };
@@ -148,8 +145,8 @@ async function askProgram(command: readonly string[]): Promise<ProgramAnswer> {
 }
 
 /**
- * Why the operating system would keep this program out of our folders, or null. Ubuntu's AppArmor
- * profile names the program by path and lets it write to /var/lib/mysql alone.
+ * Returns why the operating system would keep this program out of our directories, or null.
+ * Ubuntu's AppArmor profile matches it by path, and lets it write only to /var/lib/mysql.
  */
 async function confinementOf(path: string): Promise<string | null> {
   const profile = '/etc/apparmor.d/usr.sbin.mysqld';

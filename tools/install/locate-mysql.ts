@@ -11,18 +11,16 @@ import {
   presentMySql,
 } from './find-mysql.ts';
 
-/**
- * Finds or fetches a MySQL server, drawing a bar while it fetches; `mysqld` empty looks for one.
- */
+/** Finds a MySQL server, or fetches one with a progress bar. An empty `mysqld` searches for one. */
 export function locateMySql(
   mysqld: string,
-  tell: { readonly logger: Logger; readonly terminal: Terminal | null },
+  output: { readonly logger: Logger; readonly terminal: Terminal | null },
 ): Promise<MySqlInstallation> {
   return findMySql({
-    ...placesToLook(mysqld),
-    logger: tell.logger,
+    ...searchOptions(mysqld),
+    logger: output.logger,
     onProgress: ({ phase, done, total }) => {
-      tell.terminal?.progress(
+      output.terminal?.progress(
         `MySQL: ${phase}`.padEnd(18),
         total === null || total === 0 ? 0 : done / total,
       );
@@ -32,10 +30,10 @@ export function locateMySql(
 
 /** The server that a start would run; null when it would fetch one. Fetches nothing. */
 export function lookForMySql(mysqld: string): Promise<MySqlInstallation | null> {
-  return presentMySql({ ...placesToLook(mysqld), logger: silentLogger });
+  return presentMySql({ ...searchOptions(mysqld), logger: silentLogger });
 }
 
-function placesToLook(mysqld: string): Omit<FindMySqlOptions, 'logger'> {
+function searchOptions(mysqld: string): Omit<FindMySqlOptions, 'logger'> {
   return {
     mysqld: mysqld === '' ? null : mysqld,
     searchPath: environment.searchPath,
@@ -47,7 +45,7 @@ function placesToLook(mysqld: string): Omit<FindMySqlOptions, 'logger'> {
   };
 }
 
-/** Shows warnings to a person, one line each; the rest is for log files. */
+/** A logger that prints each warning as one line, and drops all other events. */
 export function terminalLogger(terminal: Terminal): Logger {
   const logger: Logger = {
     ...silentLogger,

@@ -4,13 +4,12 @@ import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 
 const pollMs = 250;
-/** A lock older than this was left by a process whose id was given to another since. */
+/** An older lock counts as abandoned, because another process may have reused its holder's id. */
 const lockAgeMsMax = 30 * 60 * 1000;
 
 /**
- * Runs `work` while no other process of this machine runs it under the same lock file. The lock
- * saves doing the same download twice, no more: correctness rests on the atomic rename of what is
- * fetched, so a lock whose holder died is simply taken over.
+ * Runs `work` under a lock file. The lock only avoids duplicate downloads. Correctness depends on
+ * the atomic rename of the result, so a lock whose holder has died is simply taken over.
  */
 export async function withLockFile<Result>(
   options: { readonly path: string; readonly clock: Clock; readonly signal?: AbortSignal },
@@ -28,9 +27,7 @@ export async function withLockFile<Result>(
   }
 }
 
-/**
- * A hard link appears with its content or not at all: nobody ever sees a lock without its holder.
- */
+/** A hard link is created atomically with its content, so a lock always names its holder. */
 async function tryLock(path: string): Promise<boolean> {
   const draft = `${path}.${randomUUID()}`;
   await writeFile(draft, `${process.pid}\n`);

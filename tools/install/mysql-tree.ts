@@ -12,9 +12,9 @@ const loaders: Readonly<Record<string, readonly string[]>> = {
 export const fetchableArchitectures: readonly string[] = Object.keys(loaders);
 
 /**
- * How to run a tree of unpacked packages in place: through its own loader and its own libraries, so
- * that nothing of the machine's C library is needed, and with every folder that its programs have
- * compiled in given as an option. Null when the tree is not complete.
+ * Returns the commands that run a tree of unpacked packages in place; null if it is incomplete.
+ * They use the tree's own loader and libraries instead of the machine's C library, and override
+ * each compiled-in directory with an option.
  */
 export function installationOfTree(options: {
   readonly root: string;
@@ -45,24 +45,24 @@ export function installationOfTree(options: {
 }
 
 /**
- * What stands in front of a program of such a tree; null without a loader. `privateFolders` are
- * those in which a package keeps libraries for itself, below the root.
+ * Returns the command prefix that runs a program of such a tree; null without a loader.
+ * `privateDirectories` are the packages' own library directories, relative to the root.
  */
 export function treeLauncher(
   root: string,
   architecture: string,
-  privateFolders: readonly string[] = [],
+  privateDirectories: readonly string[] = [],
 ): readonly string[] | null {
   const loader = (loaders[architecture] ?? [])
     .flatMap((path) => [join(root, 'usr', path), join(root, path)])
     .find((path) => existsSync(path));
   if (loader === undefined) return null;
-  const own = privateFolders.map((path) => join(root, path));
-  return [loader, '--library-path', [...libraryFolders(root), ...own].join(':')];
+  const own = privateDirectories.map((path) => join(root, path));
+  return [loader, '--library-path', [...libraryDirectories(root), ...own].join(':')];
 }
 
-/** `lib/<triplet>` folders, and the private folder in which some builds keep protobuf and ICU. */
-function libraryFolders(root: string): readonly string[] {
+/** The `lib/<triplet>` directories, and the one in which some builds keep protobuf and ICU. */
+function libraryDirectories(root: string): readonly string[] {
   const libraries = [join(root, 'usr/lib'), join(root, 'lib')].filter((path) => existsSync(path));
   const triplets = libraries.flatMap((path) =>
     readdirSync(path)

@@ -23,10 +23,7 @@ import {
 } from './apt-plan.ts';
 import { withLockFile } from './lock-file.ts';
 
-/**
- * How far a fetch is. Bytes while the index and the packages are downloaded, packages while they
- * are unpacked.
- */
+/** The progress of a fetch: in bytes while downloading, and in packages while unpacking. */
 export interface FetchProgress {
   readonly phase: 'index' | 'download' | 'unpack' | 'verify';
   readonly done: number;
@@ -56,8 +53,8 @@ const progressEveryMs = 200;
 const unpackFactor = 8;
 const abandonedAgeMs = 24 * 60 * 60 * 1000;
 /**
- * Fetches something into a folder of such trees unless an earlier fetch left it there; one fetch at
- * a time on this machine, and nothing beside the tree is left behind.
+ * Runs `steps.fetch` unless `steps.earlier` finds an earlier result. One fetch runs at a time on
+ * this machine, and its work directory is always removed.
  */
 export async function fetchOnce<Result>(
   options: PackageFetchOptions,
@@ -83,12 +80,12 @@ export async function fetchOnce<Result>(
 }
 
 /**
- * Fetches packages and all they need from the distribution's signed archive, as whatever user this
- * is, and unpacks them into one tree. Touches nothing outside its work folder, which the caller
- * makes and removes. Rejects with MYSQL_FETCH_FAILED, or FatalError DISK_FULL.
+ * Fetches packages and their dependencies from the distribution's signed archive, without root, and
+ * unpacks them into one tree. It writes only to its work directory, which the caller creates and
+ * removes. Rejects with MYSQL_FETCH_FAILED, or the FatalError DISK_FULL.
  */
 export class PackageFetch {
-  /** Where everything is unpacked; the caller moves it away when it is satisfied. */
+  /** The directory of the unpacked packages. The caller moves it away after verifying it. */
   readonly tree: string;
   readonly #options: PackageFetchOptions;
   readonly #work: string;
@@ -99,7 +96,7 @@ export class PackageFetch {
     this.tree = join(work, 'tree');
   }
 
-  /** The first of several lists of package names that the archive has. Answers what was fetched. */
+  /** Fetches the first of these package lists that the archive has, and returns its packages. */
   async fetch(alternatives: readonly (readonly string[])[]): Promise<readonly PlannedPackage[]> {
     const { packages, plan } = await this.#planFromSomeMirror(alternatives);
     await this.#checkSpace(plan);
@@ -108,7 +105,7 @@ export class PackageFetch {
     return plan;
   }
 
-  /** Runs a program of the tree, in order to see whether it does. */
+  /** Checks that a program of the tree runs. */
   async verify(command: readonly string[], what: string): Promise<ProgramResult> {
     this.#report({ phase: 'verify', done: 0, total: null });
     const result = await this.#run(command, shortTimeoutMs);
@@ -154,7 +151,7 @@ export class PackageFetch {
   }
 
   async #plan(source: string | null, alternatives: readonly (readonly string[])[]): Promise<Plan> {
-    await this.#writeAptFolders(source);
+    await this.#writeAptDirectories(source);
     const partial = aptFolders(this.#work).partialLists;
     const update = await this.#watching('index', { folders: [partial], total: null }, () =>
       this.#apt(['update', '-q', '--error-on=any']),
@@ -172,13 +169,13 @@ export class PackageFetch {
     );
   }
 
-  async #writeAptFolders(source: string | null): Promise<void> {
-    const folders = aptFolders(this.#work);
-    await rm(folders.state, { recursive: true, force: true });
-    await rm(folders.cache, { recursive: true, force: true });
-    await mkdir(folders.partialLists, { recursive: true });
-    await mkdir(folders.partialArchives, { recursive: true });
-    await writeFile(join(folders.state, 'status'), '');
+  async #writeAptDirectories(source: string | null): Promise<void> {
+    const directories = aptFolders(this.#work);
+    await rm(directories.state, { recursive: true, force: true });
+    await rm(directories.cache, { recursive: true, force: true });
+    await mkdir(directories.partialLists, { recursive: true });
+    await mkdir(directories.partialArchives, { recursive: true });
+    await writeFile(join(directories.state, 'status'), '');
     const dump = await runProgram(['apt-config', 'dump', 'Acquire'], { timeoutMs: shortTimeoutMs });
     const sourcesPath = source === null ? null : join(this.#work, 'sources.list');
     if (source !== null && sourcesPath !== null) await writeFile(sourcesPath, source);
@@ -245,29 +242,26 @@ export class PackageFetch {
     });
   }
 
-  /**
-   * Reports the growth of folders while `work` runs: apt itself says nothing that a program may
-   * rely on.
-   */
+  /** Reports progress by the growth of directories, because apt's own output is not stable. */
   async #watching<Result>(
     phase: FetchProgress['phase'],
     watched: { readonly folders: readonly string[]; readonly total: number | null },
     work: () => Promise<Result>,
   ): Promise<Result> {
-    const look = async (): Promise<void> => {
-      const bytes = await Promise.all(watched.folders.map((folder) => bytesIn(folder)));
+    const poll = async (): Promise<void> => {
+      const bytes = await Promise.all(watched.folders.map((directory) => bytesIn(directory)));
       this.#report({
         phase,
         done: bytes.reduce((sum, size) => sum + size, 0),
         total: watched.total,
       });
     };
-    const stop = this.#options.clock.every(progressEveryMs, () => void look());
+    const stop = this.#options.clock.every(progressEveryMs, () => void poll());
     try {
       return await work();
     } finally {
       stop();
-      await look();
+      await poll();
     }
   }
 
@@ -296,11 +290,11 @@ function inMegabytes(bytes: number): string {
   return `${Math.ceil(bytes / 1_000_000)} MB`;
 }
 
-async function bytesIn(folder: string): Promise<number> {
-  const names = await readdir(folder).catch(() => []);
+async function bytesIn(directory: string): Promise<number> {
+  const names = await readdir(directory).catch(() => []);
   const sizes = await Promise.all(
     names.map(async (name) => {
-      const status = await stat(join(folder, name)).catch(() => null);
+      const status = await stat(join(directory, name)).catch(() => null);
       return status?.isFile() ? status.size : 0;
     }),
   );
@@ -308,14 +302,13 @@ async function bytesIn(folder: string): Promise<number> {
 }
 
 /**
- * Work folders of fetches that were killed. Young ones may belong to a fetch in another container
- * on the same folder.
+ * Removes the work directories of killed fetches. A recent one may be in use by another container.
  */
-async function removeAbandoned(folder: string, clock: Clock): Promise<void> {
-  for (const name of await readdir(folder)) {
+async function removeAbandoned(directory: string, clock: Clock): Promise<void> {
+  for (const name of await readdir(directory)) {
     if (!name.startsWith('.fetching-')) continue;
-    const status = await stat(join(folder, name)).catch(() => null);
+    const status = await stat(join(directory, name)).catch(() => null);
     if (status === null || clock.wallMs() - status.mtimeMs < abandonedAgeMs) continue;
-    await rm(join(folder, name), { recursive: true, force: true });
+    await rm(join(directory, name), { recursive: true, force: true });
   }
 }

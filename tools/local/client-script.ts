@@ -6,8 +6,8 @@ import { clientProgram } from '../import/dump-source.ts';
 import { shortPath } from '../text/shell-words.ts';
 
 /**
- * A client program as one types it. That of a fetched tree needs its own loader: a script in this
- * folder spares the user that.
+ * Returns the command that runs a client program. A fetched client needs its own loader, so a
+ * wrapper script is written to `directory`.
  */
 export function writeClientScript(
   directory: string,

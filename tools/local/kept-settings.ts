@@ -9,9 +9,9 @@ type Settings = Readonly<Record<string, unknown>>;
 const ofCommandLine: ReadonlySet<string> = new Set(['timings']);
 
 /**
- * What somebody has added to a `node.yaml` that is about to be written anew stays in it, such as
- * `mysql.options`. What `binraft up` decides is as it says. FatalError CONFIG_INVALID when the file
- * cannot be read as YAML: what is in it would be lost.
+ * Preserves the user's additions, such as `mysql.options`, when a `node.yaml` is rewritten. The
+ * fields that `binraft up` sets take precedence. Throws the FatalError CONFIG_INVALID if the file
+ * is not valid YAML, because its content would be lost.
  */
 export function withKeptSettings(path: string, written: Settings): Settings {
   let text: string;
@@ -29,7 +29,7 @@ export function withKeptSettings(path: string, written: Settings): Settings {
   }
 }
 
-/** All of `written`, and what `found` has besides. */
+/** Merges recursively: all fields of `written`, and the other fields of `found`. */
 export function joined(written: Settings, found: unknown): Settings {
   if (!isSettings(found)) return written;
   const kept = Object.entries(found).filter(

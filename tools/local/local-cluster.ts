@@ -43,7 +43,7 @@ export interface LocalNode {
   readonly logPath: string;
 }
 
-/** A cluster on this machine, as kept in a data folder. */
+/** A cluster on this machine, as it is stored in a data directory. */
 export interface LocalCluster {
   readonly directory: string;
   readonly clusterId: string;
@@ -55,9 +55,9 @@ export interface LocalCluster {
 
 export interface LocalClusterOptions {
   readonly directory: string;
-  /** Null keeps the number found, or makes 3. */
+  /** Null keeps the existing number of nodes, or creates 3. */
   readonly nodeCount: number | null;
-  /** Null keeps the password found, or makes one. */
+  /** Null keeps the existing password, or generates one. */
   readonly appPassword: string | null;
   /** 7000 unless tests run beside each other. */
   readonly basePort: number;
@@ -78,9 +78,8 @@ const administratorFile = 'administrator.password';
 const configHead =
   '# Written by `binraft up` at each start. What you add stays, such as mysql.options.\n';
 /**
- * Settings for new clusters only: in an older cluster somebody may have an account of that name, or
- * read its status from elsewhere. Once written they are kept like all that people add, and go when
- * people remove them.
+ * These settings apply only to new clusters: an older one may already have an account of that name,
+ * or be monitored from elsewhere. Once written, they are treated like the user's additions.
  */
 const newClusterDefaults = {
   accounts: { administrator: { user: 'administrator', passwordFile: `../${administratorFile}` } },
@@ -112,14 +111,14 @@ export function portUses(node: LocalNode): PortUse[] {
 }
 
 /**
- * What the folder holds, or would hold after a first start. Changes nothing, so that a start that
- * is refused leaves no trace. FatalError CONFIG_INVALID when it holds more nodes than
- * asked for, DATA_FOREIGN when it is none of ours.
+ * Describes the cluster in the directory, or the one that a first start would create. It writes
+ * nothing, so a refused start leaves no trace. Throws the FatalError CONFIG_INVALID if the cluster
+ * has more nodes than requested, and DATA_FOREIGN if the directory is not binraft's.
  */
 export function planLocalCluster(options: LocalClusterOptions): LocalCluster {
   const { directory, basePort } = options;
   const identity = clusterIdentity(options);
-  // It is kept as the first line of a file.
+  // The password is stored as the first line of a file.
   if (options.appPassword !== null && !/^[^\r\n]+$/.test(options.appPassword)) {
     throw new FatalError('CONFIG_INVALID', '--app-password must be one line, and not empty');
   }
@@ -152,15 +151,12 @@ export function planLocalCluster(options: LocalClusterOptions): LocalCluster {
   };
 }
 
-/** Makes the folder if it is not there. FatalError DATA_NOT_WRITABLE, DISK_FULL. */
+/** Creates the directory if needed. Throws the FatalError DATA_NOT_WRITABLE or DISK_FULL. */
 export function makeClusterFolder(directory: string): void {
   writing(directory, () => makeFolder(directory));
 }
 
-/**
- * Writes what was planned: identity, secrets (mode 600), and one `node.yaml` per node, anew at each
- * start.
- */
+/** Writes the planned identity, the secrets (mode 600) and each `node.yaml`, at every start. */
 export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOptions): void {
   const { directory, clusterId, nodes, memberCount } = cluster;
   const identityPath = join(directory, identityFile);
@@ -170,7 +166,7 @@ export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOp
       at < memberCount
         ? nodeConfig(options, clusterId, nodes.slice(0, memberCount), node)
         : { ...nodeConfig(options, clusterId, nodes, node), newcomer: true };
-    // A node that is added gets what people have added to the first one.
+    // An added node inherits the user's additions to the first node's settings.
     const isAdded = at >= memberCount && !existsSync(node.configPath);
     const config = withKeptSettings((isAdded ? (nodes[0] ?? node) : node).configPath, written);
     return { node, config: isNew ? joined(config, newClusterDefaults) : config };
@@ -280,7 +276,7 @@ function readIdentity(path: string): ClusterIdentity | null {
   throw new FatalError('DATA_FOREIGN', `${path} names no cluster; give another --data-dir`);
 }
 
-/** Keeps what is there unless a value is given; makes a random one the first time. */
+/** Keeps an existing secret unless a value is given, and generates one the first time. */
 function keepSecret(path: string, given: string | null): void {
   if (given === null && existsSync(path)) return;
   writePrivateFile(path, `${given ?? randomBytes(18).toString('base64url')}\n`);
@@ -296,8 +292,10 @@ function writing<Result>(directory: string, write: () => Result): Result {
   }
 }
 
-/** An earlier release may still start on this node's data, and refuses fields that it lacks. */
-function mayGoBack({ configPath }: LocalNode): boolean {
+/**
+ * Whether a downgrade is still possible. An earlier release refuses fields that it does not know.
+ */
+function mayDowngrade({ configPath }: LocalNode): boolean {
   const directory = dirname(configPath);
   return isClaimed(directory) && formatOf(directory) === directoryFormats.first;
 }
@@ -328,7 +326,7 @@ function nodeConfig(
       readWritePort: ports.readWrite,
       readOnlyPort: ports.readOnly,
       binlogPort: ports.binlog,
-      ...(!mayGoBack(self) && { grpcPort: ports.grpc }),
+      ...(!mayDowngrade(self) && { grpcPort: ports.grpc }),
     },
     mysql: { mysqld: options.mysqld, port: ports.mysql, adminPort: ports.mysqlAdmin },
     accounts: {

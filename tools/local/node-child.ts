@@ -10,7 +10,7 @@ import { youngGenerationFlags } from '../../node/heap-growth.ts';
 import type { LocalNode } from './local-cluster.ts';
 import { NodeLog } from './node-log.ts';
 
-/** What a node process tells its parent. */
+/** A message from a node process to its parent. */
 export type ChildMessage =
   | { readonly kind: 'progress'; readonly text: string }
   /** All its listeners are open. */
@@ -21,7 +21,7 @@ export type ChildMessage =
   | { readonly kind: 'waiting'; readonly code: string; readonly message: string }
   | { readonly kind: 'fatal'; readonly code: string; readonly message: string };
 
-/** What the parent tells a node process. */
+/** A message from the parent to a node process. */
 export interface ParentMessage {
   /** The whole cluster stops: do not hand leadership over first. */
   readonly kind: 'stop-cluster';
@@ -38,8 +38,8 @@ export interface NodeChildEvents {
   onReturn(node: LocalNode): void;
 }
 
-/** Environment faults that pass by themselves, or may: the node is started again. */
-const passingReasons: readonly string[] = [
+/** The node is restarted after these faults, because they may be transient. */
+const transientReasons: readonly string[] = [
   'DISK_FULL',
   'LOG_STORE_FAILED',
   'SNAPSHOT_STUCK',
@@ -67,10 +67,7 @@ export class NodeChild {
   #isStopping = false;
   #stopReports = 0;
   #hasDied = false;
-  /**
-   * Its ports were free once: whoever has them now is what an earlier life left, and on its way
-   * out.
-   */
+  /** The node once had its ports, so a taken port is probably held by its exiting predecessor. */
   #wasOpen = false;
   #isGivenUp = false;
   readonly #restartDelay = new RestartDelay();
@@ -155,7 +152,7 @@ export class NodeChild {
     this.#child = null;
     if (this.#isStopping) return;
     const fatal = this.#fatal ?? this.#fatalOf(status);
-    if (fatal !== null && fatal.code in FatalReason && !this.#mayPass(fatal.code)) {
+    if (fatal !== null && fatal.code in FatalReason && !this.#isTransient(fatal.code)) {
       this.#isGivenUp = true;
       this.#events.onFatal(this.node, fatal.code, fatal.message);
       return;
@@ -165,13 +162,13 @@ export class NodeChild {
     this.#startLater(this.#restartDelay.after(this.#clock.monotonicMs() - startedMs));
   }
 
-  #mayPass(code: string): boolean {
-    return passingReasons.includes(code) || (this.#wasOpen && code === 'PORT_TAKEN');
+  #isTransient(code: string): boolean {
+    return transientReasons.includes(code) || (this.#wasOpen && code === 'PORT_TAKEN');
   }
 
   /**
-   * Of a process that ended before it could tell, its exit status does: its configuration may not
-   * even be readable.
+   * Derives the error from the exit status, if the process ended before it could report one, as
+   * with an unreadable configuration.
    */
   #fatalOf(status: number | null): { readonly code: string; readonly message: string } | null {
     const found = Object.entries(FatalReason).find(([, reasonStatus]) => reasonStatus === status);
@@ -187,7 +184,7 @@ export class NodeChild {
     );
   }
 
-  /** Its log may be impossible to open for a while: that is tried again like everything else. */
+  /** Opening the log file may fail temporarily, and is retried like any other failure. */
   #startAgain(): void {
     try {
       this.start();
@@ -202,8 +199,7 @@ function spawnNode(node: LocalNode, log: number): ChildProcess {
   // The entry point has the same extension as this file: .ts in a checkout, .js in a build.
   const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
   const main = fileURLToPath(new URL(`../../cli/main.${extension}`, import.meta.url));
-  // A group of its own: the terminal's Ctrl-C reaches the parent alone, which then stops the nodes
-  // in order.
+  // In its own process group, the node does not get Ctrl-C. The parent stops the nodes gracefully.
   const args = [...youngGenerationFlags, main, 'node', '--config', node.configPath];
   return spawn(process.execPath, args, {
     stdio: ['ignore', log, log, 'ipc'],

@@ -5,10 +5,10 @@ const bytesMax = 64 * 1024 * 1024;
 const trimEveryMs = 10_000;
 
 /**
- * The log of a node process, which writes to the file itself: through a pipe it would stand still
- * whenever its parent does. So its maximum is kept from outside: a file that is too large is copied
- * to `.1` and emptied in place. Lines written between the two are lost, and the file may exceed its
- * maximum by what is written in ten seconds.
+ * Rotates the log file of a node process. The node writes to the file directly, because a pipe
+ * would block it whenever its parent is paused. So a file that is too large is copied to `.1` and
+ * truncated in place. Lines written between these two steps are lost, and the file may exceed its
+ * maximum by ten seconds of output.
  */
 export class NodeLog {
   readonly #path: string;
@@ -21,7 +21,7 @@ export class NodeLog {
     this.#stopTrimming = clock.every(trimEveryMs, () => this.#trim());
   }
 
-  /** Calls `use` with the file, open for appending, as emptying it in place needs. */
+  /** Calls `use` with the file opened in append mode, which truncation in place requires. */
   lend<Result>(use: (file: number) => Result): Result {
     const file = openSync(this.#path, 'a', 0o600);
     try {
@@ -42,8 +42,8 @@ export class NodeLog {
       this.#keepCopy();
       truncateSync(this.#path, 0);
     } catch {
-      // Someone else's permissions, or the folder is gone: tried again at the next round, and no
-      // reason to end a cluster.
+      // Missing permissions or a deleted directory must not end the cluster. The next round
+      // retries.
     }
   }
 
@@ -52,7 +52,7 @@ export class NodeLog {
     try {
       copyFileSync(this.#path, older);
     } catch {
-      // No room for two: half a copy would only take more of it.
+      // The disk is full, and a partial copy would only take more space.
       rmSync(older, { force: true });
     }
   }

@@ -20,17 +20,17 @@ import type { Terminal } from '../text/terminal.ts';
 const pollMs = 500;
 
 /**
- * Tells a person at the terminal why writes are not possible yet, each reason once, and then where
- * to connect. Settles when that is said, or `signal` aborts; never rejects.
+ * Prints each reason why writes are not possible yet once, and then where to connect. Resolves
+ * after that, or when `signal` aborts. Never rejects.
  */
 export async function tellWhenReady(
   config: NodeConfig,
   { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<void> {
-  let told = '';
+  let printed = '';
   while (!signal.aborted) {
-    // A node that opens its ports, or waits for room, cannot say anything yet.
+    // A node may not answer yet, while it opens its ports or waits for disk space.
     const cluster = await fetchCluster(adminAddressOf(config)).catch(() => null);
     const summary = cluster && summarize(cluster, clock.wallMs());
     const obstacle =
@@ -39,9 +39,9 @@ export async function tellWhenReady(
       if (!signal.aborted) terminal.line(readyText(config, summary));
       return;
     }
-    const reason = obstacle ?? told;
-    if (reason !== told) terminal.line(`… no writes yet: ${reason}`);
-    told = reason;
+    const reason = obstacle ?? printed;
+    if (reason !== printed) terminal.line(`… no writes yet: ${reason}`);
+    printed = reason;
     await clock.delay(pollMs, { signal }).catch(() => undefined);
   }
 }
@@ -68,7 +68,7 @@ export function obstacleOf({
   return reason ?? problems.find(({ code }) => code === 'no-app-account')?.text ?? null;
 }
 
-/** Where applications connect, by the name that other hosts know this one by. */
+/** Describes where applications connect, with the name by which other hosts know this one. */
 export function readyText(
   config: NodeConfig,
   { primary }: Pick<ClusterSummary, 'primary'>,

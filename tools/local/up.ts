@@ -62,8 +62,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
   const inUse = `the data directory ${options.directory} is in use by another \`binraft up\`; stop it, or give another --data-dir`;
   const lock = await lockFolder(options.directory, 'up', inUse);
   try {
-    // Planned again, now that no other `up` can change what is there; written only when nothing is
-    // left to refuse.
+    // The plan is made again under the lock. Files are written only after all checks have passed.
     const cluster = planLocalCluster(options);
     await checkPortsFree(loopback, cluster.nodes.flatMap(portUses));
     writeLocalCluster(cluster, options);
@@ -116,7 +115,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
 /** Prints each stage of a start or a stop once, when the first node reaches it. */
 class Stages {
   readonly #terminal: Terminal;
-  readonly #told = new Set<string>();
+  readonly #printed = new Set<string>();
   #isEnded = false;
 
   constructor(terminal: Terminal) {
@@ -124,8 +123,8 @@ class Stages {
   }
 
   tell(text: string): void {
-    if (this.#isEnded || this.#told.has(text)) return;
-    this.#told.add(text);
+    if (this.#isEnded || this.#printed.has(text)) return;
+    this.#printed.add(text);
     this.#terminal.line(`… ${text}`);
   }
 
@@ -138,7 +137,7 @@ class Stages {
   }
 }
 
-/** Makes members of the nodes that `--nodes` has added, one after the other. */
+/** Adds the new nodes of `--nodes` to the cluster, one at a time. */
 async function addNewNodes(
   cluster: LocalCluster,
   shell: UpOptions,
@@ -205,7 +204,8 @@ function isServing(cluster: ClusterStatus): boolean {
   const isComplete = statuses.length === cluster.nodes.length;
   return (
     isComplete &&
-    // Healthy too: the gate opens a moment before the account for applications is complete.
+    // Health is checked too, because the gate opens just before the application's account is
+    // complete.
     statuses.some(({ proxy, mysql }) => proxy.isGateOpen && mysql.health === 'ok') &&
     statuses.every((status) => ['primary', 'replica', witnessRole].includes(status.mysql.role))
   );

@@ -18,7 +18,7 @@ import { readOnlyWorld } from '../../node/system-world.ts';
 import { locateMySql } from '../install/locate-mysql.ts';
 import type { Terminal } from '../text/terminal.ts';
 
-// What the process does in degraded mode, between two runs of its node.
+// The work of the process in degraded mode, between two runs of its node.
 
 export interface OfflineNode {
   readonly config: NodeConfig;

@@ -1,8 +1,8 @@
 import type { ChildMessage, ParentMessage } from '../local/node-child.ts';
 
 /**
- * The `binraft up` that started this process, if one did. A node without its parent stops: it would
- * hold its ports for ever.
+ * The link to the `binraft up` that started this process, if any. A node stops when that parent is
+ * gone, or it would hold its ports forever.
  */
 export class Parent {
   #isClusterStopping = false;

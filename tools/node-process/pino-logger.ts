@@ -2,7 +2,7 @@ import { type Logger as Pino, pino } from 'pino';
 import type { LogFields, Logger } from '../../base/logger.ts';
 import { visibleText } from '../../base/visible-text.ts';
 
-/** Of lines that found no room on the disk; more than that is lost. */
+/** The buffer for lines that could not be written to a full disk. Further lines are lost. */
 const unwrittenBytesMax = 1024 * 1024;
 
 /**
@@ -10,8 +10,8 @@ const unwrittenBytesMax = 1024 * 1024;
  */
 export function createLogger(level: string, fields: LogFields): Logger {
   const output = pino.destination({ dest: 1, sync: true, maxLength: unwrittenBytesMax });
-  // Without a listener the error would be thrown at whoever logs: a full disk must not end what a
-  // node is about to do against it.
+  // Without a listener, a write error would be thrown at the caller of the logger, and could
+  // interrupt the node's handling of a full disk.
   output.on('error', () => undefined);
   const options = {
     level,

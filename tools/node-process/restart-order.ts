@@ -25,7 +25,7 @@ const fixedFields = ['node', 'clusterId', 'dataDirectory', 'logLevel', 'listen']
 /** Takes the requests of `binraft restart` and `binraft bootstrap --from` for one run of a node. */
 export class RestartOrder {
   readonly #options: RestartOrderOptions;
-  readonly #given = Promise.withResolvers<OrderedEnd>();
+  readonly #requested = Promise.withResolvers<OrderedEnd>();
 
   constructor(options: RestartOrderOptions) {
     this.#options = options;
@@ -33,12 +33,12 @@ export class RestartOrder {
 
   /** Resolves when the node is to stop. */
   get given(): Promise<OrderedEnd> {
-    return this.#given.promise;
+    return this.#requested.promise;
   }
 
   /**
-   * Reads `node.yaml` again, and orders the restart if the node can start with it. Returns null in
-   * that case, and otherwise the reason for the refusal.
+   * Reads `node.yaml` again, and triggers the restart if the node can start with it. Returns null
+   * in that case, and otherwise the reason for the refusal.
    */
   async request(): Promise<string | null> {
     const { config, configFile, checkConfig } = this.#options;
@@ -47,24 +47,24 @@ export class RestartOrder {
       const fault = changeFault(config, next);
       if (fault !== null) return `${configFile}: ${fault}`;
       if (!isDeepStrictEqual(config, next)) await checkConfig();
-      this.#give({ kind: 'restart', config: next });
+      this.#trigger({ kind: 'restart', config: next });
       return null;
     } catch (thrown) {
       return messageOf(thrown);
     }
   }
 
-  /** Orders the restore and returns null, or returns why this attempt has failed already. */
+  /** Triggers the restore and returns null, or returns why this attempt has already failed. */
   restore(backup: BootstrapBackup): string | null {
     const { failedRestore } = this.#options;
     if (failedRestore?.attempt === backup.attempt) return failedRestore.reason;
-    this.#give({ kind: 'restore', backup });
+    this.#trigger({ kind: 'restore', backup });
     return null;
   }
 
   /** The answer to the request must leave before the admin port closes. */
-  #give(end: OrderedEnd): void {
-    after(this.#options.clock, answerMs, () => this.#given.resolve(end));
+  #trigger(end: OrderedEnd): void {
+    after(this.#options.clock, answerMs, () => this.#requested.resolve(end));
   }
 }
 

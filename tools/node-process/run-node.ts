@@ -51,7 +51,7 @@ import { createLogger } from './pino-logger.ts';
 import { type OrderedEnd, RestartOrder, type RestartOrderOptions } from './restart-order.ts';
 import { SystemdStart } from './systemd.ts';
 
-/** The next repeated signal calls back instead of ending the process. Returns what cancels that. */
+/** Makes the next signal call back instead of ending the process. Returns a cancel function. */
 export type TakeNextSignal = (callback: () => void) => () => void;
 
 export interface RunNodeOptions extends Pick<RestartOrderOptions, 'failedRestore'> {
@@ -100,7 +100,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     clock,
   });
   const parent = new Parent();
-  const around = { logger, parent, signal, timeline, timelineFile };
+  const context = { logger, parent, signal, timeline, timelineFile };
   // Logs a bug before it ends the process. The process must end, because an unforeseen state must
   // not serve clients. The kernel ends mysqld with it.
   const logBug = (error: Error, origin: string): void =>
@@ -109,7 +109,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
   try {
     using _start = await SystemdStart.begin({ config, clock, logger }, signal);
     using _watch = watchPredecessor(options, logger);
-    await runUntilStopped(options, around);
+    await runUntilStopped(options, context);
   } catch (thrown) {
     const message = messageOf(thrown);
     const code = codeOf(thrown) ?? 'INTERNAL';
@@ -129,20 +129,20 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
 }
 
 /** Starts the node again after `binraft restart`, and after the work of degraded mode. */
-async function runUntilStopped(first: RunNodeOptions, around: Around): Promise<void> {
+async function runUntilStopped(first: RunNodeOptions, context: ProcessContext): Promise<void> {
   const { clock } = first;
-  const { parent } = around;
+  const { parent } = context;
   const pause = new RestartDelay();
   const parentStop = new AbortController();
   void parent.stopped.then(() => parentStop.abort());
-  const signal = AbortSignal.any([around.signal, parentStop.signal]);
+  const signal = AbortSignal.any([context.signal, parentStop.signal]);
   let options = first;
   do {
     const begunMs = clock.monotonicMs();
-    const end = await runOnce(options, around);
+    const end = await runOnce(options, context);
     if (end.kind === 'stopped') return;
     const pauseMs = pause.after(clock.monotonicMs() - begunMs);
-    const offline = { ...options, ...around, signal, pauseMs };
+    const offline = { ...options, ...context, signal, pauseMs };
     if (end.kind === 'restart') options = { ...first, config: end.config };
     else if (end.kind === 'restore') {
       const reason = await restoreFirstNode(offline, end.backup);
@@ -166,18 +166,18 @@ function watchPredecessor(
 /** Tells the other members why this node exits, so that their status can show it. Never rejects. */
 async function reportExit(
   { config, clock }: RunNodeOptions,
-  words: { readonly code: string; readonly message: string },
+  reason: { readonly code: string; readonly message: string },
 ): Promise<void> {
   try {
     const others = withCurrentMembers(config).members.filter(({ id }) => id !== config.node);
     const link = new HttpClusterLink(await accessOfHost(config), clock);
-    await announceExit(others, { node: config.node, ...words }, link);
+    await announceExit(others, { node: config.node, ...reason }, link);
   } catch {
     // Without a readable cluster secret, no node would accept the message.
   }
 }
 
-interface Around {
+interface ProcessContext {
   readonly logger: Logger;
   readonly parent: Parent;
   readonly signal: AbortSignal;
@@ -196,7 +196,7 @@ type RunEnd =
     };
 
 /** Rejects with any error that the process must exit with. */
-async function runOnce(options: RunNodeOptions, around: Around): Promise<RunEnd> {
+async function runOnce(options: RunNodeOptions, context: ProcessContext): Promise<RunEnd> {
   const { config } = options;
   // A node that hangs keeps its files and ports until the process exits, so it cannot restart.
   let isHanging = false;
@@ -204,11 +204,11 @@ async function runOnce(options: RunNodeOptions, around: Around): Promise<RunEnd>
     isHanging = true;
   };
   try {
-    checkFiles(options, around.logger);
-    await claimDirectory(config, around.logger);
+    checkFiles(options, context.logger);
+    await claimDirectory(config, context.logger);
     await checkPortsFree(config.listen.host, portsOf(config));
-    await around.timelineFile.open();
-    return await runClaimed(options, { ...around, onHang });
+    await context.timelineFile.open();
+    return await runClaimed(options, { ...context, onHang });
   } catch (thrown) {
     const code = codeOf(thrown);
     const canWait =
@@ -246,9 +246,9 @@ function checkFiles({ config, configFile }: RunNodeOptions, logger: Logger): voi
 
 async function runClaimed(
   options: RunNodeOptions,
-  around: Around & { readonly onHang: () => void },
+  context: ProcessContext & { readonly onHang: () => void },
 ): Promise<RunEnd> {
-  const { logger, parent, signal } = around;
+  const { logger, parent, signal } = context;
   const { terminal } = options;
   const closing = new AbortController();
   const fatal = Promise.withResolvers<never>();
@@ -272,7 +272,7 @@ async function runClaimed(
   const nodeOptions: NodeOptions = {
     ...options,
     world: systemWorld(options.clock),
-    timeline: around.timeline,
+    timeline: context.timeline,
     logger,
     locateServer: async () => {
       const installation = await locateMySql(options.config.mysql.mysqld, { logger, terminal });
@@ -284,7 +284,7 @@ async function runClaimed(
     onRetire: async ({ into }) => {
       const { dataDirectory } = options.config;
       logger.error('node-retired', { into });
-      // The node also stops if the mark cannot be written.
+      // The node also stops if its retirement cannot be recorded on disk.
       await retireFolder(dataDirectory, options.config).finally(() =>
         retired.reject(retiredError(dataDirectory)),
       );
@@ -318,7 +318,7 @@ async function runClaimed(
   } finally {
     closing.abort();
     const skipHandover = isBroken || parent.isClusterStopping;
-    await closeInTime(lifetime, { skipHandover, isBroken }, { ...options, ...around }).finally(
+    await closeInTime(lifetime, { skipHandover, isBroken }, { ...options, ...context }).finally(
       stopReports,
     );
     logger.info('node-closed');
@@ -331,16 +331,16 @@ async function runClaimed(
  */
 async function awaitSuccessor(
   node: Lifetime,
-  around: Pick<RunNodeOptions, 'takeNextSignal'> & {
+  context: Pick<RunNodeOptions, 'takeNextSignal'> & {
     readonly parent: Parent;
     readonly failed: Promise<never>;
     readonly onProgress: (text: string) => void;
   },
 ): Promise<void> {
-  const { parent, failed, onProgress } = around;
+  const { parent, failed, onProgress } = context;
   const over = new AbortController();
   if (parent.isClusterStopping) over.abort();
-  const release = around.takeNextSignal?.(() => over.abort());
+  const release = context.takeNextSignal?.(() => over.abort());
   try {
     const waited = node.awaitSuccessor({ signal: over.signal, onProgress });
     await Promise.race([waited, parent.stopped, failed]);
@@ -365,9 +365,9 @@ function drainMsMax({ drain, membership, transferDeadlineMs }: NodeConfig): numb
 async function closeInTime(
   node: Lifetime,
   how: StopOptions,
-  around: RunNodeOptions & Around & { readonly onHang: () => void },
+  context: RunNodeOptions & ProcessContext & { readonly onHang: () => void },
 ): Promise<void> {
-  const { config, clock, logger, parent } = around;
+  const { config, clock, logger, parent } = context;
   const stallMs = closeStallMs + (how.skipHandover ? 0 : drainMsMax(config));
   const progress = (): string => {
     parent.tell({ kind: 'stopping' });
@@ -378,5 +378,5 @@ async function closeInTime(
   logger.error('node-close-hangs', { code: late.code, message: late.message });
   await withinDeadline(node.killServer(), killDeadlineMs, clock);
   if (!how.isBroken) throw late;
-  around.onHang();
+  context.onHang();
 }

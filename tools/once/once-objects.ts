@@ -9,12 +9,12 @@ export interface OnceObject {
   readonly sql: string;
 }
 
-/** In a checkout, and in a published package, where this file is below `dist/`. */
-const places = ['../../deploy/once.sql', '../../../deploy/once.sql'];
+/** The file's path in a checkout, and in a published package, where this module is in `dist/`. */
+const paths = ['../../deploy/once.sql', '../../../deploy/once.sql'];
 
-/** In the order in which they are created. */
+/** Returns the objects in the order of their creation. */
 export function onceObjects(): readonly OnceObject[] {
-  const file = places.map((place) => new URL(place, import.meta.url)).find(existsSync);
+  const file = paths.map((path) => new URL(path, import.meta.url)).find(existsSync);
   assert(file !== undefined, 'the package has deploy/once.sql');
   const statements = readFileSync(file, 'utf8').matchAll(
     /^(CREATE (\w+) .*? (once\w*).*?)\n\/\/$/gms,

@@ -24,7 +24,7 @@ const stackFrame = /^\s+at .*:\d+:\d+\)?$/;
 const serverLine = /^\d{4}-\d\d-\d\dT\S+ /;
 const serverFrame = /^ ?#\d+ 0x[0-9a-f]+ /;
 
-/** Of a text with several lines, only the first line and the frames of a stack trace are kept. */
+/** Keeps only the first line of a text, up to any value, and the frames of a stack trace. */
 export function redactText(text: string): string {
   const [first = '', ...rest] = text.replaceAll(/(?<=:\/\/)[^\s/@]+@/g, '').split('\n');
   const starts = valueStarts.map((pattern) => first.search(pattern)).filter((at) => at >= 0);

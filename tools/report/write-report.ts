@@ -120,20 +120,22 @@ function clusterSections(
   cluster: Promise<ClusterStatus>,
   { nowMs, configs }: { readonly nowMs: number; readonly configs: readonly NodeConfig[] },
 ): ReportSection[] {
-  const look = { colours: false, columns: null, nowMs };
+  const display = { colours: false, columns: null, nowMs };
   const status = async (): Promise<string> => {
     const summary = redactValue(summarize(await cluster, nowMs)) as ReturnType<typeof summarize>;
-    const table = renderStatus(await cluster, look);
-    return [renderHeadline(summary, look), table, renderProblems(summary.problems, look)].join(
-      '\n\n',
-    );
+    const table = renderStatus(await cluster, display);
+    return [
+      renderHeadline(summary, display),
+      table,
+      renderProblems(summary.problems, display),
+    ].join('\n\n');
   };
   const history = async (): Promise<string> => {
     const events = await historyOf(admin, configs[0]);
     const lines = events.map((event) =>
-      eventLine({ ...event, text: redactText(event.text) }, look),
+      eventLine({ ...event, text: redactText(event.text) }, display),
     );
-    return [historyHeader(nowMs, look), ...lines].join('\n');
+    return [historyHeader(nowMs, display), ...lines].join('\n');
   };
   return [
     { title: 'Status', read: status },

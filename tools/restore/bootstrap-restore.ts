@@ -20,10 +20,10 @@ export async function planBootstrapRestore(
   { config, configFile }: { readonly config: NodeConfig; readonly configFile: string },
   shell: RestoreShell,
 ): Promise<(signal: AbortSignal) => Promise<unknown>> {
-  const moment: WantedMoment =
+  const point: WantedMoment =
     toTimeMs === undefined ? { kind: 'end' } : { kind: 'to-time', ms: toTimeMs };
   const store = await openStore(target, keyFile === undefined ? {} : { keyFile });
-  const plan = await planRestore(await openArchive(store), moment, {});
+  const plan = await planRestore(await openArchive(store), point, {});
   if (plan.source.clusterId === config.clusterId) {
     const message = `the backup is of cluster ${config.clusterId}, whose old nodes must stay out: start the nodes with a new clusterId and empty data directories`;
     throw new BackupError('RESTORE_REFUSED', message);
@@ -35,7 +35,7 @@ export async function planBootstrapRestore(
     const message = `the data needs these mysql.options: ${optionsText({ options: needed })}. Set them in node.yaml, and restart the nodes`;
     throw new BackupError('RESTORE_REFUSED', message);
   }
-  shell.terminal.line(planText(plan, moment));
+  shell.terminal.line(planText(plan, point));
   const source = { ...plan.source, options: withOptionsOf(configFile, plan.source.options) };
   const founder = { config, configFiles: [], port: config.mysql.port };
   return (signal) => restoreFounder(source, founder, shell, signal);

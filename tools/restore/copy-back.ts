@@ -32,7 +32,7 @@ interface CopyBackShell {
   readonly signal: AbortSignal;
 }
 
-/** The swap waits so long for transactions that use the table. Other sessions queue behind it. */
+/** How long the swap waits for transactions that use the table. Other sessions queue meanwhile. */
 const lockSeconds = 10;
 
 /**

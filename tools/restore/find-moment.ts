@@ -13,7 +13,7 @@ import { timeText } from '../text/time-text.ts';
 import { statementMatcher } from './statement-search.ts';
 import { transactionTable } from './transaction-text.ts';
 
-/** The point in time that somebody wants back. */
+/** The restore point as the user has specified it. */
 export type WantedMoment =
   | { readonly kind: 'end' }
   | { readonly kind: 'to-time'; readonly ms: number }
@@ -26,7 +26,7 @@ export interface MomentNeighbours {
   readonly next: ArchivedTransaction | null;
 }
 
-/** Of several matching statements, so many of the newest are listed. */
+/** If several statements match, at most this many of the newest are listed. */
 const matchesMax = 50;
 
 /** The last log index to restore. Rejects with RESTORE_MOMENT_UNKNOWN or BACKUP_DAMAGED. */
@@ -47,10 +47,10 @@ export async function findMoment(archive: Archive, wanted: WantedMoment): Promis
   }
 }
 
-/** Damage after `last` is no obstacle: `next` is null then. */
+/** Damage after `last` is tolerated, and makes `next` null. */
 export async function neighboursOf(archive: Archive, last: number): Promise<MomentNeighbours> {
   const pieces = stretchesOf(archive.pieces).find((one) => last <= (one.at(-1)?.last ?? 0)) ?? [];
-  const from = pieces.findLast((piece) => piece.last <= last && piece.latestCommit !== null);
+  const from = pieces.findLast((segment) => segment.last <= last && segment.latestCommit !== null);
   let previous: ArchivedTransaction | null = null;
   try {
     for await (const one of transactionsOf({ ...archive, pieces }, from ?? pieces[0])) {

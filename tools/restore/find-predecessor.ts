@@ -11,13 +11,13 @@ import type { SurvivingNode } from './read-folder.ts';
 import type { MySqlOptions } from './restore-options.ts';
 
 type Survivor = Pick<SurvivingNode, 'directory' | 'identity'>;
-/** The newest first. */
+/** The surviving nodes, with the most recent data first. */
 type Survivors = readonly [Survivor, ...Survivor[]];
 
 /**
- * The cluster of these nodes, with the secret that a `node.yaml` names: `configFile`, or one in or
- * above a folder. Null when none of those can be used: a lost secret must not cost the data.
- * FatalError CONFIG_INVALID when `configFile` cannot.
+ * Describes the old cluster of these nodes, with the secret that a `node.yaml` names: `configFile`,
+ * or a file in or above a data directory. Returns null if none is usable, because a lost secret
+ * must not prevent recovery. Throws the FatalError CONFIG_INVALID for an unusable `configFile`.
  */
 export function findPredecessor(nodes: Survivors, configFile: string | null): Predecessor | null {
   return fromConfig(nodes, configFile, (config) => predecessorBy(config, nodes));
@@ -45,7 +45,7 @@ function fromConfig<Found>(
   };
   if (configFile !== null) return readFrom(configFile);
   const near = nodes.flatMap(({ directory }) => [directory, dirname(directory)]);
-  for (const file of near.map((folder) => join(folder, 'node.yaml')).filter(existsSync)) {
+  for (const file of near.map((directory) => join(directory, 'node.yaml')).filter(existsSync)) {
     try {
       return readFrom(file);
     } catch (thrown) {
@@ -57,7 +57,7 @@ function fromConfig<Found>(
 
 function predecessorBy(config: NodeConfig, nodes: Survivors): Predecessor {
   const { clusterId, node } = nodes[0].identity;
-  // Those that are read here too: their folders may be copies.
+  // The surviving nodes are included, because their directories may be copies.
   const known = [
     ...nodes.flatMap(({ directory }) => readMembersFile({ dataDirectory: directory }).members),
     ...config.members,

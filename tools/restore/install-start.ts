@@ -24,25 +24,25 @@ export interface StartCopy extends SnapshotCopy {
 }
 
 export interface RestoreStarts {
-  /** What a restore may begin from, the best first; null is an empty server. */
+  /** The snapshots that a restore may begin from, the best first; null is an empty server. */
   readonly starts: readonly (SnapshotLabel | null)[];
   open(start: SnapshotLabel): Promise<StartCopy>;
   /** A snapshot with damaged pages is better than none, because its other tables can be read. */
   readonly acceptsDamagedPages?: boolean;
 }
 
-type Place = Parameters<typeof installSnapshot>[1] & {
+type Destination = Parameters<typeof installSnapshot>[1] & {
   readonly version: string;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
 };
 
-/** Puts the best snapshot in place, unless data is there. Returns the one that the data is from. */
+/** Installs the best snapshot, unless data exists. Returns the manifest of the data's snapshot. */
 export async function installStart(
   { starts, open, acceptsDamagedPages }: RestoreStarts,
-  place: Place,
+  destination: Destination,
 ): Promise<SnapshotNote | null> {
-  const { directory, version, terminal } = place;
+  const { directory, version, terminal } = destination;
   if (existsSync(dataDirectoryOf(directory))) {
     const origin = await originOf(dataDirectoryOf(directory));
     const start = starts.find((one) => one?.index === origin?.index);
@@ -55,7 +55,7 @@ export async function installStart(
     throw new BackupError('RESTORE_REFUSED', message);
   }
   try {
-    return await installFirst(usable, open, place);
+    return await installFirst(usable, open, destination);
   } catch (thrown) {
     if (codeOf(thrown) !== 'BACKUP_DAMAGED' || acceptsDamagedPages !== true) throw thrown;
   }
@@ -66,22 +66,22 @@ export async function installStart(
   return await installFirst(
     usable,
     async (one) => ({ ...(await open(one)), onDamagedPage }),
-    place,
+    destination,
   );
 }
 
 async function installFirst(
   starts: RestoreStarts['starts'],
   open: RestoreStarts['open'],
-  place: Place,
+  destination: Destination,
 ): Promise<SnapshotNote | null> {
-  const { directory, terminal } = place;
+  const { directory, terminal } = destination;
   let damage = '';
   for (const start of starts) {
     if (start === null) return null;
     try {
       const copy = await open(start);
-      await installCopy(copy, place);
+      await installCopy(copy, destination);
       return copy.note;
     } catch (thrown) {
       if (!(thrown instanceof SnapshotDamagedError)) throw notWritten(directory, thrown);
@@ -92,8 +92,8 @@ async function installFirst(
   throw new BackupError('BACKUP_DAMAGED', damage);
 }
 
-async function installCopy(copy: StartCopy, place: Place): Promise<void> {
-  const { directory, terminal, signal } = place;
+async function installCopy(copy: StartCopy, destination: Destination): Promise<void> {
+  const { directory, terminal, signal } = destination;
   const { copyOwnData, note } = copy;
   const what = copyOwnData === undefined ? 'the snapshot' : `the data of ${note.takenBy}`;
   const onShare = (share: number): void => {
@@ -104,10 +104,10 @@ async function installCopy(copy: StartCopy, place: Place): Promise<void> {
     const movableFrom = join(incomingDirectoryOf(directory), 'data');
     await rm(movableFrom, { recursive: true, force: true });
     await copyOwnData(movableFrom, onShare);
-    return await installSnapshot({ ...copy, movableFrom }, place);
+    return await installSnapshot({ ...copy, movableFrom }, destination);
   }
   const count = { bytes: 0, total: bytesOf(note) };
-  await installSnapshot(copy, place, (bytes) => {
+  await installSnapshot(copy, destination, (bytes) => {
     count.bytes += bytes;
     onShare(count.bytes / count.total);
   });

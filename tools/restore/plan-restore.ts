@@ -13,32 +13,33 @@ import { archiveSource, type RestoreSource } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';
 import { effectText } from './transaction-text.ts';
 
-/** What a restore is going to do. */
+/** The restore point, and the snapshot and log that lead to it. */
 export interface RestorePlan extends MomentNeighbours {
-  /** The archive without its damaged parts, as far as damage was met. */
+  /** The backup, without the damaged parts that were found. */
   readonly archive: Archive;
   readonly last: number;
   readonly source: RestoreSource;
 }
 
 /**
- * Finds the point to restore, and what leads there. Damage elsewhere in the log is no obstacle.
- * Rejects with RESTORE_MOMENT_UNKNOWN, or with BACKUP_DAMAGED and what can be restored instead.
+ * Finds the restore point, and the snapshot and log that lead to it. Damage elsewhere in the log is
+ * tolerated. Rejects with RESTORE_MOMENT_UNKNOWN, or with BACKUP_DAMAGED and advice on what can be
+ * restored instead.
  */
 export async function planRestore(
   archive: Archive,
-  moment: WantedMoment,
+  point: WantedMoment,
   options: MySqlOptions,
 ): Promise<RestorePlan> {
   try {
-    return await planIn(archive, moment, options);
+    return await planIn(archive, point, options);
   } catch (thrown) {
     const mayBeDamage = codeOf(thrown) === 'BACKUP_DAMAGED' || archive.faults.length > 0;
     if (!(thrown instanceof BackupError && mayBeDamage)) throw thrown;
   }
   const intact = await intactLog(archive, () => undefined);
   try {
-    return await planIn(intact, moment, options);
+    return await planIn(intact, point, options);
   } catch (thrown) {
     if (!(thrown instanceof BackupError) || thrown.code === 'BACKUP_INTERRUPTED') throw thrown;
     const lines = [
@@ -52,18 +53,18 @@ export async function planRestore(
 
 async function planIn(
   archive: Archive,
-  moment: WantedMoment,
+  point: WantedMoment,
   options: MySqlOptions,
 ): Promise<RestorePlan> {
-  // To restore to the end of what is left would lose the rest without a word.
-  if (moment.kind === 'end' && archive.faults.some(({ to }) => to === null))
+  // Restoring to the end of the intact part would silently lose the rest.
+  if (point.kind === 'end' && archive.faults.some(({ to }) => to === null))
     throw new BackupError('BACKUP_DAMAGED', 'The end of the log is lost.');
   if (archive.pieces.length === 0)
     throw new BackupError(
       'RESTORE_MOMENT_UNKNOWN',
       `the backup in ${archive.store.place} has nothing yet`,
     );
-  const last = await findMoment(archive, moment);
+  const last = await findMoment(archive, point);
   const source = await archiveSource(archive, last, options);
   return { archive, last, source, ...(await neighboursOf(archive, last)) };
 }
@@ -77,11 +78,11 @@ async function advice(archive: Archive): Promise<string> {
 }
 
 /** Says what was understood, where the restore stops, and what it starts from. */
-export function planText(plan: RestorePlan, moment: WantedMoment): string {
+export function planText(plan: RestorePlan, point: WantedMoment): string {
   const { archive, previous, next, source } = plan;
   const [start = null] = source.starts;
   const facts: readonly (readonly [string, string])[] = [
-    ['Restore point', momentText(moment, archive)],
+    ['Restore point', restorePointText(point, archive)],
     ['Last included', transactionText(previous, 'nothing after the start')],
     ['Stops before', transactionText(next, 'nothing: the backup has no next transaction')],
     [
@@ -97,19 +98,19 @@ export function planText(plan: RestorePlan, moment: WantedMoment): string {
   return [...lines, ...warningsOf(plan).map((text) => `Warning: ${text}`)].join('\n');
 }
 
-function momentText(moment: WantedMoment, { pieces }: Archive): string {
+function restorePointText(point: WantedMoment, { pieces }: Archive): string {
   const end = endOf(pieces.at(-1) ?? null);
-  switch (moment.kind) {
+  switch (point.kind) {
     case 'end':
       return `the end of the backup${end === null ? '' : `: all that was acknowledged until ${timeText(end)}`}`;
     case 'to-time':
-      return timeText(moment.ms);
+      return timeText(point.ms);
     case 'to-gtid':
-      return `after ${moment.gtid}`;
+      return `after ${point.gtid}`;
     case 'before-gtid':
-      return `before ${moment.gtid}`;
+      return `before ${point.gtid}`;
     case 'before':
-      return `before ${moment.statement}`;
+      return `before ${point.statement}`;
   }
 }
 
@@ -128,7 +129,7 @@ function warningsOf({ archive, last, source }: RestorePlan): readonly string[] {
       ? `the log before index ${settings.firstIndex} was written with other server options (${optionsText(earlier)}). Check generated columns that depend on them.`
       : [];
   });
-  const suspect =
+  const untrusted =
     start !== null && isSuspect(start, identity.suspicions)
       ? [
           `only a snapshot of ${start.takenBy} leads there, whose data was later found to differ: check what you restore.`,
@@ -138,6 +139,6 @@ function warningsOf({ archive, last, source }: RestorePlan): readonly string[] {
     ...faults.map(({ what }) => what),
     ...rebuilt.map((name) => `${name} is damaged or missing, and was rebuilt from other objects.`),
     ...changes,
-    ...suspect,
+    ...untrusted,
   ];
 }

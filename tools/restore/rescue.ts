@@ -30,14 +30,14 @@ import { checkServerPorts } from './restored-server.ts';
 
 export interface RescueOptions {
   readonly configFile: string;
-  /** On this host alone; the next one is taken, too. */
+  /** A loopback port. The next port is used too. */
   readonly port: number;
 }
 
 /**
- * `binraft rescue`: runs the MySQL of a node alone and read-only until `signal` aborts, for when
- * most nodes of its cluster are lost for good. FatalError CONFIG_INVALID when the node has no data,
- * PORT_TAKEN while it runs.
+ * `binraft rescue`: runs a node's MySQL standalone and read-only until `signal` aborts, for when a
+ * majority is lost permanently. Rejects with the FatalError CONFIG_INVALID if the node has no data,
+ * and PORT_TAKEN if the node is running.
  */
 export async function runRescue(
   { configFile, port }: RescueOptions,
@@ -51,7 +51,7 @@ export async function runRescue(
   if (!existsSync(dataPath(dataDirectory, 'mysqlData'))) {
     throw new FatalError('CONFIG_INVALID', `${dataDirectory} has no data of a MySQL server`);
   }
-  // A node that runs has its server itself.
+  // Fails if the node is running, because its own MySQL then uses the data.
   await checkPortsFree(listen.host, portsOf(config));
   await checkServerPorts(port);
   const logger = terminalLogger(terminal);

@@ -40,20 +40,20 @@ import {
 /** The largest `wait_timeout` that MySQL accepts. */
 const idleSecondsMax = 365 * 24 * 3600;
 
-/** What a server is made from. */
+/** The snapshots, log and settings from which a server is restored. */
 export interface RestoreSource extends RestoreStarts {
   readonly clusterId: string;
   readonly wanted: GtidSet;
   readonly options: OptionSources;
   /** The MySQL series that the cluster ran; null when it is not known. */
   readonly mysqlSeries: string | null;
-  /** What is applied in place of some transactions, besides what the restored log itself says. */
+  /** Replacements and skips of transactions, in addition to those in the restored log. */
   readonly decisions: readonly ReplayDecision[];
-  /** Those of them that the command line has given. */
+  /** The decisions that came from the command line. */
   readonly given?: readonly ReplayDecision[];
   /** A node's data can be ahead of its log after a power cut. What it has was committed. */
   readonly acceptsLaterData?: boolean;
-  /** Up to the moment that is wanted. */
+  /** Returns the log from `first` up to the restore point. */
   logFrom(first: number): ReadableLog;
 }
 
@@ -63,7 +63,7 @@ export interface RestoreShell {
   findMySql(): Promise<MySqlInstallation>;
 }
 
-/** A server that holds what was wanted, and runs until it is disposed of. */
+/** A restored server, which runs until it is disposed of. */
 export interface Restoration extends AsyncDisposable {
   readonly server: MysqldProcess;
   readonly installation: MySqlInstallation;
@@ -75,7 +75,7 @@ export interface Restoration extends AsyncDisposable {
   ask(sql: string): Promise<readonly SqlRow[]>;
 }
 
-/** Rejects with RESTORE_MOMENT_UNKNOWN when nothing in the archive leads to `last`. */
+/** Rejects with RESTORE_MOMENT_UNKNOWN if no snapshot and log of the backup lead to `last`. */
 export async function archiveSource(
   archive: Archive,
   last: LogIndex,
@@ -118,7 +118,7 @@ export function withDecisions(
   return { ...source, decisions: [...source.decisions, ...decisions], given: decisions };
 }
 
-/** Makes a server in `directory`, or goes on with the one there. Rejects with a `BackupError`. */
+/** Restores a server in `directory`, or resumes the restore there. Rejects with a `BackupError`. */
 export async function restore(
   source: RestoreSource,
   { directory, port }: { readonly directory: string; readonly port: number },

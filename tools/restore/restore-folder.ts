@@ -8,8 +8,8 @@ import { makeFolder } from '../../base/make-folder.ts';
 import { isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
 import type { MySqlOptions } from './restore-options.ts';
 
-const noteName = 'restore.json';
-const noteSchema = z.object({
+const manifestName = 'restore.json';
+const manifestSchema = z.object({
   version: z.literal(1),
   clusterId: z.string(),
   /** The password of binraft's own account on this server. */
@@ -19,22 +19,22 @@ const noteSchema = z.object({
 });
 
 /**
- * Makes the folder of a restored server, or goes on with the one that an earlier restore made.
- * Rejects with RESTORE_FOLDER_TAKEN when anything else is there, or it lies within a node's.
+ * Creates the directory of a restored server, or reuses that of an earlier restore. Throws
+ * RESTORE_FOLDER_TAKEN if it contains anything else, or is inside a node's data directory.
  */
 export function claimRestoreFolder(
   directory: string,
   { clusterId, mysqlOptions }: { readonly clusterId: string; readonly mysqlOptions: MySqlOptions },
-): Pick<z.infer<typeof noteSchema>, 'password'> {
+): Pick<z.infer<typeof manifestSchema>, 'password'> {
   for (let at = directory; at !== dirname(at); at = dirname(at))
     if (isClaimed(at)) throw taken(`${at} is the folder of a node`);
-  const path = join(directory, noteName);
+  const path = join(directory, manifestName);
   if (existsSync(path)) {
-    const note = noteSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-    if (note.clusterId !== clusterId)
-      throw taken(`${directory} was restored from cluster ${note.clusterId}`);
-    const before = optionsText({ options: note.mysqlOptions });
-    if (before === optionsText({ options: mysqlOptions })) return note;
+    const manifest = manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    if (manifest.clusterId !== clusterId)
+      throw taken(`${directory} was restored from cluster ${manifest.clusterId}`);
+    const before = optionsText({ options: manifest.mysqlOptions });
+    if (before === optionsText({ options: mysqlOptions })) return manifest;
     throw taken(`${directory} was restored with other server options (${before})`);
   }
   makeFolder(directory);

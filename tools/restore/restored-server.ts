@@ -36,8 +36,8 @@ import { incomplete, RestoreProgress, stallMs } from './restore-progress.ts';
 import { type RestoreReplayOptions, restoreReplay, stoppedAt } from './restore-replay.ts';
 
 const host = '127.0.0.1';
-const lookMs = 1000;
-/** Every binlog file begins with four bytes that say what it is. */
+const pollIntervalMs = 1000;
+/** The length of the magic number at the start of a binlog file. */
 const magicBytes = 4;
 
 export interface RestoredServerOptions {
@@ -54,7 +54,7 @@ export interface RestoredServerOptions {
   readonly logger: Logger;
 }
 
-/** A MySQL server of its own, set as that of a node is, so that it applies what a node applies. */
+/** A standalone MySQL server with a node's settings, so that it applies the log as a node does. */
 export function restoredServer(options: RestoredServerOptions): MysqldProcess {
   const { port, clusterId, password } = options;
   return new MysqldProcess({
@@ -91,8 +91,8 @@ export async function ensureRootPassword(directory: string, ask: SqlAsk): Promis
 }
 
 /**
- * Feeds the whole log to the server, as a node feeds its own, and answers with what the server
- * has then. Rejects with RESTORE_INCOMPLETE or BACKUP_DAMAGED, or with the signal's reason.
+ * Replicates the whole log to the server, as a node does, and returns its executed GTIDs. Rejects
+ * with RESTORE_INCOMPLETE or BACKUP_DAMAGED, or with the signal's reason.
  */
 export async function feedServer(
   server: MysqldProcess,
@@ -189,7 +189,7 @@ async function untilApplied(
   progress: RestoreProgress,
 ): Promise<ApplierFailure | null> {
   let count = 0n;
-  while (!(await progress.ask(() => admin.waitForExecuted(wanted.toString(), lookMs)))) {
+  while (!(await progress.ask(() => admin.waitForExecuted(wanted.toString(), pollIntervalMs)))) {
     const failure = await progress.ask(() => admin.applierFailure());
     if (failure?.number === statementRefused) await admin.applyAgain();
     else if (failure !== null) {
@@ -238,7 +238,7 @@ async function openSource(
   return { server, port: await server.open() };
 }
 
-/** The first event of a binlog: the server's own, so it understands it. */
+/** Reads the format description event of the server's own binlog, which it is sure to accept. */
 async function readFormatDescription(path: string): Promise<Uint8Array> {
   await using file = await open(path, 'r');
   const read = async (length: number): Promise<Uint8Array> => {

@@ -18,7 +18,7 @@ import type { Restoration, RestoreShell } from './restoration.ts';
 import { restore, withDecisions } from './restoration.ts';
 import { type MySqlOptions, optionSourcesText } from './restore-options.ts';
 
-/** What becomes of the restored data. `into` is the directory that gets it. */
+/** The use of the restored data. `into` is the directory that gets it. */
 export type RestoreUse =
   | { readonly kind: 'dry-run' }
   | { readonly kind: 'serve' | 'exit' | 'cluster'; readonly into: string }
@@ -40,7 +40,7 @@ export interface RestoreOptions {
   readonly port: number;
 }
 
-/** `binraft restore`: a server of its own with what the cluster held at a point in time. */
+/** `binraft restore`: builds a standalone server with the cluster's data at a point in time. */
 export async function runRestore(
   { store, moment, use, mysqlOptions, decisions, port }: RestoreOptions,
   shell: RestoreShell,

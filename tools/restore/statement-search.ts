@@ -4,7 +4,7 @@ import { quoteName } from '../../base/quote-name.ts';
 import { SqlLexer, type SqlToken } from '../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 
-// Finds the statement that somebody remembers, however it was spelled. Pure.
+// Matches logged statements against one that the user types from memory, in any spelling. Pure.
 
 /** A keyword, a name or a string, in lower case. */
 interface Term {
@@ -124,7 +124,7 @@ function meaningOf(sql: string): Meaning {
   return { action, targets: named.slice(0, count), rest: named.slice(count) };
 }
 
-/** Without punctuation and optional words; a qualified name is one term. */
+/** Splits SQL into terms, without punctuation and optional words. A qualified name is one term. */
 function termsOf(sql: string): readonly Term[] {
   const terms: Term[] = [];
   const tokens = lexed(sql.slice(0, charactersMax));

@@ -82,7 +82,7 @@ function lockSql(tables: readonly TableName[]): string {
   return `LOCK TABLES ${tables.map((table) => `${tableSql(table)} WRITE`).join(', ')}`;
 }
 
-/** The other tables that refer to `parent`, each with the statements that make it do so anew. */
+/** The tables with foreign keys to `parent`, each with the statements that recreate those keys. */
 async function childrenOf(
   ask: SqlAsk,
   parent: TableName,

@@ -38,7 +38,7 @@ function commandLine(pid: number): string {
 
 /** Sends a signal to a process that may have exited. */
 export function kill(pid: number, signal: NodeJS.Signals): void {
-  // Zero and below are not a process but a group of them, this one included.
+  // An id of zero or below addresses a process group, which may include this process.
   if (!Number.isInteger(pid) || pid <= 1)
     throw new Error(`${pid} is not the id of a child process`);
   try {

@@ -118,7 +118,7 @@ export async function runStatements(
   }
 }
 
-/** Returns null after success, or the text of a failure that may pass. */
+/** Returns null after success, or the text of a failure that may be transient. */
 async function attempt(
   address: SqlAddress,
   target: SqlTarget,

@@ -19,7 +19,7 @@ export interface ScratchOptions {
   readonly parentDirectory: string;
   /** Null: free ports are chosen. */
   readonly basePort: number | null;
-  /** Empty: an installed MySQL, or a download. */
+  /** The path of mysqld. If it is empty, an installed MySQL is used, or one is downloaded. */
   readonly mysqld: string;
   /** The address by which the other nodes reach a node, if a proxy is to be in between. */
   peerHost?(id: string): string;
@@ -77,7 +77,7 @@ async function freeBasePort(
   layout: Pick<ScratchLayout, 'directory' | 'hosts'>,
 ): Promise<number> {
   for (let attempt = 1; ; attempt += 1) {
-    // Below the ports of outgoing connections, and between those that a round --base-port gives.
+    // These ports are below the ephemeral range, and between those that a round --base-port gives.
     const basePort = options.basePort ?? 100 * randomInt(200, 310) + 10 * randomInt(6, 9);
     const nodes = Array.from({ length: options.nodeCount }, (_, index) =>
       scratchNode(index + 1, { ...layout, basePort }),
