@@ -12,6 +12,7 @@ import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { isOneShot } from '../../formats/protocol/commands.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
 import { PacketWriter } from '../../formats/protocol/packet-writer.ts';
+import type { WayBack } from '../consumers/way-back.ts';
 import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
 import { TransactionScan } from '../ledger/transaction-scan.ts';
 import { ConsumerPlace } from './consumer-place.ts';
@@ -47,6 +48,7 @@ export interface DumpStreamOptions {
   readonly adapt: (payload: EntryPayload) => EntryPayload;
   /** Prepares events for an applier. Without it, the events of `adapt` are sent as they are. */
   readonly openFeed?: OpenFeed | undefined;
+  readonly wayBack?: WayBack | undefined;
   readonly sink: DumpSink;
   readonly clock: Clock;
   readonly unknownGtidWaitMs: number;
@@ -147,7 +149,7 @@ export class DumpStream {
   }
 
   async #dump(): Promise<DumpEnd> {
-    const executed = decodeExcluded(this.#options.request.exclude);
+    const executed = decodeExcluded(this.#options.request.exclude, this.#options.wayBack);
     if (executed === null) {
       return this.#refused(fatalDumpError('The GTID set of the replica is malformed'));
     }
@@ -220,10 +222,11 @@ export class DumpStream {
     const errant = ledger.errantOf(executed);
     if (errant.isEmpty) return null;
     const text = shortened(errant.toString());
-    // A follower may only be behind, and a consumer goes on to ask the leader.
-    const isSure = this.#isConsumer
-      ? log.status.leaderReadyIndex !== null
-      : log.status.isTailDecided;
+    // A follower may only be behind, and these clients change between nodes by themselves.
+    const isSure =
+      this.#isConsumer || this.#options.wayBack !== undefined
+        ? log.status.leaderReadyIndex !== null
+        : log.status.isTailDecided;
     return isSure
       ? fatalDumpError(
           `The replica has transactions that are not in the log of this cluster, rebuild it: ${text}`,
@@ -449,9 +452,13 @@ function fateIn(entries: readonly Entry[], scan: TransactionScan, firstIndex: Lo
   return 'unfinished';
 }
 
-function decodeExcluded(encoded: Uint8Array): GtidSet | null {
+/** The old server of a move has the data of the cutover under GTIDs of its own. */
+function decodeExcluded(encoded: Uint8Array, wayBack: WayBack | undefined): GtidSet | null {
   try {
-    return GtidSet.decode(encoded);
+    const executed = GtidSet.decode(encoded);
+    if (wayBack === undefined) return executed;
+    const { sourceGtids, clusterGtids } = wayBack;
+    return executed.subtract(GtidSet.parse(sourceGtids)).union(GtidSet.parse(clusterGtids));
   } catch (thrown) {
     if (thrown instanceof BinlogError) return null;
     throw thrown;

@@ -24,6 +24,7 @@ import type { ConnectionFacts } from '../consumers/connection-facts.ts';
 import type { AdmittedAccount, ConsumerCaller } from '../consumers/consumer-access.ts';
 import type { ConsumerList } from '../consumers/consumer-list.ts';
 import { type ConsumerLogins, wrongPassword } from '../consumers/consumer-logins.ts';
+import type { MovedSchemas, WayBack } from '../consumers/way-back.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import { withinApplierWindow } from './applier-window.ts';
@@ -100,6 +101,8 @@ export interface SourceServerOptions {
     readonly appliers: number;
     readonly open?: OpenFeed | undefined;
   };
+  /** Filters the log for the old server of a move. */
+  readonly wayBackFeed?: (schemas: MovedSchemas) => OpenFeed;
   /**
    * The FORMAT_DESCRIPTION event of this node's own server; null while it is not known: dumps are
    * then put off.
@@ -263,7 +266,12 @@ export class SourceServer implements AsyncDisposable {
       limits: this.#limits,
       clock: this.#options.clock,
       logger,
-      createDump: (parts) => this.#createDump(parts, this.#isOwnServer(connection, parts.request)),
+      createDump: (parts) =>
+        this.#createDump(
+          parts,
+          this.#isOwnServer(connection, parts.request),
+          client.checked?.admitted.access.wayBack,
+        ),
       publicKey: () => this.#passwords.publicPem(),
       checkPassword: (password, facts) => this.#checkPassword(client, password, facts),
       onLogin: (user, facts) => this.#onLogin(connection, client, { user, ...facts }),
@@ -378,6 +386,7 @@ export class SourceServer implements AsyncDisposable {
   #createDump(
     parts: Pick<ConstructorParameters<typeof DumpStream>[0], 'request' | 'sink' | 'signal'>,
     isOwnServer: boolean,
+    wayBack: WayBack | undefined,
   ): DumpStream | null {
     const { raft, clock, serverId, internalUser, ownFeed } = this.#options;
     const { request } = parts;
@@ -402,7 +411,8 @@ export class SourceServer implements AsyncDisposable {
         isOwn
           ? withinApplierWindow(payload, ownFeed.appliers)
           : forOtherServers(payload, internalUser),
-      openFeed: isOwn ? ownFeed.open : undefined,
+      openFeed: isOwn ? ownFeed.open : wayBack && this.#options.wayBackFeed?.(wayBack.schemas),
+      wayBack,
       unknownGtidWaitMs: this.#limits.unknownGtidWaitMs,
       hasLeader: () => this.#options.hasLeader?.() ?? true,
     });
