@@ -2,7 +2,7 @@ import { OperationalError } from '../../../base/errors.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
 
 /**
- * Codes of what can end or fail on a connection of our own to a MySQL server; each has a row in
+ * The error codes of the node's own connections to MySQL. Each has a row in
  * docs/reference/errors.md.
  */
 export type MySqlConnectionErrorCode =
@@ -12,7 +12,7 @@ export type MySqlConnectionErrorCode =
   | 'MYSQL_LOGIN_TIMEOUT'
   | 'MYSQL_SERVER_ERROR';
 
-/** A connection of our own could not be made, was lost, or its server answered with an error. */
+/** A connection could not be opened or was lost, or the server returned an error. */
 export class MySqlConnectionError extends OperationalError {
   override readonly name = 'MySqlConnectionError';
   override readonly code: MySqlConnectionErrorCode;

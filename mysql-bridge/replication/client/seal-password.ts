@@ -2,8 +2,8 @@ import { constants, publicEncrypt } from 'node:crypto';
 import { MalformedPacketError } from '../../formats/protocol/errors.ts';
 
 /**
- * A masked password under the key that a server sent. Throws MalformedPacketError when the key
- * cannot take it.
+ * Encrypts a masked password with the server's RSA key. Throws MalformedPacketError if the key is
+ * unusable.
  */
 export function sealPassword(publicKeyPem: string, masked: Uint8Array): Uint8Array {
   try {

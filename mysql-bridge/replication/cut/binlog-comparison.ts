@@ -3,30 +3,27 @@ import type { ScannedTransaction } from '../../formats/binlog/binlog-file-scan.t
 import { formatGtid, type Gtid } from '../../formats/binlog/gtid.ts';
 import type { CutSource } from './saved-cuts.ts';
 
-/** What the log has under a name. */
+/** The result of looking up a GTID in the log. */
 export type LoggedContent =
-  /**
-   * Its events as the server that wrote them sent them, in pieces that are valid until the next is
-   * asked for.
-   */
+  /** The events as the primary sent them. Each chunk is valid until the next one is requested. */
   | { readonly kind: 'found'; readonly events: AsyncIterable<Uint8Array> | Iterable<Uint8Array> }
-  /** It was committed, and its entries are no longer held. */
+  /** The transaction was committed, but its entries have been compacted. */
   | { readonly kind: 'compacted' }
-  /** It is not behind the one that was asked for before it. */
+  /** The transaction does not come after the one that was looked up before it. */
   | { readonly kind: 'not-behind' };
 
-/** Committed transactions of the log, asked for in its order. */
+/** Looks up committed transactions. They must be requested in log order. */
 export interface LoggedContents {
   find(gtid: Gtid): Promise<LoggedContent>;
 }
 
-/** So much of the file is read ahead: transactions are small. */
+/** The size of the read-ahead, because most transactions are small. */
 const windowBytes = 256 * 1024;
 
 /**
- * Holds the committed transactions of a binlog file against those that the log has under the same
- * GTIDs: every byte of every event, and their order. A server whose GTIDs were reset hands them out
- * again, and by its name alone the second transaction passes for the first.
+ * Compares the committed transactions of a binlog file with those of the same GTIDs in the log,
+ * byte by byte and in order. Comparing GTIDs is not enough, because a server reuses them after a
+ * reset.
  */
 export class BinlogComparison {
   readonly #file: CutSource;
@@ -40,12 +37,14 @@ export class BinlogComparison {
     this.#logged = options.logged;
   }
 
-  /** The next of the file that is committed. */
+  /** Queues the file's next committed transaction for `check`. */
   take(transaction: ScannedTransaction): void {
     this.#waiting.push(transaction);
   }
 
-  /** Of those that were taken, what is wrong with the first that differs; null when none does. */
+  /**
+   * Compares the queued transactions, and describes the first difference; null if there is none.
+   */
   async check(): Promise<string | null> {
     const transactions = this.#waiting;
     this.#waiting = [];
@@ -61,11 +60,11 @@ export class BinlogComparison {
     if (logged.kind === 'compacted') return null;
     if (logged.kind === 'not-behind') return 'stands at another place of the log than here';
     let at = Number(start);
-    for await (const piece of logged.events) {
-      if (at + piece.length > Number(end)) return isSomethingElse;
-      const here = await this.#read(at, piece.length);
-      if (!bytesEqual(here, piece)) return isSomethingElse;
-      at += piece.length;
+    for await (const chunk of logged.events) {
+      if (at + chunk.length > Number(end)) return isSomethingElse;
+      const here = await this.#read(at, chunk.length);
+      if (!bytesEqual(here, chunk)) return isSomethingElse;
+      at += chunk.length;
     }
     return at === Number(end) ? null : isSomethingElse;
   }

@@ -15,9 +15,9 @@ export interface BinlogFile extends CutSource, AsyncDisposable {
   stat(options: { readonly bigint: true }): Promise<{ readonly size: bigint }>;
 }
 
-/** The files of a stopped server: those of its data folder, unless a simulation has others. */
+/** Access to the binlog files of a stopped server. The simulation has its own implementation. */
 export interface BinlogFiles {
-  /** Names inside the data folder, oldest first. */
+  /** Returns the file names inside the data directory, oldest first. */
   readIndex(): Promise<readonly string[]>;
   open(name: string): Promise<BinlogFile>;
   /** Durable when it settles. A crash leaves all files or none. */
@@ -28,7 +28,7 @@ export interface BinlogFiles {
 export interface BinlogPlace {
   readonly dataDirectory: string;
   /**
-   * What `log_bin` is set to, without a folder: `binlog` for `binlog.000001` and `binlog.index`.
+   * The value of `log_bin` without a directory: `binlog` for `binlog.000001` and `binlog.index`.
    */
   readonly baseName: string;
   /** Where cut bytes are kept for an operator; null keeps nothing. */
@@ -39,7 +39,7 @@ export interface BinlogPlace {
 export interface CutBinlogOptions extends BinlogPlace {
   /** Whether the Raft log holds this transaction as committed; asked once the log is decided. */
   readonly isCommitted: (gtid: Gtid) => boolean;
-  /** What the log has under the names of those that are; asked in the order of the newest file. */
+  /** The log's content of the committed transactions, for comparison with the newest file. */
   readonly logged: LoggedContents;
 }
 
@@ -49,15 +49,15 @@ export type CutOutcome =
       readonly kind: 'cut';
       /** The newest file. */
       readonly file: string;
-      /** How many of its transactions are not committed, and the names of the first 1000. */
+      /** The number of uncommitted transactions in the file, and the GTIDs of the first 1000. */
       readonly transactions: number;
       readonly gtids: readonly string[];
-      /** Half a transaction or torn bytes, in words. */
+      /** Describes an incomplete transaction or torn bytes, if the file has any. */
       readonly damage: string | null;
       readonly saved: SavedCut;
     };
 
-/** Some milliseconds of work: heartbeats of the same thread must not wait longer. */
+/** A chunk takes a few milliseconds, so that Raft's heartbeats on this thread are not delayed. */
 const chunkBytes = 256 * 1024;
 
 /**
@@ -81,17 +81,19 @@ export async function cutBinlog(options: CutBinlogOptions): Promise<CutOutcome> 
  * The same cut for a server that starts without its Raft log. Nothing is compared, and the whole
  * newest file is saved if it has a transaction.
  */
-export async function cutBinlogWithoutLog(place: BinlogPlace): Promise<SavedCut | null> {
-  const files = filesOf(place);
+export async function cutBinlogWithoutLog(location: BinlogPlace): Promise<SavedCut | null> {
+  const files = filesOf(location);
   const file = (await files.readIndex()).at(-1);
-  const saved = file === undefined ? null : await saveWhole(file, place);
+  const saved = file === undefined ? null : await saveWhole(file, location);
   await files.removeAll();
   return saved;
 }
 
 const nothingToCut: CutOutcome = { kind: 'nothing-to-cut' };
 
-/** Damage is no reason to refuse: any part behind the head may never have reached the disk. */
+/**
+ * Damage is tolerated, because anything after the file's header may never have reached the disk.
+ */
 async function checkAndSave(file: string, options: CutBinlogOptions): Promise<CutOutcome> {
   await using handle = await openFile(options, file);
   const { end, damage, wasClosed, plan } = await scanFile(handle, { ...options, file });
@@ -107,10 +109,10 @@ async function checkAndSave(file: string, options: CutBinlogOptions): Promise<Cu
   return { kind: 'cut', file, transactions, gtids, damage, saved };
 }
 
-async function saveWhole(file: string, place: BinlogPlace): Promise<SavedCut | null> {
-  await using handle = await openFile(place, file);
+async function saveWhole(file: string, location: BinlogPlace): Promise<SavedCut | null> {
+  await using handle = await openFile(location, file);
   const { plan } = await scanFile(handle, { file, isCommitted: () => false, logged: null });
-  return plan.transactions === 0 ? null : await save(handle, { ...place, file, from: 0n });
+  return plan.transactions === 0 ? null : await save(handle, { ...location, file, from: 0n });
 }
 
 async function save(
@@ -165,8 +167,8 @@ async function openFile(options: BinlogPlace, name: string): Promise<BinlogFile>
   try {
     return await filesOf(options).open(name);
   } catch (thrown) {
-    // Too many open files, or a folder that nobody may read for now: that says nothing about the
-    // binlog, and passes.
+    // Other errors, such as too many open files or missing permissions, say nothing about the
+    // binlog, and can be retried.
     if (codeOf(thrown) !== 'ENOENT') throw thrown;
     const path = join(options.dataDirectory, name);
     throw undecidable(`cannot open ${path}: ${messageOf(thrown)}`, thrown);

@@ -6,12 +6,12 @@ import { messageOf } from '../../../base/errors.ts';
 const savedMax = 5;
 const savedBytesMax = 64n * 1024n * 1024n;
 const chunkBytes = 1024 * 1024;
-/** Where the bytes are, or in words why they are nowhere. */
+/** The path of the saved bytes, or the reason why they were not saved. */
 export type SavedCut =
   | { readonly kind: 'saved'; readonly path: string }
   | { readonly kind: 'not-saved'; readonly reason: string };
 
-/** Where the bytes come from: a file that is open. */
+/** An open binlog file. */
 export interface CutSource {
   read(
     buffer: Uint8Array,
@@ -24,10 +24,10 @@ export interface CutSource {
 const namePattern = /^binlog-cut-.*\.bin$/;
 
 /**
- * Copies the bytes of a binlog that are about to be cut to `binlog-cut-<file>-<offset>.bin`, for an
- * operator who wants to know what they were; `mysqlbinlog` reads them behind the head of any file.
- * Nothing reads them back, so a failure is told and does not stop the cut, on which safety rests.
- * The newest five are kept.
+ * Saves the binlog bytes that are about to be cut to `binlog-cut-<file>-<offset>.bin`, and keeps
+ * the newest five such files. An operator can read them with `mysqlbinlog` after prepending the
+ * header of any binlog file. The node never reads them, so a failure is only reported, and does not
+ * stop the cut.
  */
 export async function saveCutBytes(cut: {
   readonly directory: string | null;
@@ -57,7 +57,7 @@ async function writeWhole(
   path: string,
   cut: { readonly source: CutSource; readonly from: bigint; readonly to: bigint },
 ): Promise<void> {
-  // Rows of users are in it: nobody else may read it.
+  // The file contains user data, so only its owner may read it.
   const unfinished = await open(`${path}.part`, 'w', 0o600);
   try {
     await copy(cut.source, unfinished, { from: Number(cut.from), to: Number(cut.to) });

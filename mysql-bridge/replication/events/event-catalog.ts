@@ -125,7 +125,7 @@ export class EventCatalog {
     const [row] = await this.#run(
       `SELECT CONVERT(x'${bytes.toString('hex')}' USING ${name}) AS text`,
     );
-    // The conversion gives NULL when the statement holds bytes that are no text.
+    // The conversion gives NULL if the statement has bytes that are invalid in the character set.
     return textOf(row, 'text') || bytes.toString();
   }
 

@@ -28,7 +28,10 @@ export interface EventKeeperParts {
 }
 
 const pollMs = 1000;
-/** Clients wait this long at most for the events to be resumed; the rest is done beside them. */
+/**
+ * Clients wait at most this long for the events to be resumed. The rest continues in the
+ * background.
+ */
 const resumeDeadlineMs = scaledDeadline(5000);
 
 const reasons = {
@@ -89,7 +92,7 @@ export class EventKeeper {
       this.#lastFailure = '';
     } catch (thrown) {
       const reason = messageOf(thrown);
-      // The bridge reports a server that is gone, and stops this keeper.
+      // The bridge reports a server that is gone, and stops this manager.
       if (codeOf(thrown) === 'MYSQL_NOT_RUNNING' || reason === this.#lastFailure) return;
       this.#lastFailure = reason;
       this.#parts.logger.warn('events-not-kept', { reason });

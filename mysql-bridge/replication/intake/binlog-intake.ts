@@ -29,7 +29,7 @@ import { UnackedTransactions } from './unacked-transactions.ts';
 export interface BinlogIntakeOptions {
   readonly socketPath: string;
   readonly account: InternalAccount;
-  /** Differ from every server's own. */
+  /** These two must differ from the id and the UUID of every server. */
   readonly serverId: number;
   readonly replicaUuid: string;
   readonly raft: Pick<Raft, 'propose' | 'onChange' | 'status'>;
@@ -56,11 +56,11 @@ export interface ReceivedTransaction {
   readonly firstPayload: Uint8Array;
 }
 
-/** Who takes a commit for a confirmation of leadership. */
+/** Lets linearizable reads use a commit as the confirmation of leadership. */
 export interface IntakeRounds {
-  /** Calls `propose` and answers what it answers. */
+  /** Calls `propose`, and returns its result. */
   propose(propose: () => ProposalReceipt): ProposalReceipt;
-  /** This node leads in this term, and acks follow. */
+  /** Reports the leader's commit index, before the acks for it are sent. */
   committed(commitIndex: LogIndex, term: Term): void;
 }
 
@@ -81,7 +81,7 @@ export type Dump = Pick<
   'start' | 'isPaused' | 'pause' | 'resume' | 'sendAck' | 'close'
 >;
 
-/** What is received beyond this waits in the server. */
+/** The dump is paused while the outbox holds more than this. */
 const outboxBytesMax = 8 * 1024 * 1024;
 /** A proposal of this size gains nothing by waiting for more transactions. */
 const gatheredBytesMax = 64 * 1024;
@@ -104,10 +104,9 @@ type Mode =
   | { readonly kind: 'shut' };
 
 /**
- * The bridge posing as the only semisync replica of its server, for one life of that server:
- * receives its binlog, proposes each transaction, and acks a position when everything up to it is
- * committed. It is attached while the server is a replica too: a server whose only semisync replica
- * never acks cannot commit an errant write.
+ * Acts as the only semisync replica of one mysqld process. It receives the binlog, proposes each
+ * transaction to Raft, and acks a position when everything up to it is committed. It stays attached
+ * to a replica too, and sends no acks there, so that an errant write cannot commit.
  */
 export class BinlogIntake implements Intake {
   readonly #options: BinlogIntakeOptions;
@@ -120,14 +119,14 @@ export class BinlogIntake implements Intake {
   #onLost: (reason: string) => void = () => undefined;
   #onErrant: (gtid: Gtid) => void = () => undefined;
   #onReused: (gtid: Gtid) => void = () => undefined;
-  /** Proposed on this connection, committed or not. */
+  /** The GTIDs proposed on this connection, committed or not. */
   readonly #proposedGtids = new GtidSet();
   #receivedEnd: BinlogPosition | null = null;
   readonly #unacked = new UnackedTransactions();
   readonly #gathering = new Gathering();
   #firstPayload: Uint8Array = new Uint8Array(0);
   #isHoldingAcks = false;
-  /** May be sent, and was not, as acks are held. It covers those before it. */
+  /** The newest ack that `holdAcks` has withheld. It covers all earlier ones. */
   #heldAck: BinlogPosition | null = null;
   readonly #wake = (): void => this.#flush();
 
@@ -165,8 +164,8 @@ export class BinlogIntake implements Intake {
   }
 
   /**
-   * From now on no ack leaves, and so nothing new commits in the engine, until the function that
-   * this answers with is called. For milliseconds: every commit waits.
+   * Withholds all acks, so that InnoDB commits nothing new, until the returned function is called.
+   * Every commit waits meanwhile, so this must last only milliseconds.
    */
   holdAcks(): () => void {
     this.#isHoldingAcks = true;
@@ -174,7 +173,7 @@ export class BinlogIntake implements Intake {
       this.#isHoldingAcks = false;
       const position = this.#heldAck;
       this.#heldAck = null;
-      // Whoever ended the leadership meanwhile has counted it as un-acked, and it stays so.
+      // If leadership ended meanwhile, the transaction was counted as unacked and must stay so.
       if (position !== null && this.#mode.kind === 'propose') this.#sendAck(position);
     };
   }
@@ -233,8 +232,8 @@ export class BinlogIntake implements Intake {
   }
 
   stopAcks(): void {
-    // With nothing un-acked the server may go on as a replica, guarded again; else it must die
-    // before anything else happens.
+    // Without unacked transactions, the server can continue as a guarded replica. Otherwise it must
+    // be killed.
     if (this.#mode.kind === 'propose') {
       this.#mode = this.unackedCount === 0 ? { kind: 'guard' } : { kind: 'shut' };
     }
@@ -278,8 +277,8 @@ export class BinlogIntake implements Intake {
   }
 
   /**
-   * A GTID names one transaction for ever (HAZARDS G6). A server whose GTIDs were reset hands them
-   * out again; in the log, a second one would end every node that reads it.
+   * Refuses a reused GTID, because a GTID must identify one transaction forever (G6). A server
+   * reuses GTIDs after a reset, and a duplicate in the log would crash every node that reads it.
    */
   #propose(outbox: ProposalOutbox, { payload, encoded }: PayloadEffect): void {
     const { gtid, fragment, isFinal } = payload;
@@ -342,8 +341,8 @@ export class BinlogIntake implements Intake {
         unacked: this.unackedCount,
       });
       this.#endLeadership();
-      // Raft may lead on, as when it was about to hand over: then nobody else would notice that
-      // commits wait for ever.
+      // Raft may remain the leader, as after an aborted transfer. Without this report, the commits
+      // would then wait forever.
       this.#onLost(`cannot propose: ${outcome.reason}`);
       return;
     }

@@ -5,41 +5,40 @@ import type { LogIndex } from '../../../raft/core/types.ts';
 import type { RaftObserver } from '../../../raft/raft-observer.ts';
 import { FineWallClock } from './fine-wall-clock.ts';
 
-/** A transaction that got its place in the log and waits for its ack. */
+/** A transaction that has been proposed and waits for its ack. */
 export interface TimedCommit {
   readonly lastIndex: LogIndex;
-  /** When it had been received whole, as `received` answered. */
+  /** When it was fully received, as returned by `received`. */
   readonly receivedAtMs: number;
-  /** The server's own number of the client's connection; 0 when its events do not name one. */
+  /** MySQL's id of the client's connection; 0 if the events do not name one. */
   readonly connectionId: number;
-  /** The server asks for one ack for all commits of a group, behind the last of them. */
+  /** MySQL requests one ack for a whole commit group, on its last transaction. */
   readonly needsAck: boolean;
 }
 
-/** What an intake tells of its transactions, for whoever measures them. */
+/** The events that an intake reports for measuring commit latency. */
 export interface IntakeTimings {
-  /** Leadership begins: what waited before is gone. */
+  /** Leadership begins. Earlier pending transactions are forgotten. */
   begin(): void;
   /**
-   * A transaction is here whole; its server took the time stamp when it wrote it. Answers now, on
-   * the monotonic clock.
+   * A transaction has arrived, with the time at which MySQL wrote it. Returns the monotonic time.
    */
   received(commitTimestampUs: number): number;
   proposed(commit: TimedCommit): void;
   /**
-   * An ack leaves next: for the last transaction up to this entry that needs one, and all before
-   * it.
+   * An ack is about to be sent. It covers everything through the last transaction up to this index
+   * that needs one.
    */
   acking(upTo: LogIndex): void;
 }
 
 export interface CommitTimingsOptions {
   readonly clock: Clock;
-  /** The commit of this connection goes on in the server: its client is answered soon. */
-  readonly onAck: (connectionId: number) => void;
   /**
-   * Transactions followed at once; what comes while there are more is not measured. A power of two.
+   * Called when the commit of this connection is acked, shortly before its client gets the result.
    */
+  readonly onAck: (connectionId: number) => void;
+  /** The capacity of the ring, a power of two. Transactions that do not fit are not measured. */
   readonly pendingMax?: number;
 }
 
@@ -54,9 +53,9 @@ export interface CommitTimingsSnapshot {
 const pendingMaxDefault = 16_384;
 
 /**
- * Where the time of a commit goes, up to its ack. Transactions stand in a ring in the order of the
- * log, and three marks move over it: what is durable here, what a quorum holds, what is acked. The
- * first may be the slowest. A transaction costs a slot and no object.
+ * Measures the stages of each commit, up to its ack. Transactions are kept in a ring buffer in log
+ * order, without allocating objects. Three cursors advance over it: durable on this node, committed
+ * by a quorum, and acked. The first may lag behind the others.
  */
 export class CommitTimings implements RaftObserver, IntakeTimings {
   readonly #clock: Clock;
@@ -73,7 +72,7 @@ export class CommitTimings implements RaftObserver, IntakeTimings {
   readonly #quorumAtMs: Float64Array;
   readonly #connectionIds: Uint32Array;
   readonly #needsAck: Uint8Array;
-  // Transactions since the last `begin` that got so far; the slot of the nth is n & mask.
+  // The number of transactions that reached each stage since `begin`. The nth is in slot n & mask.
   #pushed = 0;
   #durable = 0;
   #committed = 0;
@@ -101,7 +100,7 @@ export class CommitTimings implements RaftObserver, IntakeTimings {
     };
   }
 
-  // Of the intake.
+  // The methods that the intake calls.
 
   begin(): void {
     this.#pushed = 0;
@@ -140,8 +139,8 @@ export class CommitTimings implements RaftObserver, IntakeTimings {
   }
 
   /**
-   * Behind the last transaction that the ack names: the commits of a group that is not held whole
-   * wait for the rest of it.
+   * Returns the cursor after the last transaction that the ack covers. A partly committed group
+   * waits for its remaining transactions.
    */
   #ackEnd(upTo: LogIndex): number {
     let end = this.#acked;
@@ -151,7 +150,7 @@ export class CommitTimings implements RaftObserver, IntakeTimings {
     return end;
   }
 
-  // Of Raft.
+  // The methods that Raft calls.
 
   wrote(durationMs: number): void {
     this.#logWrite.recordMs(durationMs);
@@ -178,7 +177,9 @@ export class CommitTimings implements RaftObserver, IntakeTimings {
     } while (this.#isPassed(this.#committed, this.#pushed, index));
   }
 
-  /** There is an nth transaction before `end`, and the entry reached covers it. */
+  /**
+   * Whether the nth transaction is before the cursor `end`, and at or below the index `reached`.
+   */
   #isPassed(nth: number, end: number, reached: LogIndex): boolean {
     return nth < end && (this.#indexes[nth & this.#mask] ?? Infinity) <= reached;
   }

@@ -1,13 +1,13 @@
 import type { Clock } from '../../../base/clock.ts';
 
-/** What a reading of the wall clock leaves open: it is cut to whole milliseconds. */
+/** The resolution of the wall clock, which is truncated to whole milliseconds. */
 const readingMs = 1;
 
 /**
- * The wall clock in parts of a millisecond, to hold the microseconds of another program on this
- * machine against. Both of our clocks run at one rate, so their distance is constant until somebody
- * sets the wall clock; each pair of readings confines it to a millisecond, and what all of them
- * have in common is a few microseconds wide soon. A pair that contradicts those before begins anew.
+ * A wall clock with sub-millisecond resolution, for comparison with MySQL's commit timestamps. The
+ * offset between the wall clock and the monotonic clock is constant until somebody sets the time.
+ * Each pair of readings bounds that offset to a millisecond, and the intersection of these
+ * intervals soon shrinks to microseconds. A contradicting pair restarts the estimate.
  */
 export class FineWallClock {
   readonly #clock: Clock;
@@ -18,7 +18,7 @@ export class FineWallClock {
     this.#clock = clock;
   }
 
-  /** Milliseconds since 1970 at a moment just read from the monotonic clock. */
+  /** Converts a reading just taken from the monotonic clock to milliseconds since 1970. */
   wallMs(monotonicMs: number): number {
     const leastMs = this.#clock.wallMs() - monotonicMs;
     const mostMs = leastMs + readingMs;

@@ -1,6 +1,6 @@
-/** With so many entries waiting for their commit, the primary counts as busy. */
+/** The primary counts as busy when this many entries wait for their commit. */
 const busyFromEntries = 4;
-/** It then counts as busy for so many further entries. */
+/** It then counts as busy for this many further entries. */
 const busyForEntries = 16;
 
 /**

@@ -8,7 +8,7 @@ import type { BinlogPosition } from '../../formats/binlog/position.ts';
 export interface TransactionEnd {
   readonly position: BinlogPosition;
   readonly needsAck: boolean;
-  /** For who measures: see `TimedCommit`. */
+  /** These two fields serve latency metrics. See `TimedCommit`. */
   readonly receivedAtMs: number;
   readonly connectionId: number;
 }
@@ -20,7 +20,7 @@ interface Waiting {
   mayGo: (() => boolean) | null;
 }
 
-/** A final payload now has a place in the log. */
+/** A transaction whose final payload has been given a log index. */
 export interface ProposedTransaction extends TransactionEnd {
   readonly lastIndex: LogIndex;
   readonly term: Term;
@@ -40,8 +40,8 @@ const batchBytesMax = 4 * 1024 * 1024;
 const batchPayloadsMax = 1024;
 
 /**
- * Payloads in the order received that Raft has not accepted yet. All that waits goes in as few
- * proposals as limits allow; nothing is lost or reordered when Raft says no.
+ * Queues the payloads that Raft has not accepted yet, and proposes them in as few batches as the
+ * limits allow. Nothing is lost or reordered when Raft refuses a batch.
  */
 export class ProposalOutbox {
   readonly #propose: Raft['propose'];
@@ -49,7 +49,7 @@ export class ProposalOutbox {
   readonly #waiting: Waiting[] = [];
   #bytes = 0;
   #isFlushing = false;
-  /** Where the next fragment must stand; null between transactions. */
+  /** The log index that the next fragment must get; null between transactions. */
   #nextIndex: number | null = null;
 
   constructor(term: Term, propose: Raft['propose']) {
@@ -78,10 +78,9 @@ export class ProposalOutbox {
     if (last !== undefined) last.end = end;
   }
 
-  /** Proposes what Raft takes; tells of each transaction that got its place, in order. */
+  /** Proposes as much as Raft accepts, and reports each proposed transaction in order. */
   flush(onProposed: (transaction: ProposedTransaction) => void): FlushOutcome {
-    // Who is told of a proposal may ask for a flush himself: the one under way takes what waits, in
-    // order.
+    // A listener may call `flush` again. The outer call then proposes the rest, in order.
     if (this.#isFlushing) return { kind: 'waiting' };
     this.#isFlushing = true;
     try {
@@ -120,7 +119,7 @@ export class ProposalOutbox {
           reason: `proposed in term ${receipt.term}, not ${this.#term}`,
         };
       }
-      this.#checkPlace(receipt, hasMore);
+      this.#checkContiguous(receipt, hasMore);
       this.#waiting.splice(0, batch.length);
       batch.forEach((each, offset) => {
         this.#bytes -= each.encoded.length;
@@ -133,16 +132,18 @@ export class ProposalOutbox {
   }
 
   /**
-   * Invariant (HAZARDS G9): no entry stands between two fragments. Readers of the log would take
-   * the transaction for abandoned, and its ack would be for nothing.
+   * Invariant (G9): the fragments of a transaction have consecutive indexes. Otherwise readers of
+   * the log would treat an acked transaction as abandoned.
    */
-  #checkPlace({ firstIndex, count }: ProposalReceipt, hasMore: boolean): void {
+  #checkContiguous({ firstIndex, count }: ProposalReceipt, hasMore: boolean): void {
     const expected = this.#nextIndex ?? firstIndex;
     assert(firstIndex === expected, `a fragment stands at index ${firstIndex}, not ${expected}`);
     this.#nextIndex = hasMore ? firstIndex + count : null;
   }
 
-  /** Ends with a transaction where it can: only there may Raft change its members. */
+  /**
+   * Ends the batch at a transaction boundary if possible, because membership changes wait for one.
+   */
   #nextBatch(): readonly Waiting[] {
     let bytes = 0;
     let length = 0;

@@ -5,7 +5,7 @@ import type { Raft } from '../../../raft/raft-api.ts';
 import { type CommitQuestion, CommitSearch, type CommitVerdict } from './commit-search.ts';
 import { type ReadableLog, readLog } from './log-reader.ts';
 
-const lookMs = 20;
+const pollMs = 20;
 /**
  * A leader whose server has died steps down within this time. If it still leads afterwards, only
  * the session's connection broke, and its command may still be running.
@@ -50,7 +50,7 @@ export class CommitFinder {
     return promise;
   }
 
-  /** Answers `unknown` to all who wait. */
+  /** Resolves all pending lookups with `unknown`. */
   close(): void {
     this.#giveUp(() => true);
   }
@@ -68,12 +68,12 @@ export class CommitFinder {
       const nowMs = clock.monotonicMs();
       this.#giveUp(({ askedAtMs }) => nowMs - askedAtMs >= waitMs);
       void this.#probe(nowMs - stepDownMs);
-      await clock.delay(lookMs);
+      await clock.delay(pollMs);
     }
     this.#isRunning = false;
   }
 
-  /** Gives up the questions from before `askedByMs` if their term turns out to go on. */
+  /** Gives up the lookups from before `askedByMs` if the leader of their term still leads. */
   async #probe(askedByMs: number): Promise<void> {
     const { raft } = this.#options;
     const isDue = (question: Waiting): boolean =>

@@ -3,18 +3,18 @@ import type { LogIndex } from '../../../raft/core/types.ts';
 import type { Gtid } from '../../formats/binlog/gtid.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 
-/** What was committed up to an index that no transaction straddles. */
+/** The committed GTID set at a log index that lies between two transactions. */
 export interface CommittedMark {
   readonly index: LogIndex;
-  /** Never changed once it is in a mark. */
+  /** The set is never modified. */
   readonly committed: GtidSet;
 }
 
 /**
- * Sparse marks along the log, as PREVIOUS_GTIDS is at the head of each binlog file: they tell where
- * a set of executed transactions leaves the log without reading it from the start. Bounded: when
- * there are too many, every second one of the older half goes, so marks are dense where questions
- * are asked.
+ * A sparse index from GTID sets to log indexes, like PREVIOUS_GTIDS at the head of each binlog
+ * file. It finds where a server's `gtid_executed` ends in the log, without reading the log from its
+ * start. When it is full, every second mark of the older half is dropped, because most lookups are
+ * for recent entries.
  */
 export class CommittedMarks {
   #marks: CommittedMark[];
@@ -52,14 +52,12 @@ export class CommittedMarks {
     return this.#newestWhere(({ committed }) => committed.isSubsetOf(executed));
   }
 
-  /** The newest mark in front of this transaction. */
+  /** The newest mark before this transaction. */
   newestWithout(gtid: Gtid): CommittedMark | null {
     return this.#newestWhere(({ committed }) => !committed.has(gtid));
   }
 
-  /**
-   * Marks grow, so what holds for one holds for all before it, and a binary search finds the last.
-   */
+  /** A binary search. The sets only grow, so `holds` is true for a prefix of the marks. */
   #newestWhere(holds: (mark: CommittedMark) => boolean): CommittedMark | null {
     let low = 0;
     let high = this.#marks.length;

@@ -1,15 +1,11 @@
 import { OperationalError } from '../../../base/errors.ts';
 
-/**
- * Codes of what can keep the ledger from knowing the log; each has a row in
- * docs/reference/errors.md.
- */
+/** The error codes of the ledger. Each has a row in docs/reference/errors.md. */
 export type LedgerErrorCode =
-  /** Closed, or ended by an earlier failure, which is the cause. */
+  /** The ledger was closed, or stopped by the failure in `cause`. */
   | 'MYSQL_LEDGER_STOPPED'
   /**
-   * The log no longer begins at 1, and no checkpoint says what stood before. The node must be
-   * rebuilt.
+   * The log is compacted, and no checkpoint covers the removed entries. The node must be rebuilt.
    */
   | 'MYSQL_LEDGER_LOG_COMPACTED';
 

@@ -6,8 +6,7 @@ import type { ReadableLog } from './log-reader.ts';
 
 export interface LedgerLimits extends MarkLimits {
   /**
-   * A checkpoint is written when so many entries, or so many bytes, were read since the last one: a
-   * start reads again what came behind it.
+   * A checkpoint is written after this many entries or bytes. That bounds what a start has to read.
    */
   readonly checkpointEntries: number;
   readonly checkpointBytes: number;
@@ -19,20 +18,20 @@ export interface TransactionLedgerOptions {
   readonly checkpointPath: string | null;
   /** For tests; the file system by default. */
   readonly checkpointFiles?: CheckpointFiles;
-  /** What ledgers knew where the snapshots of this node were taken, oldest first. */
+  /** The ledger's checkpoints in this node's snapshots, oldest first. */
   readonly snapshots?: { readonly held: readonly { readonly ledger: string }[] } | undefined;
   readonly logger: Logger;
   readonly limits?: Partial<LedgerLimits>;
-  /** Absent: each commit is followed at once. */
+  /** Without it, each commit is read at once. */
   readonly pace?: LedgerPace;
   /** The log cannot be read or understood any more; the node must not go on. */
   readonly onFailure: (error: unknown) => void;
 }
 
 /**
- * A commit that comes alone is followed at once, and those behind it together, when the pause is
- * over: several cost hardly more than one, here and in the server that is fed, three of whose
- * threads wake up for each time. Whoever asks `caughtUpTo` does not wait for a pause.
+ * Batches the ledger's reads. An isolated commit is read at once, and the commits that follow it
+ * are read together after a pause. A batch costs hardly more than one commit, both here and in the
+ * replica, where each batch wakes three threads. `caughtUpTo` does not wait for the pause.
  */
 export interface LedgerPace {
   readonly clock: Clock;

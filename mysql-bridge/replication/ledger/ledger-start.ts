@@ -14,7 +14,10 @@ import { TransactionScan } from './transaction-scan.ts';
 
 // Where a ledger begins to read, and what it knows of entries that the log no longer has.
 
-/** The checkpoint, else a snapshot's record, else nothing. Rejects MYSQL_LEDGER_LOG_COMPACTED. */
+/**
+ * Returns the checkpoint, or else a snapshot's record, or else an empty record. Rejects with
+ * MYSQL_LEDGER_LOG_COMPACTED.
+ */
 export async function startingRecord(
   options: TransactionLedgerOptions,
   marksMax: number,
@@ -28,7 +31,7 @@ export async function startingRecord(
   return emptyRecord(marksMax);
 }
 
-/** Of the snapshot that has just taken the place of the log. */
+/** Returns the record of the snapshot that has just replaced the log. */
 export function installedRecord(options: TransactionLedgerOptions, marksMax: number): LedgerRecord {
   const { firstIndex } = options.raft.status;
   const records = snapshotRecords(options, marksMax);
@@ -38,8 +41,8 @@ export function installedRecord(options: TransactionLedgerOptions, marksMax: num
 }
 
 /**
- * What was committed in front of the log: all up to the next mark, less what the log has of that.
- * So no file has to change in one step with the log.
+ * Computes the GTIDs that were compacted away: those of the next mark, minus those still in the
+ * log. So no file has to change atomically with a compaction.
  */
 export async function purgedMark(log: ReadableLog, record: LedgerRecord): Promise<CommittedMark> {
   const { firstIndex: first } = log.status;
@@ -88,7 +91,7 @@ function startUnknown(firstIndex: LogIndex): LedgerError {
   );
 }
 
-/** Null unless there is one, and it speaks of this log. */
+/** Returns the checkpoint if there is one and it belongs to this log, and null otherwise. */
 async function usableCheckpoint(
   { raft, checkpointPath, checkpointFiles: files, logger }: TransactionLedgerOptions,
   marksMax: number,
@@ -109,7 +112,7 @@ async function mismatch(raft: ReadableLog, { settled }: LedgerRecord): Promise<s
   if (index > lastIndex) return `it covers log index ${index}, the log ends at ${lastIndex}`;
   if (index < firstIndex - 1)
     return `it covers log index ${index}, the log begins at ${firstIndex}`;
-  // What stood at `firstIndex - 1` is gone; the log was cut there because it was covered.
+  // That entry cannot be checked: it was compacted because the checkpoint covered it.
   if (index === firstIndex - 1) return null;
   const [entry] = await raft.read({ first: index, last: index, bytesMax: 1 });
   if (entry?.term !== settled.term) {

@@ -16,7 +16,7 @@ export interface SettledPoint {
   readonly logHash: string;
 }
 
-/** All that is kept of the log up to a settled point. */
+/** The ledger's state at a settled point, as a checkpoint stores it. */
 export interface LedgerRecord {
   readonly settled: SettledPoint;
   readonly committed: GtidSet;
@@ -26,13 +26,13 @@ export interface LedgerRecord {
 }
 
 export interface MarkLimits {
-  /** A mark is set when so many entries, or so many bytes, were read since the last one. */
+  /** A mark is added after this many entries or bytes. */
   readonly markEntries: number;
   readonly markBytes: number;
   readonly marksMax: number;
 }
 
-/** What is known before the first entry. */
+/** The state of an empty log. */
 export function emptyRecord(marksMax: number): LedgerRecord {
   return {
     settled: { index: logIndex(0), term: term(0), payloadCrc32: 0, logHash: new LogHash().hex },
@@ -43,7 +43,9 @@ export function emptyRecord(marksMax: number): LedgerRecord {
   };
 }
 
-/** The sum of the committed entries: a function of the log alone, without clock or disk. */
+/**
+ * Accumulates the committed entries. Its state depends only on the log, not on a clock or a disk.
+ */
 export class LedgerState {
   readonly #limits: MarkLimits;
   readonly #committed: GtidSet;
@@ -73,12 +75,12 @@ export class LedgerState {
     return this.#index;
   }
 
-  /** Of all entries taken. */
+  /** The payload bytes of all entries taken. */
   get readBytes(): number {
     return this.#readBytes;
   }
 
-  /** Up to `index`. */
+  /** The hash of the log up to `index`. */
   get logHash(): string {
     return this.#hash.hex;
   }
@@ -87,7 +89,7 @@ export class LedgerState {
     return this.#settled;
   }
 
-  /** Owned by the ledger: it grows; who keeps it clones it. */
+  /** The live set, which keeps growing. Clone it to keep it. */
   get committed(): GtidSet {
     return this.#committed;
   }
@@ -114,7 +116,10 @@ export class LedgerState {
     };
   }
 
-  /** The next committed entry. Throws `BinlogError` MYSQL_ENTRY_PAYLOAD_MALFORMED. */
+  /**
+   * Takes the next committed entry, and returns the transaction that it completes, if any. Throws
+   * `BinlogError` MYSQL_ENTRY_PAYLOAD_MALFORMED.
+   */
   take(entry: Entry): LoggedTransaction | null {
     const transaction = this.#scan.take(entry);
     const payloadCrc32 = this.#hash.take(entry);

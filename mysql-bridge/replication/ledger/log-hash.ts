@@ -13,7 +13,7 @@ const fieldsBytes = 8 + 8 + 1 + 8 + 4;
  * H(i) = SHA-256( H(i-1) 32 | term 8 | index 8 | kind 1 | payload length 8 | payload CRC-32 4 )
  * ```
  *
- * It shows faults, it does not defend against forgery: hashing each payload whole with SHA-256
+ * It detects faults, but not deliberate forgery: hashing each payload whole with SHA-256
  * would cost several times as much, on the thread that runs Raft.
  */
 export class LogHash {
@@ -28,7 +28,7 @@ export class LogHash {
     return this.#hex;
   }
 
-  /** Answers with the CRC-32 of the entry's payload, which it needs anyway. */
+  /** Adds an entry to the hash, and returns the CRC-32 of its payload. */
   take(entry: Entry): number {
     const payloadCrc32 = crc32(entry.payload);
     let at = this.#input.write(this.#hex, 'hex');

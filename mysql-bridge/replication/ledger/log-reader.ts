@@ -4,7 +4,7 @@ import type { Entry } from '../../../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import type { Raft, RaftStatus } from '../../../raft/raft-api.ts';
 
-/** The part of Raft that a reader of the log needs; an archive of the log has it too. */
+/** The part of Raft that a reader of the log needs. A backup implements it too. */
 export type ReadableLog = Pick<Raft, 'read'> & {
   readonly status: Pick<
     RaftStatus,
@@ -15,15 +15,12 @@ export type ReadableLog = Pick<Raft, 'read'> & {
   readonly turn?: () => Promise<void>;
 };
 
-/**
- * So few bytes at a time that working through them does not hold up a heartbeat of Raft (HAZARDS
- * H29).
- */
+/** Small enough that processing a batch does not delay Raft's heartbeats (H29). */
 const batchBytesMax = 256 * 1024;
 
 /**
- * Entries in `[first, last]`, in order, in batches. Between two batches the event loop gets its
- * turn, as entries in memory come without any real waiting.
+ * Yields the entries in `[first, last]` in batches. It yields to the event loop between batches,
+ * because reading cached entries would never do so.
  */
 export async function* readLog(
   log: ReadableLog,

@@ -14,8 +14,8 @@ interface Step {
 }
 
 /**
- * Walks the committed log, once and forwards, from the first transaction that is asked for, and
- * hands out what it holds. Long stretches between two of them are leapt over by the ledger's marks.
+ * Looks up transactions by GTID in one forward pass over the committed log. It uses the ledger's
+ * marks to skip long ranges between two lookups.
  */
 export class LogWalk implements LoggedContents {
   readonly #log: ReadableLog;
@@ -24,7 +24,7 @@ export class LogWalk implements LoggedContents {
   /** The newest entry walked over. */
   #index = logIndex(0);
   #batches: AsyncGenerator<readonly Entry[]> | null = null;
-  /** Read and not walked over yet. */
+  /** The entries that were read ahead, in reverse order. */
   #ahead: Entry[] = [];
 
   constructor(options: {
@@ -41,7 +41,7 @@ export class LogWalk implements LoggedContents {
     if (next !== null && isOf(next, gtid)) return this.#found(next);
     const before = this.#ledger.indexBefore(gtid);
     if (before + 1 < this.#log.status.firstIndex) return { kind: 'compacted' };
-    if (this.#scan === null || before > this.#index) this.#leap(before);
+    if (this.#scan === null || before > this.#index) this.#skipTo(before);
     for (;;) {
       const step = this.#scan === null ? null : await this.#next(this.#scan);
       if (step === null) return { kind: 'not-behind' };
@@ -49,7 +49,7 @@ export class LogWalk implements LoggedContents {
     }
   }
 
-  #leap(after: LogIndex): void {
+  #skipTo(after: LogIndex): void {
     this.#index = after;
     this.#scan = new TransactionScan(after);
     this.#batches = null;
@@ -88,7 +88,7 @@ export class LogWalk implements LoggedContents {
     return { kind: 'found', events: this.#fragments(firstIndex, finalIndex) };
   }
 
-  /** Read a second time: nobody holds a large transaction whole. */
+  /** Reads the fragments again, so that a large transaction is never in memory as a whole. */
   async *#fragments(first: LogIndex, last: LogIndex): AsyncGenerator<Uint8Array> {
     for await (const entries of readLog(this.#log, { first, last })) yield* eventsOf(entries);
   }

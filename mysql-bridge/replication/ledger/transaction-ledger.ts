@@ -27,15 +27,15 @@ export const defaultLedgerLimits: LedgerLimits = {
 };
 
 /**
- * How late a replica may hear of a commit that came right behind another one; see `LedgerPace`.
- * Ten times as long saves a seventh of the processor time of one session, and makes reads as stale.
+ * The most that batching delays a commit on its way to a replica; see `LedgerPace`. A pause ten
+ * times as long saves a seventh of the CPU time with one session, but makes reads that much staler.
  */
 export const ledgerPauseMs = 10;
 
 /**
- * What the committed part of the Raft log says about transactions: which are committed, and how far
- * a server with a given `gtid_executed` has come. It follows `commitIndex`, reads each committed
- * entry once, and never an uncommitted one.
+ * Indexes the transactions of the committed Raft log. It knows which GTIDs are committed, and which
+ * log index a given `gtid_executed` corresponds to. It follows `commitIndex`, reads each committed
+ * entry once, and never reads an uncommitted one.
  */
 export class TransactionLedger {
   readonly #raft: ReadableLog;
@@ -44,7 +44,7 @@ export class TransactionLedger {
   readonly #options: TransactionLedgerOptions;
   readonly #pace: LedgerPace | null;
   #state: LedgerState;
-  /** What lies in front of the log, or is about to. */
+  /** The transactions that are compacted, or about to be. */
   #purged: CommittedMark;
   readonly #listeners = new Set<(ledgerIndex: LogIndex) => void>();
   readonly #entryListeners = new Set<(entries: readonly Entry[]) => void>();
@@ -53,19 +53,19 @@ export class TransactionLedger {
     readonly reached: PromiseWithResolvers<void>;
   }>();
   readonly #unsubscribe: () => void;
-  /** The last answer of `indexOfApplied`: the next one is seldom far behind it. */
-  #departure: CommittedMark | null = null;
+  /** The last result of `indexOfApplied`. The next one is usually just after it. */
+  #lastApplied: CommittedMark | null = null;
   /**
-   * Where the last scan ended, and the transaction that was missing there. While that one is being
-   * applied the question comes again every second, and a transaction of hundreds of MiB must not be
-   * read from disk for each answer.
+   * Caches where the last scan ended, and which transaction was missing there. The same lookup is
+   * repeated while that transaction is being applied, and must not read hundreds of MiB from disk
+   * each time.
    */
   #lastMissing: { readonly mark: CommittedMark; readonly gtid: Gtid } | null = null;
   #checkpointIndex: LogIndex;
-  /** Read by then. */
+  /** The value of `readBytes` at the last checkpoint. */
   #checkpointBytes = 0;
   #following: Promise<void> | null = null;
-  /** Followed not long ago: the next commits are let gather. */
+  /** Cancels the pause in which commits are batched; null outside of a pause. */
   #endPause: (() => void) | null = null;
   #checkpointing: Promise<void> = Promise.resolve();
   #stopped: LedgerError | null = null;
@@ -108,22 +108,22 @@ export class TransactionLedger {
     return this.#state.index;
   }
 
-  /** No transaction straddles it, and none is complete behind it. */
+  /** The newest index between two transactions. No complete transaction comes after it. */
   get settledIndex(): LogIndex {
     return this.#state.settled.index;
   }
 
-  /** Over all entries up to `ledgerIndex`: equal on every node at the same index. */
+  /** The hash of all entries up to `ledgerIndex`. It is equal on every node at the same index. */
   get logHash(): string {
     return this.#state.logHash;
   }
 
-  /** A copy. */
+  /** A copy of the committed GTID set. */
   get committed(): GtidSet {
     return this.#state.committed.clone();
   }
 
-  /** Committed, and no longer in the log: only a snapshot has them. Never changed. */
+  /** The committed GTIDs that are no longer in the log. The returned set is never modified. */
   get purged(): GtidSet {
     return this.#purged.committed;
   }
@@ -132,7 +132,7 @@ export class TransactionLedger {
     return this.#state.lastTransaction;
   }
 
-  /** All that is known up to `settledIndex`. Its marks grow: encode it before the next wait. */
+  /** The state at `settledIndex`. Its marks keep growing, so encode it before the next `await`. */
   get record(): LedgerRecord {
     return this.#state.record;
   }
@@ -142,9 +142,8 @@ export class TransactionLedger {
   }
 
   /**
-   * Executed and not committed up to `ledgerIndex`. Once the ledger has caught up with everything
-   * that the server can have executed, anything in it makes the server unfit to go on (HAZARDS G5,
-   * H26).
+   * Returns the executed GTIDs that are not committed up to `ledgerIndex`. Once the ledger has
+   * caught up with the server, any such GTID means that the server must be rebuilt (G5, H26).
    */
   errantOf(executed: GtidSet): GtidSet {
     return executed.subtract(this.#state.committed);
@@ -181,14 +180,14 @@ export class TransactionLedger {
    * that lacks purged transactions.
    */
   async indexOfApplied(executed: GtidSet): Promise<LogIndex> {
-    const mark = await this.#departureOf(executed);
-    if (mark.index > (this.#departure?.index ?? 0)) this.#departure = mark;
+    const mark = await this.#appliedMarkOf(executed);
+    if (mark.index > (this.#lastApplied?.index ?? 0)) this.#lastApplied = mark;
     return logIndex(Math.min(mark.index, this.#raft.status.commitIndex));
   }
 
   /** The first transaction of the log that is missing in `executed`; null when there is none. */
   async missingIn(executed: GtidSet): Promise<MissingTransaction | null> {
-    const mark = await this.#departureOf(executed);
+    const mark = await this.#appliedMarkOf(executed);
     const missing = this.#lastMissing;
     if (missing?.mark !== mark) return null;
     const later = executed.subtract(mark.committed);
@@ -200,7 +199,7 @@ export class TransactionLedger {
    * `executed` must include everything that is purged.
    */
   async gapsIn(executed: GtidSet, writer: string | null): Promise<Gaps> {
-    const mark = await this.#departureOf(executed);
+    const mark = await this.#appliedMarkOf(executed);
     return await findGaps(this.#raft, {
       after: mark.index,
       last: this.#state.index,
@@ -213,13 +212,12 @@ export class TransactionLedger {
    * Where a stream for a replica with these transactions begins: the first entry it may not have.
    */
   async firstIndexToSend(executed: GtidSet): Promise<LogIndex> {
-    const mark = await this.#departureOf(executed);
+    const mark = await this.#appliedMarkOf(executed);
     return logIndex(mark.index + 1);
   }
 
   /**
-   * An index in front of this committed transaction, not far from it, that no transaction
-   * straddles; 0 is in front of all.
+   * Returns a transaction boundary shortly before this committed transaction, or 0 if it is purged.
    */
   indexBefore(gtid: Gtid): LogIndex {
     if (this.purged.has(gtid)) return logIndex(0);
@@ -227,14 +225,14 @@ export class TransactionLedger {
   }
 
   /**
-   * Gives up the entries up to `last`, or to the start of the transaction there. Answers how far
-   * the log may be compacted now.
+   * Gives up the entries up to `last`, or up to the start of the transaction there. Returns the
+   * index up to which the log may now be compacted.
    */
   async purge(last: LogIndex): Promise<LogIndex> {
     assert(last <= this.#state.index, 'only what was read is purged');
     const from = this.#state.marks.all.findLast(({ index }) => index <= last) ?? this.#purged;
     const mark = await markUpTo(this.#raft, from, last);
-    // A start then needs no snapshot: people remove those when a disk is full.
+    // With a checkpoint, a start needs no snapshot. Operators delete those when a disk is full.
     this.#checkpoint();
     await this.#checkpointing;
     if (mark.index > this.#purged.index) this.#beginAt(mark);
@@ -261,7 +259,7 @@ export class TransactionLedger {
   }
 
   /** The last point at which everything is executed, and that no transaction straddles. */
-  async #departureOf(executed: GtidSet): Promise<CommittedMark> {
+  async #appliedMarkOf(executed: GtidSet): Promise<CommittedMark> {
     if (this.#stopped !== null) throw this.#stopped;
     const { settled, committed } = this.#state;
     if (committed.isSubsetOf(executed)) {
@@ -283,7 +281,7 @@ export class TransactionLedger {
       if (codeOf(thrown) !== 'LOG_STORE_COMPACTED') throw thrown;
       await this.caughtUpTo(logIndex(this.#raft.status.firstIndex - 1));
       if (this.#purged.index <= from.index) throw thrown;
-      return await this.#departureOf(executed);
+      return await this.#appliedMarkOf(executed);
     }
   }
 
@@ -292,12 +290,12 @@ export class TransactionLedger {
     this.#state.marks.dropUpTo(purged.index);
   }
 
-  /** A snapshot of another node has taken the place of the log. */
+  /** Whether another node's snapshot has replaced entries that the ledger has not read. */
   get #isOvertaken(): boolean {
     return this.#raft.status.firstIndex > this.#state.index + 1;
   }
 
-  #leap(): void {
+  #skipToSnapshot(): void {
     const record = installedRecord(this.#options, this.#limits.marksMax);
     this.#state = new LedgerState(record, this.#limits);
     this.#beginAt(markOf(record));
@@ -307,7 +305,7 @@ export class TransactionLedger {
 
   #newestMarkWithin(executed: GtidSet): CommittedMark {
     const marked = this.#state.marks.newestWithin(executed) ?? this.#purged;
-    const recent = this.#departure;
+    const recent = this.#lastApplied;
     if (recent === null || recent.index <= marked.index) return marked;
     return recent.committed.isSubsetOf(executed) ? recent : marked;
   }
@@ -329,7 +327,7 @@ export class TransactionLedger {
         committed.add(transaction.gtid);
       }
     }
-    // Only when the caller changed `executed` meanwhile.
+    // Reached only if the caller has changed `executed` meanwhile.
     return { index: logIndex((scan.openFrom ?? last + 1) - 1), committed };
   }
 
@@ -358,7 +356,7 @@ export class TransactionLedger {
   }
 
   async #catchUp(): Promise<void> {
-    if (this.#isOvertaken) this.#leap();
+    if (this.#isOvertaken) this.#skipToSnapshot();
     const range = {
       first: logIndex(this.#state.index + 1),
       last: this.#raft.status.commitIndex,
@@ -400,7 +398,7 @@ export class TransactionLedger {
     this.#checkpointBytes = this.#state.readBytes;
     this.#checkpointing = this.#checkpointing
       .then(() => writeCheckpoint(path, record, this.#options.checkpointFiles))
-      // A start without it takes longer, and nothing else.
+      // A missing checkpoint only makes the next start slower.
       .catch((error: unknown) =>
         this.#logger.warn('ledger-checkpoint-not-written', { path, reason: messageOf(error) }),
       );

@@ -3,11 +3,10 @@ import { OperationalError } from '../../../base/errors.ts';
 // The error with which a node refuses a comparison, or the repair that a comparison asks for.
 
 /**
- * - `busy`: another comparison runs there.
- * - `moment`: not now, as for a change of roles, a lock, a definition that changed; worth another
- *   try.
- * - `never`: not this table.
- * - `unreachable`: nobody answered, or nobody who knows the question.
+ * - `busy`: another comparison is running on the node.
+ * - `moment`: a transient fault, such as a role change, a lock or a changed definition.
+ * - `never`: a permanent fault, which a retry will not fix.
+ * - `unreachable`: the node did not respond, or does not support the request.
  */
 export type CompareFaultKind = 'busy' | 'moment' | 'never' | 'unreachable';
 

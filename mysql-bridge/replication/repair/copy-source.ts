@@ -5,7 +5,7 @@ import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 
 /** Where the data for a repair comes from. Repairs know nothing else about snapshots. */
 export interface CopySource {
-  /** The copy that the present data began from; null: the whole log. */
+  /** The snapshot from which the present data was built; null for the whole log. */
   origin(): Promise<SnapshotOrigin | null>;
   /** Whether an empty server could be built from this node's log alone. */
   isLogWhole(): boolean;
@@ -16,19 +16,19 @@ export interface CopySource {
   /** From now on no server is built by replaying these entries. */
   forbidReplay(barrier: ReplayBarrier): Promise<void>;
   /** Obtains a copy of the primary itself, which `inPlaceOf` then prefers. Null ends that. */
-  wantSeed(wish: SeedWish | null): void;
+  wantSeed(request: SeedWish | null): void;
   hasSeed(): boolean;
-  /** What a new server would begin from now. A copy that is missing is being obtained. */
+  /** Returns the data from which a rebuild would start now, or why it must wait for a copy. */
   inPlaceOf(fault: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart>;
   /** Whether the copy was read and found intact. The first call begins to read it. */
   isVerified(copy: SnapshotCopy): boolean;
-  /** The files of this copy are damaged. */
+  /** Stops using a copy whose files are damaged. */
   discard(copy: SnapshotCopy): Promise<void>;
   /** Set while a donor is willing, and only the present data leaves no space for its clone. */
   cloneSpaceFault(): string | null;
   /** Whether the present data is there, and is all that is left to delete for more space. */
   canDeleteData(): Promise<boolean>;
-  /** Deletes the data of the condemned server. */
+  /** Deletes the data of a server that is marked for rebuild. */
   deleteData(): Promise<void>;
 }
 
@@ -38,7 +38,7 @@ export interface SeedWish {
   readonly fromIndex: number;
 }
 
-/** `copy` is null where the whole log makes the server. */
+/** `copy` is null if the server is rebuilt from the whole log. */
 export type RebuildStart =
   | { readonly kind: 'ready'; readonly copy: SnapshotCopy | null }
   | { readonly kind: 'wait'; readonly reason: string };

@@ -18,7 +18,7 @@ import type { RepairEffect, RepairFacts, RepairInput, ReseedOrder } from './core
 import { mayReseed } from './core/verdict.ts';
 import { ReplayRecord } from './replay-record.ts';
 
-const lookMs = 1000;
+const pollMs = 1000;
 /** A primary that crashed has this long to come back before a replica with flawed data may lead. */
 const leadPatienceMs = scaledDeadline(15_000);
 const namesShownMax = 20;
@@ -31,19 +31,19 @@ export interface RepairedServer {
   state(): RoleState;
   appliedIndex(): number;
   /** The role machine then kills the server, and calls `Repairs.rebuild`. */
-  condemn(condemnation: Condemnation): void;
+  condemn(finding: Condemnation): void;
   transfer(target: string): Promise<unknown>;
   setMayLead(mayLead: boolean): void;
 }
 
-/** The shell around the repair machine: gathers its facts, and carries out its orders. */
+/** The shell around the repair machine: gathers its inputs, and runs its effects. */
 export class Repairs {
   readonly #parts: BridgeParts;
   readonly #server: RepairedServer;
   readonly #machine = new RepairMachine({ leadPatienceMs });
   readonly #replay: ReplayRecord;
   readonly #closing = new AbortController();
-  #isLooking = false;
+  #isPolling = false;
 
   constructor(parts: BridgeParts, server: RepairedServer) {
     this.#parts = parts;
@@ -80,7 +80,10 @@ export class Repairs {
     this.#step({ kind: 'promoted' });
   }
 
-  /** A transaction keeps failing; null: it has passed, or is being retried in another form. */
+  /**
+   * Reports a transaction that keeps failing, or null once it is applied or retried in another
+   * form.
+   */
   stuck(standstill: Standstill | null): void {
     if (standstill === null) {
       this.#step({ kind: 'gone', cause: 'stuck' });
@@ -90,7 +93,7 @@ export class Repairs {
     this.#step({ kind: 'found', cause });
   }
 
-  /** The server has damaged pages; null: a copy of it had none. */
+  /** Reports damaged pages, or null when a copy of the server had none. */
   damaged(reason: string | null): void {
     if (reason === null) {
       this.#step({ kind: 'gone', cause: 'damaged' });
@@ -116,9 +119,12 @@ export class Repairs {
     this.#step({ kind: 'found', cause: { kind: 'outvoted', reason, names } });
   }
 
-  /** Rejects with CompareError if the order is outdated, or a reseed has already failed. */
-  async overruled(order: ReseedOrder): Promise<void> {
-    const { primary, reason, fromIndex, isChosen = false } = order;
+  /**
+   * Accepts the primary's request for a reseed. Rejects with CompareError if the request is
+   * outdated, or a reseed has already failed.
+   */
+  async overruled(request: ReseedOrder): Promise<void> {
+    const { primary, reason, fromIndex, isChosen = false } = request;
     const origin = await this.#parts.copies?.origin();
     const { id, leaderId } = this.#parts.raft.status;
     if (this.#server.state().kind !== 'replica' || leaderId !== primary)
@@ -128,14 +134,14 @@ export class Repairs {
     await this.#reseed({
       kind: 'reseed',
       wish: { reason, fromIndex, isStuck: false, primary },
-      soundIndex: order.after,
+      soundIndex: request.after,
       barrier: isChosen ? { first: fromIndex, last: fromIndex } : null,
     });
   }
 
   /**
-   * Replaces the data of a condemned server once it has a copy, disk space and the turn. Rejects if
-   * the signal aborts first, or no data directory can be made.
+   * Replaces the data of a server that is marked for rebuild, once it has a copy, disk space and
+   * its turn. Rejects if the signal aborts first, or no data directory can be made.
    */
   async rebuild(signal: AbortSignal): Promise<void> {
     const { copies, logger, server } = this.#parts;
@@ -164,12 +170,12 @@ export class Repairs {
     this.#step({ kind: 'found', cause: { kind: 'condemned' } });
     if (mark?.isInCopies === true) await copies?.distrust(mark.atMs);
     for (;;) {
-      const { start, facts } = await this.#condemnedFacts(mark);
+      const { start, facts } = await this.#factsWhenMarked(mark);
       const effects = this.#step({ kind: 'look', facts });
       signal.throwIfAborted();
       for (const effect of effects) await this.#carryOut(effect);
       if (start.kind === 'ready' && this.#hasTurn && facts.roomFault === null) return start.copy;
-      if (effects.length === 0) await clock.delay(lookMs, { signal });
+      if (effects.length === 0) await clock.delay(pollMs, { signal });
     }
   }
 
@@ -177,12 +183,12 @@ export class Repairs {
     return this.#machine.state.kind === 'rebuilding';
   }
 
-  async #condemnedFacts(
+  async #factsWhenMarked(
     mark: CondemnedMark | null,
   ): Promise<{ readonly start: RebuildStart; readonly facts: RepairFacts }> {
     const { copies, otherServers } = this.#parts;
     const isOutdated = mark?.isOutdated === true;
-    // No other node counts on data that is older than the log, so its rebuild waits for none.
+    // The server is older than the log's start, so its rebuild need not wait for other nodes.
     const waitsForNone = isOutdated || this.#hasTurn;
     const others = waitsForNone ? [] : await otherServers();
     const start = (await copies?.inPlaceOf(mark)) ?? wholeLog;
@@ -213,17 +219,17 @@ export class Repairs {
         .save()
         .catch((thrown) => logger.warn('verification-failed', { reason: messageOf(thrown) }));
     }
-    if (!this.#isLooking) void this.#keepLooking();
+    if (!this.#isPolling) void this.#pollLoop();
   }
 
-  /** Runs while a server that is not condemned has a cause for a repair. */
-  async #keepLooking(): Promise<void> {
+  /** Polls while the server has a cause for a repair, and is not marked for rebuild yet. */
+  async #pollLoop(): Promise<void> {
     const { clock, logger } = this.#parts;
     const { signal } = this.#closing;
-    this.#isLooking = true;
+    this.#isPolling = true;
     while (!signal.aborted && (this.#machine.status.cause ?? 'condemned') !== 'condemned') {
       try {
-        const effects = await this.#look();
+        const effects = await this.#poll();
         for (const effect of effects) await this.#carryOut(effect);
         if (effects.at(-1)?.kind === 'look-again') continue;
       } catch (thrown) {
@@ -231,15 +237,15 @@ export class Repairs {
         logger.warn('rebuild-not-asked', { reason: messageOf(thrown) });
         this.#step({ kind: 'failed', reason: messageOf(thrown) });
       }
-      await clock.delay(lookMs, { signal }).catch(() => undefined);
+      await clock.delay(pollMs, { signal }).catch(() => undefined);
     }
-    this.#isLooking = false;
+    this.#isPolling = false;
   }
 
-  async #look(): Promise<readonly RepairEffect[]> {
+  async #poll(): Promise<readonly RepairEffect[]> {
     const { cause } = this.#machine.status;
     const facts = await this.#facts(await this.#parts.otherServers(), await this.#copyAtHand());
-    // The copy was chosen for the cause at the start of this look.
+    // The copy was chosen for the cause at the start of this poll.
     if (this.#closing.signal.aborted || cause !== this.#machine.status.cause) return [];
     return this.#step({ kind: 'look', facts });
   }
@@ -258,12 +264,12 @@ export class Repairs {
 
   async #facts(others: RepairFacts['others'], copy: CopyAtHand): Promise<RepairFacts> {
     const { clock, copies, raft, records } = this.#parts;
-    const roomFault = await this.#roomFault(copy);
+    const spaceFault = await this.#spaceFault(copy);
     return {
       others,
       copy,
-      roomFault,
-      canDeleteData: roomFault !== null && (await copies?.canDeleteData()) === true,
+      roomFault: spaceFault,
+      canDeleteData: spaceFault !== null && (await copies?.canDeleteData()) === true,
       isOutdated: false,
       self: raft.status.id,
       nowMs: clock.monotonicMs(),
@@ -276,7 +282,7 @@ export class Repairs {
     };
   }
 
-  async #roomFault(start: CopyAtHand): Promise<string | null> {
+  async #spaceFault(start: CopyAtHand): Promise<string | null> {
     const { copies, server } = this.#parts;
     if (start.kind === 'wait') return copies?.cloneSpaceFault() ?? null;
     return start.copy?.movableFrom === undefined ? await server.rebuildFault() : null;
@@ -293,7 +299,7 @@ export class Repairs {
         await this.#server.transfer(effect.target);
         return;
       case 'condemn':
-        return await this.#condemn(effect.condemnation);
+        return await this.#markForRebuild(effect.condemnation);
       case 'delete-data':
         await this.#replay.write('');
         await copies?.deleteData();
@@ -322,13 +328,13 @@ export class Repairs {
   }
 
   /** First records what the rebuild is for, so that it is not repeated after a crash. */
-  async #condemn(condemnation: Condemnation): Promise<void> {
+  async #markForRebuild(finding: Condemnation): Promise<void> {
     const { clock, records } = this.#parts;
     const { cause } = this.#machine;
-    await this.#replay.write(condemnation.gtids);
+    await this.#replay.write(finding.gtids);
     if (cause?.kind === 'outvoted') await records?.rebuilds.add(cause.names, clock.wallMs());
     if (serverIn(this.#server.state()) === 'writable') throw new Error('it has become the primary');
-    if (this.#machine.state.kind === 'rebuilding') this.#server.condemn(condemnation);
+    if (this.#machine.state.kind === 'rebuilding') this.#server.condemn(finding);
   }
 }
 

@@ -16,7 +16,7 @@ import type { RowSettings } from './settings/row-settings.ts';
 // Builds the events that an applier gets in place of those of the log, or between them.
 
 const at = { type: 4, size: 9, position: 13, rowsFlags: eventHeaderBytes + rowsFlagsAt } as const;
-/** So many bytes of a row event hold its table id and its flags. */
+/** The length of a row event up to and including its table id and flags. */
 export const rowsHeadBytes: number = at.rowsFlags + 2;
 
 /** A flag of a GTID event. */

@@ -2,7 +2,7 @@ import { assert, assertNever } from '../../../base/assert.ts';
 import type { LogIndex, Term } from '../../../raft/core/types.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
 
-/** Facts for the queue, in the order in which they became true. */
+/** The inputs of the queue. They must be given in the order in which they happened. */
 export type AckQueueInput =
   | {
       /**
@@ -41,11 +41,11 @@ const pendingMaxDefault = 131_072;
 const nothing: readonly AckEffect[] = [];
 
 /**
- * Decides which semisync ack may be sent; one queue per dump connection and term. An ack is
- * cumulative, so it names a position only when every transaction up to it is committed under this
- * leadership (HAZARDS G1). Once the leadership ended the queue stays shut for ever (G7): mysqld is
- * killed with its waiters, which then never existed. Positions are only ever compared by the order
- * in which this connection sent them (H35).
+ * Decides which semisync ack may be sent. There is one queue per dump connection and term. An ack
+ * is cumulative, so it names a position only when every transaction up to it is committed under
+ * this leadership (G1). Once leadership has ended, the queue sends no more acks (G7): mysqld is
+ * killed, and its waiting commits never return. Positions are compared only by the order in which
+ * this connection sent them (H35).
  */
 export class AckQueue {
   readonly #term: Term;

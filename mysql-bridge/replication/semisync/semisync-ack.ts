@@ -21,7 +21,7 @@ export function encodeSemisyncAck({ file, offset }: BinlogPosition): Uint8Array 
   return new ByteWriter(9 + name.length).u8(semisyncMagic).u64(offset).bytes(name).finish();
 }
 
-/** Null when the bytes are no ack. */
+/** Returns null if the bytes are not an ack. */
 export function decodeSemisyncAck(bytes: Uint8Array): BinlogPosition | null {
   try {
     const reader = new ByteReader(bytes);

@@ -1,4 +1,4 @@
-// The bytes that a source puts in front of each event of a semisynchronous dump, behind the status
+// The bytes that a source puts before each event of a semisynchronous dump, after the status
 // byte (MySQL source, plugin semisync, `ReplSemiSyncBase::kPacketMagicNum`).
 //
 //   0  1  0xEF

@@ -12,15 +12,15 @@ import type { SqlConnection } from './sql-connection.ts';
 const stallMs = 5 * 60 * 1000;
 /** Access denied; host not allowed; wrong plugin; locked; password expired (`mysqld_error.h`). */
 const refusals = [1045, 1130, 1698, 1820, 1862, 3118];
-/** SELECT is denied on the very table that says what we may do. */
+/** The errors for a missing privilege, such as SELECT on `mysql.user`. */
 const denials = [1142, 1143, 1227];
 
-/** Whether an error says that a server does not let us in. */
+/** Whether an error is a refused login. */
 export function isAccountRefused(error: unknown): boolean {
   return error instanceof MySqlServerError && refusals.includes(error.serverErrorNumber ?? 0);
 }
 
-/** Whether both of the sidecar's accounts are there, and may do everything. */
+/** Whether both of the node's internal accounts exist, and have their privileges. */
 export async function areAccountsWhole(
   connection: SqlConnection,
   account: InternalAccount,
@@ -40,12 +40,12 @@ export async function areAccountsWhole(
 }
 
 /**
- * Gives a stopped server the sidecar's accounts back: it is started for a moment that nobody can
- * connect in, without a binlog, so that no transaction comes of it that other nodes lack. Only on a
- * data folder that a server has stopped on politely: recovery needs the binlog.
+ * Recreates the node's internal accounts on a stopped server. The server runs briefly without
+ * networking and without a binlog, so that no errant transaction results. It must have been shut
+ * down gracefully, because crash recovery needs the binlog.
  */
 export async function repairAccounts(options: {
-  /** The server's command with its configuration and data folder. */
+  /** The server's command line, with its configuration and data directory. */
   readonly command: readonly string[];
   readonly account: InternalAccount;
   readonly directory: string;

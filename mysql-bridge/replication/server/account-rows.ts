@@ -8,7 +8,7 @@ import type { SqlRow } from './sql-session.ts';
 export interface AccountRow {
   readonly user: string;
   readonly host: string;
-  /** It wants something of the client's TLS: `REQUIRE SSL`, `X509`, `SUBJECT`, … */
+  /** The account has a TLS requirement: `REQUIRE SSL`, `X509`, `SUBJECT`, … */
   readonly needsTls: boolean;
   readonly needsCertificate: boolean;
   readonly needsCipher: boolean;
@@ -23,12 +23,12 @@ export interface AccountRow {
   readonly settings: string | null;
 }
 
-/** More than anybody can oversee. */
+/** The most accounts that one query returns. */
 const rowsMax = 10_000;
 const passwordPlugins: readonly string[] = [cachingSha2Password, nativePassword, sha256Password];
 
 /**
- * The key `binraft` of the account `a`, without `applied`, which is the node's own note about a
+ * The key `binraft` of the account `a`, without `applied`, which is the node's own digest of a
  * password. A value that is too large becomes a text, which is reported as wrong.
  */
 const settingsSql = `COALESCE(IF(JSON_STORAGE_SIZE(a.User_attributes->'$.metadata.binraft') > 4096,
@@ -36,8 +36,8 @@ const settingsSql = `COALESCE(IF(JSON_STORAGE_SIZE(a.User_attributes->'$.metadat
   CAST(JSON_REMOVE(a.User_attributes->'$.metadata.binraft', '$.applied') AS CHAR)), '{}')`;
 
 /**
- * The accounts of these users, and those for everybody, who have no name. If any account asks for
- * TLS, one such is among them.
+ * Reads the accounts of these users, and the anonymous ones. If any account requires TLS, the
+ * result includes one that does.
  */
 export async function readAccounts(
   connection: SqlConnection,
@@ -49,7 +49,10 @@ export async function readAccounts(
   return await readRows(connection, `k.User IN (${names}) OR k.User = (${withTls})`, options);
 }
 
-/** The accounts that are meant for the ports. Locked ones, such as roles, are left out. */
+/**
+ * Reads the accounts that clients can use on the proxy's ports. Locked ones, such as roles, are
+ * left out.
+ */
 export async function readOpenAccounts(
   connection: SqlConnection,
   ownUsers: readonly string[],

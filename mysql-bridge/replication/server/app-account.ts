@@ -10,11 +10,11 @@ import type { OpenSqlSession, SqlRow } from './sql-session.ts';
 
 export interface AppAccount {
   readonly user: string;
-  /** As the password file has it. */
+  /** The password from the password file. */
   readonly password: string;
-  /** Wall clock at which that file was last written; 0 or absent when that is unknown. */
+  /** When that file was last written, on the wall clock; 0 or absent if unknown. */
   readonly writtenMs?: number;
-  /** It may make accounts and grant what it has. */
+  /** The account may create other accounts, and grant its own privileges. */
   readonly isAdministrator?: boolean;
 }
 
@@ -44,9 +44,9 @@ const privileges = [
 ].join(', ');
 
 /**
- * What an administrator has besides. Left out is what a server could be taken from its cluster
- * with, within a stored program too: settings, replication, GTIDs, plugins, shutdown, RELOAD,
- * which allows RESET BINARY LOGS, and SYSTEM_USER, which protects the accounts of the nodes.
+ * The additional privileges of an administrator. They exclude whatever could detach a server from
+ * its cluster, even from a stored program: settings, replication, GTIDs, plugins, shutdown, RELOAD
+ * (which allows RESET BINARY LOGS) and SYSTEM_USER (which protects the nodes' accounts).
  */
 const administrativePrivileges = [
   'CREATE USER',
@@ -55,7 +55,7 @@ const administrativePrivileges = [
   'PROCESS',
   'REPLICATION CLIENT',
 ].join(', ');
-/** Those of them that not every version has. */
+/** The administrator's dynamic privileges. Not every MySQL version has all of them. */
 const dynamicPrivileges: readonly string[] = [
   'ALLOW_NONEXISTENT_DEFINER',
   'FLUSH_OPTIMIZER_COSTS',
@@ -69,16 +69,16 @@ const dynamicPrivileges: readonly string[] = [
   'SHOW_ROUTINE',
 ];
 /**
- * What the administrators of earlier releases lack, and get once. The attribute notes that, so that
- * a privilege which a DBA then revokes stays revoked. It is outside the attribute `binraft`, whose
- * unknown keys those releases report as wrong limits.
+ * Version 0.2.0 and earlier did not give administrators these privileges, so they are granted once.
+ * The attribute records that, so that a privilege which a DBA then revokes stays revoked. It is
+ * outside the attribute `binraft`, whose unknown keys those versions report as wrong limits.
  */
 const addedPrivileges = 'REPLICATION SLAVE';
 const addedDynamicPrivileges: readonly string[] = ['APPLICATION_PASSWORD_ADMIN', 'BACKUP_ADMIN'];
 const addedAttribute = { binraftPrivileges: 1 } as const;
-/** What it may do in `mysql`, as a dump of all databases reads it, events too. */
+/** The administrator's privileges on the `mysql` schema, which a dump of all databases needs. */
 const readingPrivileges = ['SELECT', 'LOCK TABLES', 'SHOW VIEW', 'EVENT'].join(', ');
-/** Who fills them may empty them first, as `mysql_tzinfo_to_sql` does. */
+/** The administrator may truncate and fill these tables, as `mysql_tzinfo_to_sql` does. */
 const timeZoneTables = [
   'time_zone',
   'time_zone_name',
@@ -99,19 +99,21 @@ export interface MatchedMark {
 interface EnsureOptions {
   readonly account: AppAccount;
   readonly control: SqlConnection;
-  /** For each user, the last mark that was found to be that of a password. */
+  /** Caches, for each user, the last digest that matched a password. */
   readonly matches: Map<string, MatchedMark>;
   readonly socketPath: string;
   readonly clock: Clock;
   readonly openSession?: OpenSqlSession;
 }
 
-/** What a server tells of an account that exists. */
+/** The state of an existing account. */
 export interface FoundAccount {
-  /** Of the password that a file last gave it; null where none is noted. */
+  /** The digest of the password that was last applied from the file; null if none is recorded. */
   readonly mark: string | null;
   readonly isLocked: boolean;
-  /** It has the exception for `mysql.*`, which it gets last but for being unlocked. */
+  /**
+   * The account has the partial revoke on `mysql.*`, which it gets shortly before it is unlocked.
+   */
   readonly isComplete: boolean;
   /** It lacks `addedAttribute`, and nobody has taken away its right to administer accounts. */
   readonly isDuePrivileges: boolean;
@@ -119,10 +121,10 @@ export interface FoundAccount {
 }
 
 /**
- * Makes the account apps log in with on a writable server, or gives it the password of its file if
- * that has changed since it was last applied. Whatever else somebody did to it by SQL stays. What
- * was applied is noted, as a salted digest, in the account itself: so each node knows it that may
- * be the next primary, and it goes when the account goes.
+ * Creates the application account on a writable server, or applies the password file if that has
+ * changed. Other changes made by SQL are kept. A salted digest of the applied password is stored in
+ * the account's attributes, so that it replicates to every future primary and is dropped with the
+ * account.
  */
 export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
   const { account, control } = options;
@@ -147,8 +149,8 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
       const dynamic = [...dynamicPrivileges, ...addedDynamicPrivileges];
       await grant([administrativePrivileges, addedPrivileges], dynamic);
     }
-    // Accounts and replication live there; `partial_revokes` lets an exception stand against a
-    // grant on everything.
+    // The `mysql` schema holds accounts and replication state. `partial_revokes` allows excluding
+    // it from a global grant.
     await run(`REVOKE ${privileges} ON \`mysql\`.* FROM ${name}`);
     if (account.isAdministrator === true) {
       await run(`GRANT ${readingPrivileges} ON \`mysql\`.* TO ${name}`);
@@ -159,7 +161,9 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
       await run(`GRANT REPLICATION_APPLIER ON *.* TO '${importRole}'`);
       await run(`GRANT '${importRole}', '${killRole}' TO ${name}`);
     }
-    await run(`ALTER USER ${name} ${identified} ACCOUNT UNLOCK ${await noteOf(account)}`);
+    await run(
+      `ALTER USER ${name} ${identified} ACCOUNT UNLOCK ${await attributeClauseOf(account)}`,
+    );
     return;
   }
   if (account.isAdministrator === true && found.isDuePrivileges) {
@@ -169,11 +173,11 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
     await run(`ALTER USER ${name} ATTRIBUTE '${JSON.stringify(addedAttribute)}'`);
   }
   if (found.mark !== null && (await isMarkOf(found.mark, options))) return;
-  if (found.mark !== null || (await isFileNews(found, options))) {
-    await run(`ALTER USER ${name} ${identified} ${await noteOf(account)}`);
+  if (found.mark !== null || (await isFileNewer(found, options))) {
+    await run(`ALTER USER ${name} ${identified} ${await attributeClauseOf(account)}`);
     return;
   }
-  await run(`ALTER USER ${name} ${await noteOf(account)}`);
+  await run(`ALTER USER ${name} ${await attributeClauseOf(account)}`);
 }
 
 /** Only reads. It computes the slow digest that `ensureAppAccount` would need in a failover. */
@@ -194,16 +198,19 @@ async function knownPrivileges(
   return rows.map((row) => String(row['name']));
 }
 
-/** Its making was interrupted. Whoever locks an account on purpose locks a complete one. */
+/**
+ * Whether the account's creation was interrupted. An account that was locked on purpose is
+ * complete.
+ */
 export function isUnfinished({ mark, isLocked, isComplete }: FoundAccount): boolean {
   return mark === null && isLocked && !isComplete;
 }
 
 /**
- * Of an account without a note, made by SQL or by a version that took none: whichever was written
- * last counts.
+ * For an account without a digest, which SQL or an earlier version has created: whether the file
+ * has a newer password.
  */
-async function isFileNews(found: FoundAccount, options: EnsureOptions): Promise<boolean> {
+async function isFileNewer(found: FoundAccount, options: EnsureOptions): Promise<boolean> {
   const { writtenMs = 0 } = options.account;
   return writtenMs > found.passwordChangedMs && !(await canLogIn(options));
 }
@@ -231,7 +238,9 @@ function foundAccountOf({ mark, locked, complete, due, changed }: SqlRow): Found
   };
 }
 
-/** Slow on purpose: whoever may read accounts shall not find the password by trying. */
+/**
+ * Slow on purpose, so that a user who can read accounts cannot guess the password by brute force.
+ */
 const digestOf = promisify(scrypt) as (
   password: string,
   salt: Buffer,
@@ -240,7 +249,7 @@ const digestOf = promisify(scrypt) as (
 const saltBytes = 12;
 const digestBytes = 24;
 
-async function noteOf({ password, isAdministrator }: AppAccount): Promise<string> {
+async function attributeClauseOf({ password, isAdministrator }: AppAccount): Promise<string> {
   const salt = randomBytes(saltBytes);
   const digest = await digestOf(password, salt, digestBytes);
   const applied = `${salt.toString('base64url')}.${digest.toString('base64url')}`;

@@ -5,33 +5,33 @@ import type { Clock } from '../../../base/clock.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 
 /**
- * In the data folder, so that it is on the disk that the server writes to, wherever a link or a
- * mount leads.
+ * The probe is inside the data directory, so that it tests the server's disk despite any link or
+ * mount.
  */
 export const diskProbeFile = 'binraft-disk-probe';
 
 /**
- * mysqld waits for somebody to free space once a write finds none, and never says so on a
- * connection.
+ * With less free space, the probe tries to allocate this much. On a full disk mysqld waits for
+ * space, and reports no error to its clients.
  */
 const freeBytesMin = 1024 * 1024;
 const probeBytes = 512;
 const fullText = 'the disk is full';
 
-/** Whether it is room that a disk lacks, by what `DataDisk.fault` said. */
+/** Whether a result of `DataDisk.fault` means that the disk is full. */
 export function isFull(fault: string): boolean {
   return fault.endsWith(fullText);
 }
 
 /**
- * The disk under a data folder, asked beside the server: it answers `SELECT 1` while every commit
- * waits for a disk that is full (`MY-000035`, a retry each minute) or hangs.
+ * Probes the disk of a data directory directly. A query is not enough: mysqld answers `SELECT 1`
+ * while every commit waits for a disk that hangs or is full (`MY-000035`, retried each minute).
  */
 export class DataDisk {
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #freeBytesMin: number;
-  /** A write that hangs keeps a thread of the pool; never more than one. */
+  /** The probe in progress. There is only one, because a hanging write occupies a pool thread. */
   #write: Promise<string | null> | null = null;
 
   constructor(options: {
@@ -46,9 +46,8 @@ export class DataDisk {
   }
 
   /**
-   * In words, why commits of a server on this folder cannot end; null when nothing stands against
-   * them. Never rejects. A write that did not come back is waited for again
-   * by the next call.
+   * Returns why the disk cannot complete commits, or null if it is healthy. Never rejects. If a
+   * write hangs, the next call waits for the same write.
    */
   async fault(timeoutMs: number): Promise<string | null> {
     const write = this.#write ?? this.#probe();
@@ -68,7 +67,7 @@ export class DataDisk {
   async #probe(): Promise<string | null> {
     try {
       const free = await this.#freeBytes();
-      if (free < this.#freeBytesMin) await this.#takeRoom();
+      if (free < this.#freeBytesMin) await this.#allocate();
       else await this.#overwrite();
       return null;
     } catch (thrown) {
@@ -86,8 +85,8 @@ export class DataDisk {
   }
 
   /**
-   * In place after the first time: a sync of bytes that are allocated waits for no journal, and so
-   * for no other writer.
+   * Overwrites the file in place. Syncing allocated blocks needs no journal commit, and so does not
+   * wait for other writers.
    */
   async #overwrite(): Promise<void> {
     await using file = await this.#open();
@@ -96,17 +95,17 @@ export class DataDisk {
   }
 
   /**
-   * What is said to be free is not what a write gets: a file system may keep some for itself, or
-   * for root, as whom a server may run.
+   * Tries a real allocation, because the reported free space is inexact. A file system may reserve
+   * blocks for itself or for root, as whom the server may run.
    */
-  async #takeRoom(): Promise<void> {
+  async #allocate(): Promise<void> {
     await using file = await this.#open();
     try {
       await file.writeFile(new Uint8Array(freeBytesMin));
       await file.datasync();
     } finally {
-      // What matters is what the write met. A file that stays larger is overwritten in place all
-      // the same.
+      // Only the write's result matters. A file that stays larger can still be overwritten in
+      // place.
       await file.truncate(probeBytes).catch(() => undefined);
     }
   }

@@ -13,17 +13,17 @@ import { failureOf, runProgram } from './run-program.ts';
 
 const initialiseTimeoutMs = 5 * 60 * 1000;
 const secretMode = 0o600;
-/** What a server takes that has just been made, with its redo log. */
+/** The size of a newly initialized server, including its redo log. */
 const emptyServerBytes = 256 * 1024 * 1024;
-/** Of `stat.blocks`, whatever the file system. */
+/** The unit of `stat.blocks` on every file system. */
 const blockBytes = 512;
 
 export interface DataFolderOptions {
   readonly installation: MySqlInstallation;
-  /** In front of the server's command, such as `setpriv --pdeathsig KILL`. */
+  /** A prefix for the server's command, such as `setpriv --pdeathsig KILL`. */
   readonly launcher: readonly string[];
   readonly account: InternalAccount;
-  /** The folder whose `data` is to be made. */
+  /** The directory in which `data` is created. */
   readonly directory: string;
   readonly temporaryDirectory: string;
   readonly runAs: 'root' | null;
@@ -35,22 +35,22 @@ export function dataDirectoryOf(directory: string): string {
   return join(directory, 'data');
 }
 
-/** Beside the data folder. */
+/** This file is next to the data directory. */
 export const rootPasswordName = 'root.password';
 
-/** Where a data folder is made before it is moved into place. */
+/** Where a data directory is built before it is moved into place. */
 export function draftDirectoryOf(directory: string): string {
   return join(directory, 'data.new');
 }
 
 /**
- * Makes a data folder unless there is one. It appears by one rename, complete, so that a crash in
- * between leaves none. All nodes start from the same content, but for the secrets, and none of it
- * is in a binlog: the first GTID is the first write.
+ * Initializes a data directory unless one exists. It appears complete, by one rename, so a crash
+ * leaves no partial one. All nodes start with the same content apart from passwords. None of it is
+ * in a binlog, so the first write gets the first GTID.
  */
 export async function createDataFolder(options: DataFolderOptions): Promise<void> {
-  const place = dataDirectoryOf(options.directory);
-  if (await pathExists(place)) return;
+  const path = dataDirectoryOf(options.directory);
+  if (await pathExists(path)) return;
   const draft = draftDirectoryOf(options.directory);
   await rm(draft, { recursive: true, force: true });
   const rootPassword = randomBytes(24).toString('base64url');
@@ -61,18 +61,17 @@ export async function createDataFolder(options: DataFolderOptions): Promise<void
   } finally {
     await rm(script, { force: true });
   }
-  // A server makes itself a new identity when it starts without one; a copied folder must not keep
-  // another's.
+  // Without this file, mysqld generates a new `server_uuid`. Two copies must not share one.
   await rm(join(draft, 'auto.cnf'), { force: true });
   await noteInitialOptions(draft, options.extraOptions ?? {});
   await writeSecret(join(options.directory, rootPasswordName), `${rootPassword}\n`);
-  await rename(draft, place);
+  await rename(draft, path);
   await syncFolder(options.directory);
 }
 
 /**
- * In a data folder that has had all that the log held when it was made: it is as good as the one
- * before it.
+ * This file shows that a rebuilt data directory has caught up with what the log held at the
+ * rebuild.
  */
 const completeMark = 'binraft-complete';
 
@@ -88,22 +87,22 @@ export async function isComplete(dataDirectory: string): Promise<boolean> {
 }
 
 /**
- * Moves a data folder out of the way. One copy is kept, for whoever must find out what went wrong,
- * or has to go back to it: the newest that was ever complete. What was built from the log and has
- * not come so far is worth less than the copy before it, and is removed.
+ * Moves the data directory aside before a rebuild. One copy is kept, for diagnosis or as a
+ * fallback: the newest that was ever complete. A rebuilt directory that never caught up is worth
+ * less than the copy before it, and is removed.
  */
 export async function moveDataFolderAside(directory: string): Promise<void> {
-  const place = dataDirectoryOf(directory);
+  const path = dataDirectoryOf(directory);
   const aside = setAsideDirectoryOf(directory);
   await removeDiscarded(directory);
-  if (!(await pathExists(place))) return;
+  if (!(await pathExists(path))) return;
   const discarded = discardedDirectoryOf(directory);
   const isFirst = !(await pathExists(aside));
-  if (isFirst || (await isComplete(place))) {
+  if (isFirst || (await isComplete(path))) {
     if (!isFirst) await rename(aside, discarded);
-    await rename(place, aside);
+    await rename(path, aside);
   } else {
-    await rename(place, discarded);
+    await rename(path, discarded);
   }
   await syncFolder(directory);
   await removeDiscarded(directory);
@@ -114,16 +113,16 @@ export function setAsideDirectoryOf(directory: string): string {
 }
 
 /** It is renamed first, so that no server can start on half of a data directory. */
-export async function deleteDataFolder(place: string): Promise<void> {
-  const directory = dirname(place);
-  if (!(await pathExists(place))) return;
+export async function deleteDataFolder(path: string): Promise<void> {
+  const directory = dirname(path);
+  if (!(await pathExists(path))) return;
   await removeDiscarded(directory);
-  await rename(place, discardedDirectoryOf(directory));
+  await rename(path, discardedDirectoryOf(directory));
   await syncFolder(directory);
   await removeDiscarded(directory);
 }
 
-/** What a move was to remove when it was interrupted. */
+/** Finishes an interrupted deletion. */
 export async function removeDiscarded(directory: string): Promise<void> {
   await rm(discardedDirectoryOf(directory), { recursive: true, force: true });
 }
@@ -133,8 +132,8 @@ function discardedDirectoryOf(directory: string): string {
 }
 
 /**
- * In words, why there is no room to build a server anew; null when there is. The new data takes
- * about as much as the old, and the old stays.
+ * Returns why there is not enough free space for a rebuild, or null if there is. The new data is
+ * about as large as the old, which is kept.
  */
 export async function rebuildFaultOf(
   directory: string,
@@ -153,12 +152,14 @@ export async function freeBytesOf(directory: string): Promise<number> {
   return bavail * bsize;
 }
 
-/** Binlogs and relay logs left out: a new server has none of them. */
+/**
+ * The size of a data directory without binlogs and relay logs, which a new server does not have.
+ */
 export async function bytesOfTables(directory: string): Promise<number> {
   return await bytesBelow(directory, (name) => !/^(?:binlog|relay)\./.test(name));
 }
 
-/** What the files in a folder take of the disk. */
+/** The disk usage of the files below a directory. */
 export async function bytesBelow(
   directory: string,
   isCounted: (name: string) => boolean = () => true,
@@ -169,7 +170,7 @@ export async function bytesBelow(
   let sum = 0;
   for (const entry of entries) {
     if (!entry.isFile() || !isCounted(entry.name)) continue;
-    // One that was dropped meanwhile takes no room.
+    // A file that was deleted meanwhile takes no space.
     const stat = await lstat(join(entry.parentPath, entry.name)).catch(() => null);
     sum += (stat?.blocks ?? 0) * blockBytes;
   }
@@ -180,9 +181,7 @@ function mebibytes(bytes: number): number {
   return Math.round(bytes / 1024 / 1024);
 }
 
-/**
- * The account of the sidecar, from this machine alone; root gets a password nobody needs to know.
- */
+/** Creates the node's internal account, for local connections only, and sets the root password. */
 function initialStatements(account: InternalAccount, rootPassword: string): string {
   const names = ['localhost', '127.0.0.1'].map((host) => `${quote(account.user)}@${quote(host)}`);
   const identified = (password: string): string =>

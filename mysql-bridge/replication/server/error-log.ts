@@ -7,15 +7,15 @@ const earlierLogsMax = 5;
 const tailBytesMax = 64 * 1024;
 const linesMax = 20;
 const lineCharactersMax = 500;
-/** One run may write this much before its log is moved aside while it runs. */
+/** The error log of a running server is rotated at this size. */
 const logBytesMax = 16 * 1024 * 1024;
 const copyEveryMs = 500;
 
-/** Lines of mysqld's log that explain why it is gone; notes and warnings do not. */
+/** Matches the lines that can explain an exit of mysqld, as opposed to notes and warnings. */
 const explaining =
   /\[ERROR\]|got signal|Assertion failure|InnoDB: Failing|cannot open shared|terminate called|^mysqld: /;
 
-/** Moves the log of the run before aside, and drops the oldest of those kept. */
+/** Rotates the previous run's error log, and deletes the oldest one. */
 export async function rotateErrorLog(path: string): Promise<void> {
   await rm(`${path}.${earlierLogsMax}`, { force: true });
   for (let age = earlierLogsMax - 1; age >= 0; age -= 1) {
@@ -26,9 +26,8 @@ export async function rotateErrorLog(path: string): Promise<void> {
 }
 
 /**
- * Keeps the log of a run that goes on from growing without end. It is copied and emptied in place,
- * because mysqld keeps it open for appending; lines written between the two are lost, which is the
- * price of asking nothing of the server.
+ * Limits the error log of a running server. The file is copied and truncated in place, because
+ * mysqld keeps it open. That needs no help from the server, but loses any lines written in between.
  */
 export async function trimErrorLog(path: string): Promise<void> {
   const status = await stat(path).catch(() => null);
@@ -37,7 +36,7 @@ export async function trimErrorLog(path: string): Promise<void> {
   await truncate(path, 0);
 }
 
-/** The last lines that explain an end, newest last. */
+/** Returns the last lines that can explain an exit, newest last. */
 export async function lastErrorsOf(path: string): Promise<readonly string[]> {
   const { bytes } = await tailOf(path, 0);
   const lines = bytes

@@ -1,7 +1,7 @@
 import { OperationalError } from '../../../base/errors.ts';
 
 /**
- * Codes of what can go wrong with the server process and its statements; each has a row in
+ * The error codes for the server process and its statements. Each has a row in
  * docs/reference/errors.md.
  */
 export type MySqlServerErrorCode =

@@ -16,8 +16,8 @@ const causes: readonly (readonly [pattern: RegExp, reason: FatalReason, advice: 
 ];
 
 /**
- * A reason to end the process in what mysqld last said, if waiting or repeating cannot help; null
- * when it says none.
+ * Returns a fatal error if mysqld's last errors show a cause that no retry can fix, and null
+ * otherwise.
  */
 export function fatalCauseOf(errors: readonly string[], where: string): FatalError | null {
   const line = (pattern: RegExp): string | undefined => errors.find((text) => pattern.test(text));
@@ -29,7 +29,7 @@ export function fatalCauseOf(errors: readonly string[], where: string): FatalErr
   return null;
 }
 
-/** Of a server that ended before it was ready. */
+/** The error for a server that exited before it was ready. */
 export function startFailureOf(
   exit: MySqlExit,
   server: { readonly port: number; readonly adminPort: number; readonly directory: string },

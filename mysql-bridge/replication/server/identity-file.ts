@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** Writes what a server shows to clients with TLS. Answers the path; null when there is none. */
+/** Writes the server's TLS certificate and key, and returns the path; null if there is none. */
 export async function writeIdentity(directory: string, pem: string | null): Promise<string | null> {
   if (pem === null) return null;
   const path = join(directory, 'identity.pem');

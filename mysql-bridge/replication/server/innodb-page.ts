@@ -39,7 +39,7 @@ export function isUnwritten(page: Buffer): boolean {
   return zeros.compare(page, header.end, page.length, header.end, page.length) === 0;
 }
 
-/** False for a page that cannot be judged: one that is unwritten, encrypted or has no checksum. */
+/** False for a page that cannot be checked: one that is unwritten, encrypted or has no checksum. */
 export function isDamagedPage(page: Buffer, number: number, format: PageFormat): boolean {
   const type = page.readUInt16BE(header.type);
   if (encryptedTypes.includes(type) || isUnwritten(page)) return false;

@@ -4,10 +4,9 @@ import { runProgram } from './run-program.ts';
 const askTimeoutMs = scaledDeadline(5_000);
 
 /**
- * What stands in front of a server's command so that the operating system kills it when this
- * process dies, whatever way it dies: a mysqld without its sidecar must not go on. Empty where
- * there is no such program; a server that was left behind is then killed at the next start. The
- * main thread must spawn: the signal is sent when the thread that forked ends (prctl(2)).
+ * Returns a command prefix that makes the kernel kill mysqld when this process dies, because mysqld
+ * must not outlive its node. It is empty if `setpriv` is unavailable; the next start then kills the
+ * orphan. Spawn from the main thread: the signal is sent when the forking thread ends (prctl(2)).
  */
 export async function deathLauncher(): Promise<readonly string[]> {
   const launcher = ['setpriv', '--pdeathsig', 'KILL', '--'];

@@ -11,16 +11,15 @@ import { runProgram } from './run-program.ts';
 const goneTimeoutMs = scaledDeadline(30_000);
 const pollMs = 20;
 
-/** The argument by which a server of ours is known among all processes of a machine. */
+/** The command-line argument that identifies this node's mysqld among all processes. */
 export function dataDirectoryArgument(dataDirectory: string): string {
   return `--datadir=${dataDirectory}`;
 }
 
 /**
- * Ends every process that was started on one of these data folders, and waits until it is gone.
- * SIGKILL, because such a server may hold commits that nobody acknowledged, and a polite end would
- * let them through (HAZARDS H2). No pid file is asked: its number may belong to another process by
- * now, the command line cannot lie about the folder.
+ * Kills every process that was started on one of these data directories, and waits until it is
+ * gone. It uses SIGKILL, because a graceful shutdown would commit unacked transactions (H2). It
+ * matches command lines, because the id in a pid file may have been reused.
  */
 export async function killLeftBehind(
   dataDirectories: readonly string[],
@@ -46,7 +45,7 @@ async function listProcesses(): Promise<readonly RunningProcess[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
   return await Promise.all(
     pids.map(async (pid) => {
-      // Ended since the folder was read, or a zombie: neither has arguments.
+      // A zombie, or a process that has just exited, has no arguments.
       const text = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
       return { pid: Number(pid), argumentsText: `\0${text}` };
     }),
@@ -67,7 +66,7 @@ async function listProcessesByPs(): Promise<readonly RunningProcess[]> {
 /** False when the process ended before it could be killed. */
 async function killAndAwait(pid: number, clock: Clock): Promise<boolean> {
   if (!sendSignal(pid, 'SIGKILL')) return false;
-  // The kernel needs the longer, the larger the buffer pool is that it must free.
+  // The time that the kernel needs grows with the size of the buffer pool.
   const meter = meterOf(pid, clock);
   const deadline = new ProgressDeadline(goneTimeoutMs, clock);
   while (!deadline.hasPassed && !(await isGone(pid))) {
@@ -77,7 +76,7 @@ async function killAndAwait(pid: number, clock: Clock): Promise<boolean> {
   return true;
 }
 
-/** A zombie has let go of its files and locks: its parent alone still remembers it. */
+/** A zombie counts as gone, because it has released its files and locks. */
 async function isGone(pid: number): Promise<boolean> {
   if (!sendSignal(pid, 0)) return true;
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
@@ -94,8 +93,8 @@ function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
 }
 
 /**
- * An applier that starts makes a file there to see whether it can, and removes it. If its server is
- * killed in between, no later one starts: "File exists".
+ * Removes the test file that a starting applier creates and deletes. If mysqld is killed in
+ * between, every later applier fails with "File exists".
  */
 export async function removeApplierFiles(temporaryDirectory: string): Promise<void> {
   for await (const name of glob('SQL_LOAD-*', { cwd: temporaryDirectory }))

@@ -1,10 +1,10 @@
 import { access, readFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 
-/** What of this machine decides where a MySQL can come from. */
+/** The properties of this host that decide which MySQL packages fit. */
 export interface HostSystem {
   readonly platform: string;
-  /** As dpkg names it: `amd64`, `arm64`; Node's own word for any other. */
+  /** The name that dpkg uses for `amd64` and `arm64`, and Node's name for any other. */
   readonly architecture: string;
   /** Distributions whose packages fit; null where there is no apt. */
   readonly family: 'debian' | 'ubuntu' | null;
@@ -19,8 +19,8 @@ export async function readHostSystem(): Promise<HostSystem> {
 }
 
 /**
- * As `readHostSystem`, from facts. A derivative counts as what it says it is like; Ubuntu itself
- * says it is like Debian.
+ * The pure part of `readHostSystem`. A derivative counts as its `ID_LIKE`; Ubuntu's own `ID_LIKE`
+ * is Debian.
  */
 export function machineOf(facts: {
   readonly platform: string;
@@ -53,10 +53,12 @@ export async function pathExists(path: string): Promise<boolean> {
   }
 }
 
-/** All places of a program in a search path, in order. */
+/** Returns every path of a program in a search path, in order. */
 export async function programsOnPath(name: string, searchPath: string): Promise<readonly string[]> {
-  const folders = [...new Set(searchPath.split(delimiter).filter((folder) => folder !== ''))];
-  const candidates = folders.map((folder) => join(folder, name));
+  const directories = [
+    ...new Set(searchPath.split(delimiter).filter((directory) => directory !== '')),
+  ];
+  const candidates = directories.map((directory) => join(directory, name));
   const found = await Promise.all(candidates.map((path) => pathExists(path)));
   return candidates.filter((_path, index) => found[index]);
 }

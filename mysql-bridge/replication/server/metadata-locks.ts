@@ -3,17 +3,17 @@
  * MySQL manual, "The metadata_locks Table"; names of types are those of `sql/mdl.h`.
  */
 export interface MetadataLock {
-  /** As KILL takes it; null: a thread of the server itself. */
+  /** The id that KILL takes; null for a background thread. */
   readonly connectionId: number | null;
   readonly isApplier: boolean;
-  /** Type, schema and name: equal for all that is asked for on the same object. */
+  /** The type, schema and name of the locked object. */
   readonly object: string;
   readonly type: string;
   readonly isGranted: boolean;
 }
 
 /**
- * Types that a lock of this type does not go together with, on a table or a routine
+ * For each lock type on a table or routine, the types that conflict with it
  * (`m_granted_incompatible` in `sql/mdl.cc`).
  */
 const conflicts: Readonly<Record<string, readonly string[]>> = {
@@ -29,28 +29,27 @@ const conflicts: Readonly<Record<string, readonly string[]>> = {
   ],
   SHARED_UPGRADABLE: ['SHARED_UPGRADABLE', 'SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
   SHARED_READ_ONLY: ['SHARED_WRITE', 'SHARED_WRITE_LOW_PRIO', 'SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
-  // Of whole schemas, of backups, of all commits.
+  // Scoped locks: on schemas, backups and commits.
   INTENTION_EXCLUSIVE: ['SHARED', 'EXCLUSIVE'],
 };
 
 /**
- * The connections that a server's appliers wait for. Who waits in front of them is in their way as
- * well: a lock on a whole table that somebody asked for is granted first, however long that takes.
+ * Returns the connections that block a server's appliers. That includes those with a pending
+ * request ahead of the applier's, because a pending table lock is granted first.
  */
 export function connectionsInTheWay(locks: readonly MetadataLock[]): ReadonlySet<number> {
   const waiting = locks.filter(({ isApplier, isGranted }) => isApplier && !isGranted);
-  const inTheWay = locks.flatMap((lock) => {
-    const isInTheWay = waiting.some(
+  const blocking = locks.flatMap((lock) => {
+    const isBlocking = waiting.some(
       (wanted) => wanted.object === lock.object && isConflict(wanted.type, lock.type),
     );
-    return isInTheWay && !lock.isApplier && lock.connectionId !== null ? [lock.connectionId] : [];
+    return isBlocking && !lock.isApplier && lock.connectionId !== null ? [lock.connectionId] : [];
   });
-  return new Set(inTheWay);
+  return new Set(blocking);
 }
 
 /**
- * What is not in the table, as SHARED_NO_WRITE and EXCLUSIVE, goes together with nothing that
- * lasts.
+ * A type that is not listed, such as SHARED_NO_WRITE or EXCLUSIVE, conflicts with any lasting lock.
  */
 function isConflict(wanted: string, other: string): boolean {
   return conflicts[wanted]?.includes(other) ?? true;

@@ -54,21 +54,21 @@ export interface MySqlAdminOptions {
   readonly adminPort: number;
   readonly socketPath: string;
   readonly account: InternalAccount;
-  /** Of the installation, `9.7.4`. */
+  /** The version of MySQL, such as `9.7.4`. */
   readonly version: string;
   /** The user's own options of the server. */
   readonly extraOptions?: Readonly<Record<string, string>>;
-  /** Until they are on, and when left out, a primary syncs every commit. */
+  /** A primary syncs every commit until the new formats are on, and always if this is absent. */
   readonly formats?: Pick<NewFormats, 'areOn'>;
   /** `MySqlServer.progress`. Statements whose work grows with the data may run while it changes. */
   readonly progress?: StatementDeadline['progress'];
   readonly clock: Clock;
-  /** Of a real server when left out. */
+  /** The default connects to a real server. */
   readonly openSession?: OpenSqlSession;
 }
 
 const connectTimeoutMs = scaledDeadline(5_000);
-/** Statements that wait for nothing but the server itself. */
+/** The timeout for statements that wait for nothing but the server itself. */
 const statementTimeoutMs = scaledDeadline(5_000);
 /** Setting up replication syncs many times, and must succeed on a slow disk too. */
 const followTimeoutMs = scaledDeadline(30_000);
@@ -76,22 +76,22 @@ const followTimeoutMs = scaledDeadline(30_000);
 const holdingsTimeoutMs = scaledDeadline(60_000);
 /** STOP REPLICA waits for the current transaction, which may be an ALTER TABLE of hours. */
 const stopTimeoutMs = scaledDeadline(60_000);
-/** Beyond the server's own deadline, for its answer to arrive. */
+/** Extra time after a server-side timeout, for the response to arrive. */
 const answerGraceMs = scaledDeadline(1_000);
 const queryInterrupted = 1317;
 const unknownThread = 1094;
 
 /**
- * The statements of the sidecar on its own server, for one life of that server. Every connection is
- * on the reserved port, which clients cannot fill, and is opened in advance: leadership must never
- * depend on getting a connection. Each kind of question has a connection of its own, so that none
- * waits behind an answer that waits for commits. All statements may be repeated. Names are those of
- * 8.0.26 and later, which has `replica` and `source` throughout.
+ * Runs the node's administrative statements on one mysqld process. The connections use the admin
+ * port, which clients cannot exhaust. Those that leadership depends on are opened in advance. Each
+ * kind of statement has its own connection, so that none queues after one that waits for commits.
+ * All statements are idempotent, and use the `replica` and `source` names of MySQL 8.0.26 and
+ * later.
  */
 export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #options: MySqlAdminOptions;
   readonly #version: MySqlVersion;
-  /** Asked whether the server is there, and nothing else. */
+  /** Used only for the liveness probe. */
   readonly #reserved: SqlConnection;
   readonly #facts: SqlConnection;
   readonly #control: SqlConnection;
@@ -108,7 +108,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #traces: StatementTraces;
   readonly #matches = new Map<string, MatchedMark>();
   #role: CheckedRole | 'changing' = 'replica';
-  /** Whom the server follows. */
+  /** The source from which the server replicates. */
   #source: SourceAddress | null = null;
   #stopsPending = 0;
 
@@ -202,7 +202,9 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     this.#source = source;
   }
 
-  /** One statement: two would save some 2 ms, and could leave one half running. */
+  /**
+   * Stops both threads with one statement. Two would save some 2 ms, but could leave one running.
+   */
   async stopFollowing(): Promise<void> {
     this.#source = null;
     this.#stopsPending += 1;
@@ -217,7 +219,10 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     return await readApplierFailure(this.#facts, { timeoutMs: statementTimeoutMs });
   }
 
-  /** A channel that has refused a statement takes everything from now on. */
+  /**
+   * Restarts the applier. A rows-only channel that has refused a statement accepts statements from
+   * now on.
+   */
   async applyAgain(): Promise<void> {
     const source = this.#source;
     if (source === null) return;
@@ -225,16 +230,16 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
       (await this.applierFailure())?.number === statementRefused
         ? ['STOP REPLICA', ...channelStatements(source, 'everything')]
         : [startStatement(source)];
-    // On the connection of every other change of this: one that comes later takes effect later.
+    // All changes of replication use this connection, so they take effect in order.
     for (const sql of statements)
       if (this.#isFollowing)
         await this.#control.query(sql, this.#unlessStalled(statementTimeoutMs));
   }
 
   /**
-   * As INSTALL PLUGIN on the primary, of the file that is named like the plug-in. MySQL writes no
-   * such statement to a binlog, so no ack is waited for; `read_only` stays on, and nobody but the
-   * sidecar could write meanwhile.
+   * Runs INSTALL PLUGIN on a replica, with the library that is named like the plugin. MySQL does
+   * not log the statement, so it waits for no ack. `read_only` stays on, so clients cannot write
+   * meanwhile.
    */
   async installPlugin(name: string): Promise<void> {
     if (!/^[A-Za-z]\w*$/.test(name) || !this.#isFollowing) return;
@@ -245,7 +250,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
       await this.#control.query('SET GLOBAL super_read_only = OFF', options);
       await this.#control.query(`INSTALL PLUGIN ${name} SONAME '${name}.so'`, options);
     } finally {
-      // Whoever is being promoted meanwhile is made writable by that.
+      // Leave the setting to the promotion if one has begun meanwhile.
       if (this.#isFollowing) {
         await this.#control.query('SET GLOBAL super_read_only = ON', options);
         this.#role = before;
@@ -254,15 +259,15 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   /**
-   * Lifts or sets `super_read_only`. Setting it waits for commits in progress: at the deadline the
-   * attempt is taken back, and MYSQL_STATEMENT_TIMEOUT says that the server is as writable as
-   * before.
+   * Turns `super_read_only` off or on. Turning it on waits for commits in progress. At the deadline
+   * the attempt is undone, and rejects with MYSQL_STATEMENT_TIMEOUT.
    */
   async setWritable(isWritable: boolean, options: { readonly timeoutMs: number }): Promise<void> {
     const before = this.#role;
     this.#role = 'changing';
     try {
-      // Either way both settings change: `read_only` implies the one, `super_read_only` the other.
+      // Both settings change: `read_only = OFF` and `super_read_only = ON` each imply the other
+      // setting.
       if (isWritable) await this.#control.query('SET GLOBAL read_only = OFF', options);
       else await this.#becomeReadOnly(options.timeoutMs);
       this.#role = isWritable ? 'primary' : 'replica';
@@ -282,9 +287,9 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   /**
-   * Sets what is synced at a commit. No server needs to sync: what a crash takes from it, it
-   * applies again from the Raft log. A primary still does while an older release could start on its
-   * data. What else goes with a role changes in the same statement, see `role-settings.ts`.
+   * Applies the sync settings of a role, and the others in `role-settings.ts`. No server needs to
+   * sync at commit, because it reapplies from the Raft log what a crash loses. A primary still
+   * syncs while an older release could start on its data.
    */
   async setFlush(role: 'primary' | 'replica'): Promise<void> {
     const chosen = chosenOptions(this.#options.extraOptions ?? {});
@@ -334,7 +339,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     return readSemisyncStatus(this.#facts, { timeoutMs: statementTimeoutMs });
   }
 
-  /** Null when the server was never told to follow. */
+  /** Returns null if replication was never configured. */
   replicaStatus(): Promise<ReplicaStatus | null> {
     return readReplicaStatus(this.#facts, { timeoutMs: statementTimeoutMs });
   }
@@ -483,8 +488,8 @@ function formatEach(faults: readonly SettingFault[]): readonly string[] {
 }
 
 /**
- * Faults that hold in each of the roles looked at: in the middle of a change either role's settings
- * may be there.
+ * Returns the faults that apply in every given role. During a role change, the settings of either
+ * role are acceptable.
  */
 function inAll(faults: readonly (readonly SettingFault[])[]): readonly SettingFault[] {
   const [first = [], ...others] = faults;

@@ -7,12 +7,11 @@ export interface MySqlInstallation {
   /** `9.7.4`; at least 8.0.26. */
   readonly version: string;
   readonly origin: 'option' | 'path' | 'fetched';
-  /**
-   * What to execute, arguments that belong to the program included (a foreign tree runs through its
-   * own loader).
-   */
+  /** The command that runs mysqld. A build for another distribution runs through its own loader. */
   readonly mysqldCommand: readonly string[];
-  /** Options this tree always needs, such as its plug-in and message folders. */
+  /**
+   * The options that this installation always needs, such as its plugin and message directories.
+   */
   readonly mysqldOptions: readonly string[];
   /** The `mysql` client of the same tree or machine, ready to execute; null when there is none. */
   readonly mysqlCommand: readonly string[] | null;
@@ -21,17 +20,17 @@ export interface MySqlInstallation {
 }
 
 /**
- * The account the sidecar itself uses on its own server; it exists on every node and is never
+ * The account that the node uses on its own server. It exists on every node, and is never
  * replicated.
  */
 export interface InternalAccount {
   readonly user: string;
   readonly password: string;
-  /** What it may still have on data that is there: it is then given the one above. */
+  /** An earlier password that existing data may still have. It is then replaced with `password`. */
   readonly formerPassword?: string | null;
 }
 
-/** Why no mysqld may ever run again on what is in the data folder, and when that was found. */
+/** Why no mysqld may run on the data directory again, and when that was found. */
 export interface CondemnedMark extends Condemnation {
   readonly atMs: number;
 }
@@ -50,8 +49,8 @@ export interface MySqlExit {
   readonly signal: string | null;
   readonly wanted: boolean;
   /**
-   * It had begun to end before anybody here wanted it to, as by a crash that is noticed by its
-   * connections first.
+   * The process was already exiting when it was told to, as when a crash first shows as a lost
+   * connection.
    */
   readonly isSudden?: boolean;
   /** The last lines of its error log that explain it, newest last; at most 20. */
@@ -59,8 +58,8 @@ export interface MySqlExit {
 }
 
 /**
- * One mysqld, a child process of this node. It knows nothing of Raft and never restarts by itself:
- * the role machine decides, because the log decides, then the database starts
+ * One mysqld, a child process of this node. It knows nothing of Raft, and never restarts by itself.
+ * The role machine starts it only after the log has decided its binlog tail
  * (docs/internals/mysql-facts.md).
  */
 export interface MySqlServer {
@@ -70,17 +69,17 @@ export interface MySqlServer {
   readonly activity?: ServerActivity | null;
   /** A value that changes while the process works. See `ProgressDeadline`. */
   readonly progress?: number | null;
-  /** The unix socket of ordinary connections of the sidecar. */
+  /** The Unix socket for the node's ordinary connections. */
   readonly socketPath: string;
   /** Loopback port that the proxy's sessions use. */
   readonly port: number;
   /** Loopback port of the reserved connections (`admin_port`). */
   readonly adminPort: number;
-  /** Folder of data files, binlog included. */
+  /** The directory with the data files and the binlog. */
   readonly dataDirectory: string;
   /**
-   * Kills a mysqld left behind by an earlier sidecar, then creates the data folder if there is
-   * none. Idempotent.
+   * Kills a mysqld that an earlier node process left behind, and creates the data directory if
+   * needed. Idempotent.
    */
   prepare(): Promise<void>;
   /**
@@ -101,45 +100,36 @@ export interface MySqlServer {
    */
   stop(options: { readonly deadlineMs: number }): Promise<void>;
   /**
-   * Puts a mark into the data folder: no mysqld is started on it again. On disk when it settles,
-   * its name too, and it goes where the data goes, so that only `rebuild` gets rid of it. Fine at
-   * any time; the later of two condemnations replaces the first.
+   * Durably marks the data directory for rebuild, so that no mysqld starts on it again. The mark
+   * moves with the data, so only `rebuild` removes it. May be called at any time; a later mark
+   * replaces an earlier one.
    */
   condemn(mark: CondemnedMark): Promise<void>;
-  /**
-   * What the mark in the data folder says; null when there is none. A damaged mark condemns like a
-   * whole one.
-   */
+  /** Returns the rebuild mark, or null if there is none. A damaged mark counts too. */
   condemnedMark(): Promise<CondemnedMark | null>;
   /**
-   * In words, why commits cannot end: the disk under the data folder is full, hangs for longer than
-   * this, or refuses writes. Null when it takes them. Never rejects; one that hangs is not asked
-   * twice at a time.
+   * Returns a message if the disk of the data directory is full, refuses writes, or hangs for
+   * `timeoutMs`, and null otherwise. Never rejects.
    */
   diskFault(timeoutMs: number): Promise<string | null>;
-  /** What is free on the disk under the data folder. */
+  /** The free space on the disk of the data directory. */
   freeBytes(): Promise<number>;
-  /** In words, why `rebuild` would not find room; null when it would. */
+  /** Returns why there is not enough free space for `rebuild`, or null if there is. */
   rebuildFault(): Promise<string | null>;
   /**
-   * Moves the data folder aside and creates a fresh one, for everything in the log to be applied
-   * to. Of all that was moved aside the best copy is kept. Only while stopped. With a snapshot,
-   * the fresh one begins from it; rejects with RAFT_SNAPSHOT_DAMAGED, and leaves no data folder.
+   * Moves the data directory of a stopped server aside, and creates a new one, empty or from a
+   * snapshot. The best of the old directories is kept. If the snapshot is damaged, it rejects with
+   * RAFT_SNAPSHOT_DAMAGED and leaves no data directory.
    */
   rebuild(from?: SnapshotCopy | null): Promise<void>;
-  /**
-   * Remembers what the log holds while a server is rebuilt from it, as a GTID set. On disk when
-   * it settles.
-   */
+  /** Durably records the GTID set that the log holds at the start of a rebuild. */
   noteReplay(gtids: string): Promise<void>;
   /**
-   * What was noted last, and whether the present data has had all of it; null when nothing was.
-   * Rejects when the note cannot be read.
+   * Returns the recorded set, and whether the data has caught up with it; null if there is no
+   * record. Rejects if the record is unreadable.
    */
   replay(): Promise<{ readonly gtids: string; readonly isComplete: boolean } | null>;
-  /**
-   * Says in the data folder that it has had all that was noted: from now on it is worth keeping.
-   */
+  /** Records that the rebuilt data has caught up, so that a later rebuild keeps it. */
   markComplete(): Promise<void>;
   /** Calls back when the process is gone, its error log is read, and its socket is removed. */
   onExit(listener: (exit: MySqlExit) => void): () => void;

@@ -1,4 +1,4 @@
-/** `9.7.4`, in parts that compare. */
+/** A version such as `9.7.4`, as numbers. */
 export interface MySqlVersion {
   readonly major: number;
   readonly minor: number;
@@ -12,8 +12,8 @@ export type ServerProduct =
   | { readonly kind: 'unknown'; readonly text: string };
 
 /**
- * The oldest server this project can hold a promise on: 8.0.26 has `semisync_source`, the `replica`
- * names, and DDL that is atomic with the binlog, so that cutting the binlog undoes it.
+ * The oldest MySQL on which the guarantees hold. 8.0.26 has `semisync_source`, the `replica` names,
+ * and DDL that is atomic with the binlog, so that cutting the binlog undoes it.
  */
 export const oldestSupportedVersion: MySqlVersion = { major: 8, minor: 0, patch: 26 };
 

@@ -53,18 +53,16 @@ import { AccountsLostError, StartProbe } from './start-probe.ts';
 
 export interface MysqldOptions {
   readonly installation: MySqlInstallation;
-  /**
-   * The folder of this server alone: data, logs, generated configuration and secrets are below it.
-   */
+  /** This server's own directory, with its data, logs, generated configuration and secrets. */
   readonly directory: string;
   readonly port: number;
   readonly adminPort: number;
   readonly serverId: number;
   readonly account: InternalAccount;
-  /** The file that the account's password is derived from, for whoever must correct it. */
+  /** The file from which the account's password is derived, for error messages. */
   readonly secretFile?: string;
   readonly tuning: ServerTuning;
-  /** Certificate and key that it shows, PEM one behind the other; it has no TLS without them. */
+  /** The server's certificate and key as concatenated PEM. Without them it has no TLS. */
   readonly identity?: string | null;
   /** Whether the lines of the error log also go to `logger`. */
   readonly isLogCopied?: boolean;
@@ -87,7 +85,7 @@ export class MysqldProcess implements MySqlServer {
   readonly socketPath: string;
   readonly #options: MysqldOptions;
   readonly #version: MySqlVersion;
-  /** What mysqld says; the logs of runs before are beside it. */
+  /** The current error log. Those of earlier runs are next to it. */
   readonly errorLogPath: string;
   readonly #temporaryDirectory: string;
   readonly #exitListeners = new Set<(exit: MySqlExit) => void>();
@@ -97,7 +95,7 @@ export class MysqldProcess implements MySqlServer {
   #launcher: readonly string[] = [];
   #run: Run | null = null;
   #isReady = false;
-  /** How often an end was asked for: a start that was still preparing then spawns nothing. */
+  /** Counts requests to stop or kill. A start that is overtaken by one spawns no process. */
   #endsAsked = 0;
 
   constructor(options: MysqldOptions) {
@@ -150,14 +148,14 @@ export class MysqldProcess implements MySqlServer {
     // there is a leader.
     await this.#writeConfig();
     this.#launcher = await deathLauncher();
-    await this.#createDataFolder();
+    await this.#createDataDirectory();
   }
 
   async start(): Promise<void> {
     assert(this.#run === null, 'a server is started while it is stopped');
     const endsAsked = this.#endsAsked;
-    const condemned = await this.condemnedMark();
-    if (condemned !== null) throw condemnedError(condemned);
+    const mark = await this.condemnedMark();
+    if (mark !== null) throw condemnedError(mark);
     if ((await judgeAccount(this.dataDirectory, this.#options)) === 'another')
       throw this.#probe.otherSecretError;
     await this.#writeConfig();
@@ -169,11 +167,11 @@ export class MysqldProcess implements MySqlServer {
     } catch (error) {
       if (!(error instanceof AccountsLostError)) throw error;
       await this.#repairAccounts(error);
-      // One of the ends asked for is our own.
+      // The failed start has itself stopped the server once.
       await this.#startOnce(endsAsked + 1);
     }
     this.#isReady = true;
-    // It let us in. A note that cannot be made now is made at the next start.
+    // The login worked, so record the password. If that fails, the next start does it.
     const { password } = this.#options.account;
     await writeAccountMark(this.dataDirectory, password).catch(() => undefined);
     const { extraOptions } = this.#options.tuning;
@@ -186,8 +184,8 @@ export class MysqldProcess implements MySqlServer {
       await this.#untilReady(run);
       if (!run.isEndWanted) this.#enter(run, 'running');
     } catch (error) {
-      // Its recovery is over and nobody can have written to it: what follows needs a data folder in
-      // order.
+      // The account repair needs a clean shutdown. That is safe, because recovery is over and
+      // nothing was written.
       if (error instanceof AccountsLostError) await this.stop({ deadlineMs: repairStopMs });
       else await this.kill();
       throw error;
@@ -249,7 +247,7 @@ export class MysqldProcess implements MySqlServer {
     assert(this.#run === null, 'a server is rebuilt while it is stopped');
     await moveDataFolderAside(this.#options.directory);
     if (from !== null) await installSnapshot(from, this.#options);
-    await this.#createDataFolder();
+    await this.#createDataDirectory();
   }
 
   async noteReplay(gtids: string): Promise<void> {
@@ -293,7 +291,7 @@ export class MysqldProcess implements MySqlServer {
     for (const listener of this.#crashListeners) listener();
   }
 
-  async #createDataFolder(): Promise<void> {
+  async #createDataDirectory(): Promise<void> {
     await createDataFolder({
       ...this.#options,
       launcher: this.#launcher,
@@ -306,13 +304,13 @@ export class MysqldProcess implements MySqlServer {
   get #command(): readonly string[] {
     return [
       ...this.#launcher,
-      // A session may choose the zone of the system, and its binlog says no more than that.
+      // The binlog may name the time zone SYSTEM, which must mean the same on every node.
       'env',
       'TZ=UTC',
       ...this.#options.installation.mysqldCommand,
       `--defaults-file=${this.#configPath}`,
       ...this.#options.installation.mysqldOptions,
-      // Also in the file; here it names the process to whoever looks for servers left behind.
+      // Repeated from my.cnf, so that `killLeftBehind` can recognize the process.
       dataDirectoryArgument(this.dataDirectory),
     ];
   }
@@ -363,8 +361,8 @@ export class MysqldProcess implements MySqlServer {
     try {
       const logEnd = { path: this.errorLogPath, offset: (await log.stat()).size };
       if (this.#endsAsked !== endsAsked) throw endedWhileStarting();
-      // A process group of its own: what a terminal sends to ours at Ctrl-C would end mysqld
-      // politely, and a polite end lets commits through that nobody acknowledged (HAZARDS H2).
+      // Use a separate process group. Otherwise Ctrl-C would shut mysqld down gracefully, which
+      // commits unacked transactions (H2).
       const child = spawn(program, args, { stdio: ['ignore', log.fd, log.fd], detached: true });
       const stopTrimming = clock.every(
         trimEveryMs,
@@ -394,8 +392,7 @@ export class MysqldProcess implements MySqlServer {
   }
 
   async #onExit(run: Run, words: readonly string[]): Promise<void> {
-    // A program that could not be started reports an error, one that was an exit, and some systems
-    // both.
+    // A failed spawn may emit both `error` and `exit`.
     if (run.isOver) return;
     run.isOver = true;
     run.stopTrimming();
@@ -445,7 +442,7 @@ export class MysqldProcess implements MySqlServer {
         if (run.isOver) throw startFailureOf(await run.exited.promise, this.#options);
         problem = await this.#probe.problemOf(connection);
         if (problem === null) {
-          await this.#noteComponents(connection);
+          await this.#recordComponents(connection);
           await limitRows(connection, { ...this.#options, version: this.#version });
           return;
         }
@@ -461,8 +458,8 @@ export class MysqldProcess implements MySqlServer {
     );
   }
 
-  /** A component that cannot be had is missed by whoever uses it, and by nobody else. */
-  async #noteComponents(connection: SqlConnection): Promise<void> {
+  /** A missing component is only a warning, because it affects only the statements that use it. */
+  async #recordComponents(connection: SqlConnection): Promise<void> {
     const { dataDirectory } = this;
     const components = this.#components;
     const missing = await noteComponents(connection, { dataDirectory, components });
@@ -470,7 +467,7 @@ export class MysqldProcess implements MySqlServer {
   }
 }
 
-/** One life of the process. */
+/** The state of one mysqld process. */
 interface Run {
   readonly child: ChildProcess;
   readonly stopTrimming: () => void;
@@ -480,7 +477,7 @@ interface Run {
   /** Null once the process was killed. */
   phase: { readonly name: ServerActivity['phase']; readonly meter: ActivityMeter } | null;
   isEndWanted: boolean;
-  /** It ended by itself, whatever was wanted later. */
+  /** The process began to exit before it was told to. */
   isSudden: boolean;
   isCrashReported: boolean;
   isOver: boolean;

@@ -27,19 +27,19 @@ export class PageScanner {
   }
 
   /** Takes the next bytes of the file, and returns the damaged pages that end within them. */
-  take(piece: Uint8Array): readonly DamagedPage[] {
-    if (this.#format === null || this.#partial.length === 0) return this.#scan(piece);
-    // Only the page that began in the previous piece is copied.
+  take(chunk: Uint8Array): readonly DamagedPage[] {
+    if (this.#format === null || this.#partial.length === 0) return this.#scan(chunk);
+    // Only the page that began in the previous chunk is copied.
     const missing = this.#format.bytes - this.#partial.length;
-    return [...this.#scan(piece.subarray(0, missing)), ...this.#scan(piece.subarray(missing))];
+    return [...this.#scan(chunk.subarray(0, missing)), ...this.#scan(chunk.subarray(missing))];
   }
 
-  #scan(piece: Uint8Array): readonly DamagedPage[] {
-    if (this.#isDone || piece.length === 0) return [];
+  #scan(chunk: Uint8Array): readonly DamagedPage[] {
+    if (this.#isDone || chunk.length === 0) return [];
     let rest =
       this.#partial.length === 0
-        ? Buffer.from(piece.buffer, piece.byteOffset, piece.length)
-        : Buffer.concat([this.#partial, piece]);
+        ? Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
+        : Buffer.concat([this.#partial, chunk]);
     if (this.#format === null && rest.length >= pageBytesMin) {
       if (isUnwritten(rest.subarray(0, pageBytesMin))) return this.#stop([]);
       this.#format = pageFormatOf(rest);
@@ -57,7 +57,7 @@ export class PageScanner {
     return found[0]?.page === 0 ? this.#stop(found.slice(0, 1)) : found;
   }
 
-  /** Without an intact first page the page size is unknown, so no other page can be judged. */
+  /** Without an intact first page the page size is unknown, so no other page can be checked. */
   #stop(found: readonly DamagedPage[]): readonly DamagedPage[] {
     this.#isDone = true;
     return found;

@@ -2,20 +2,20 @@ import { escape as quote } from 'mysql2';
 import type { SourceAddress } from '../role/bridge-parts.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
 
-/** At one a second, more than a century: the source is this very process. */
+/** Practically unlimited, because the source is this very process. */
 const connectRetriesMax = 4_294_967_295;
 
 /**
- * By default an applier notes its position in a table with every transaction, which is a tenth to
- * a third of its work on small ones, and is never read here. MySQL leaves that out (`GTID_ONLY`)
- * only for a channel that takes no statements. Older servers may refuse one in the receiver, with
- * no error that tells it from others.
+ * Whether the channel can use `GTID_ONLY`, which requires that it accepts only row events.
+ * Otherwise the applier stores its position in a table with every transaction. That is a tenth to a
+ * third of its work on small ones, and is never read here. Older servers may refuse a statement in
+ * the receiver, with an error that cannot be told from others.
  */
 export function mayTakeRowsOnly(version: MySqlVersion): boolean {
   return isAtLeast(version, '8.4.0');
 }
 
-/** What makes a server that does not follow anybody follow a source by GTID, in this order. */
+/** The statements that make a server with stopped replication replicate from `source` by GTID. */
 export function channelStatements(
   source: SourceAddress,
   takes: 'rows' | 'everything',
@@ -33,8 +33,8 @@ export function channelStatements(
     ...(takes === 'rows' ? ['REQUIRE_ROW_FORMAT = 1', 'GTID_ONLY = 1'] : []),
   ];
   return [
-    // What an earlier life left of relay logs and worker positions is worth nothing, as the log has
-    // it all; and a kill at the wrong moment leaves it so that START REPLICA refuses ever after
+    // Old relay logs and worker positions are not needed, because the Raft log has everything.
+    // After a badly timed kill they would make every START REPLICA fail
     // (ER_REPLICA_RLI_INIT_REPOSITORY).
     'RESET REPLICA ALL',
     `CHANGE REPLICATION SOURCE TO ${clauses.join(', ')}`,

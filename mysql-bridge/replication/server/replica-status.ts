@@ -3,18 +3,15 @@ import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
 import type { SqlRow } from './sql-session.ts';
 
-/** One of the two halves of replication: what it does, and what stopped it. */
+/** The state of the receiver or of the applier, and its last error. */
 export interface ReplicaHalf {
-  /** `connecting` is for the receiver alone: its source does not answer yet. */
+  /** Only the receiver can be `connecting`. */
   readonly state: 'running' | 'connecting' | 'stopped';
-  /** With MySQL's error number in front; null when there is none. */
+  /** MySQL's error number and message; null if there is none. */
   readonly error: string | null;
 }
 
-/**
- * How a server follows its source; null from `readReplicaStatus` when it was never told to follow
- * one.
- */
+/** The relevant columns of SHOW REPLICA STATUS. */
 export interface ReplicaStatus {
   readonly receiver: ReplicaHalf;
   readonly applier: ReplicaHalf;
@@ -33,8 +30,8 @@ export async function readReplicaStatus(
 }
 
 /**
- * What stopped the applier, or null. Of several workers the first: the others stopped because of
- * it.
+ * Returns the error that stopped the applier, or null. If several workers have one, it returns the
+ * first, which stopped the others.
  */
 export async function readApplierFailure(
   connection: SqlConnection,
@@ -80,16 +77,13 @@ export function replicaStatusOf(row: SqlRow): ReplicaStatus {
   };
 }
 
-/** What is wrong with a server that should follow, in words. */
+/** Returns messages on what is wrong with a server that should be replicating. */
 export function replicaFaultsOf(status: ReplicaStatus | null): readonly string[] {
   if (status === null) return ['replication was never configured'];
   return [...faultsOfHalf('receiver', status.receiver), ...faultsOfHalf('applier', status.applier)];
 }
 
-/**
- * Of the words of `replicaFaultsOf`: an applier met what it cannot apply, as opposed to being told
- * to stop.
- */
+/** Whether a message of `replicaFaultsOf` is an applier's error, as opposed to a requested stop. */
 export function isApplierError(fault: string): boolean {
   return /^applier \w+: \d/.test(fault);
 }

@@ -1,11 +1,11 @@
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
 
-/** What a server is at the moment of a check: some settings are right for one role alone. */
+/** The server's role during a check. Some settings depend on it. */
 export type CheckedRole = 'primary' | 'replica';
 
 /**
- * A setting that a promise of this project rests on. The same row generates the configuration and
- * checks the server.
+ * A setting on which a guarantee depends. The same definition generates the configuration and
+ * checks the running server.
  */
 export interface RequiredSetting {
   /** As SHOW GLOBAL VARIABLES names it. */
@@ -14,9 +14,11 @@ export interface RequiredSetting {
   readonly configured: string;
   /** Which values are safe, as SHOW GLOBAL VARIABLES shows them. */
   readonly isSafe: (value: string, role: CheckedRole) => boolean;
-  /** The same in words, for an error message. */
+  /** The safe values as text, for an error message. */
   readonly allowed: string;
-  /** Safe as well once the new formats are on: an older release would not recover from it. */
+  /**
+   * A value that is safe only once the new formats are on, because older releases need the syncs.
+   */
   readonly unsynced?: string;
   /** First version that has it. */
   readonly since?: string;
@@ -41,14 +43,11 @@ export const refusedEngines: readonly string[] = [
   'ndbcluster',
 ];
 
-/**
- * The most that older versions hold, seven weeks; newer ones take the largest 64-bit number
- * (HAZARDS H9).
- */
+/** Seven weeks, the maximum of older versions. Newer ones accept the largest 64-bit number (H9). */
 const semisyncTimeoutMsMin = 4_294_967_295n;
 
 const all: readonly RequiredSetting[] = [
-  // Every transaction has a name of its own, on all servers the same.
+  // Every transaction has a GTID, which is the same on all servers.
   exactly('gtid_mode', 'ON'),
   exactly('enforce_gtid_consistency', 'ON'),
   // The binlog holds whole rows, unencrypted and in the order of commits (H13).
@@ -109,7 +108,7 @@ const all: readonly RequiredSetting[] = [
   exactly('replica_preserve_commit_order', 'ON'),
   exactly('replica_exec_mode', 'STRICT'),
   exactly('replica_skip_errors', 'OFF'),
-  // Or it would refuse a row that the primary has taken.
+  // With less, a replica could refuse a row that the primary has accepted.
   exactly('replica_max_allowed_packet', String(1024 * 1024 * 1024)),
   exactly('replica_parallel_type', 'LOGICAL_CLOCK', { until: '8.4.0' }),
   {
@@ -125,8 +124,8 @@ const all: readonly RequiredSetting[] = [
     isSafe: (value, role) => value === 'OFF' || (role === 'primary' && value === 'ON'),
     allowed: 'OFF, or ON on a primary',
   },
-  // Only what passes the proxy reaches the server, and nothing is set behind the configuration's
-  // back (H10).
+  // Clients reach the server only through the proxy, and no setting bypasses the configuration
+  // (H10).
   exactly('bind_address', '127.0.0.1'),
   exactly('admin_address', '127.0.0.1'),
   exactly('partial_revokes', 'ON'),

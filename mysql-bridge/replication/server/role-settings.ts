@@ -2,10 +2,9 @@ import { isSwitchedOn } from './option-names.ts';
 import type { CheckedRole } from './required-settings.ts';
 
 /**
- * Any session of a primary may switch it off, and the binlog does not tell. An applier takes it
- * from the global setting when it starts: a strict one refuses a table that the primary has
- * accepted, and stands still for ever. So a replica, as which every server starts, is lenient; the
- * user's own option is for its time as a primary.
+ * A session on the primary may turn this off, and the binlog does not record that. An applier uses
+ * the global value, and in strict mode it would stop permanently at a table that the primary
+ * accepted. So it is off on replicas, and the user's option applies only to the primary.
  */
 export const strictMode = 'innodb_strict_mode';
 

@@ -7,23 +7,24 @@ import { chosenOptions } from './option-names.ts';
 import type { ServerTuning } from './server-config.ts';
 import type { SqlConnection } from './sql-connection.ts';
 
-// A server takes a row change of any size, and cannot send one that is larger than an event may be:
-// its commit, and all behind it, would wait until the lead is given up. No setting limits a row.
-// But each row with a BLOB is packed into memory of one kind, and a session's memory can be limited
-// to kinds that we choose (MySQL manual, "The setup_instruments Table", FLAGS).
+// Limits the size of one row change. MySQL accepts any size, but cannot send a row that exceeds the
+// maximum event size. That commit and all later ones would wait until the node gives up leadership.
+// No setting limits a row. But MySQL packs each row with a BLOB under one memory instrument, and a
+// session's memory limit can be applied to chosen instruments (MySQL manual, "The setup_instruments
+// Table", FLAGS).
 
-/** The rest is for the head of its event, and of the packet around that. */
+/** The margin is for the headers of the event and of its packet. */
 export const rowBytesMax: number = eventBytesMax - 4096;
 
-/** Old and new values of one row, on their way to the binlog. */
+/** The instrument for the before and after images of a row on their way to the binlog. */
 const rowMemory = 'memory/sql/Row_data_memory::memory';
 const ownLimits: readonly string[] = ['connection_memory_limit', 'global_connection_memory_limit'];
 const timeoutMs = scaledDeadline(5_000);
 
 /**
- * From now on a new session that changes a larger row ends with error 4082, and is rolled back. Not
- * where the server is too old, or the user's own options limit memory. Never rejects: without the
- * limit such a row costs a failover, and nothing is lost.
+ * Makes a new session that changes a larger row end with error 4082 and roll back. Does nothing if
+ * the server is too old, or the user's own options limit memory. Never rejects: without the limit
+ * such a row causes a failover, but no data loss.
  */
 export async function limitRows(
   connection: SqlConnection,

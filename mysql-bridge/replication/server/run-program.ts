@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { whileActive } from './activity-meter.ts';
 
-/** What a program that ran to its end left behind. */
+/** The exit status and output of a finished program. */
 export interface ProgramResult {
   /** Exit status; null when a signal or our deadline ended it, or it could not be started. */
   readonly status: number | null;
@@ -64,8 +64,8 @@ export function runProgram(
   });
 }
 
-/** The last words of a program that failed, for an error message. */
+/** Returns the exit reason of a failed program, for an error message. */
 export function failureOf(result: ProgramResult): string {
-  const words = result.stderr.trim().split('\n').slice(-4).join(' / ');
-  return result.failure ?? (words === '' ? `exit status ${result.status}` : words);
+  const stderrTail = result.stderr.trim().split('\n').slice(-4).join(' / ');
+  return result.failure ?? (stderrTail === '' ? `exit status ${result.status}` : stderrTail);
 }

@@ -9,7 +9,7 @@ import { type ServerExtras, serverExtras } from './server-extras.ts';
 import { traceOptions } from './statement-traces.ts';
 import { unworkableReason } from './unworkable-options.ts';
 
-/** What may be chosen for a server; everything else is required or left to MySQL. */
+/** The configurable settings of a server. All others are required, or left to MySQL. */
 export interface ServerTuning {
   readonly bufferPoolBytes: number;
   /** Left to MySQL if absent. */
@@ -18,8 +18,8 @@ export interface ServerTuning {
   /** Applier threads of a replica. */
   readonly replicaWorkers: number;
   /**
-   * All that MySQL observes by default, a quarter gigabyte; without it only what the sidecar looks
-   * for.
+   * Whether MySQL's default instruments are on, which take about 250 MiB. Otherwise only those that
+   * the node needs are.
    */
   readonly performanceSchema: boolean;
   /** The user's own options of `[mysqld]`, by name. */
@@ -46,7 +46,7 @@ export interface ServerConfigOptions {
   readonly adminPort: number;
   /** Unique in the cluster, and not 0. */
   readonly serverId: number;
-  /** Only when the sidecar is root: mysqld refuses to run as root unless told to. */
+  /** Set only if the node runs as root, because mysqld refuses to do so unless told to. */
   readonly runAs: 'root' | null;
   /** Statements that the server runs before it lets anybody in; null for none. */
   readonly initFilePath?: string | null;
@@ -56,9 +56,8 @@ export interface ServerConfigOptions {
 }
 
 /**
- * The text of a `my.cnf` for one server. Rejects by FatalError MYSQL_SETTING_UNSAFE what of the
- * user's own options would break a promise; those come last in the file, so that they win over the
- * defaults, and never over a required setting.
+ * Generates a server's `my.cnf`. The user's options come last, so that they override the defaults.
+ * Throws FatalError MYSQL_SETTING_UNSAFE for an option that would break a guarantee.
  */
 export function serverConfig(options: ServerConfigOptions): string {
   const required = requiredSettings(options.version).map(
@@ -75,7 +74,7 @@ export function serverConfig(options: ServerConfigOptions): string {
 
 type Option = readonly [name: string, value: string | number];
 
-/** Who and where the server is. */
+/** The server's id, paths and ports. */
 function identity(options: ServerConfigOptions): readonly Option[] {
   const { initFilePath = null } = options;
   return [
@@ -97,7 +96,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
   return [
     ['plugin_load_add', 'semisync_source.so'],
     ...extrasOf(options).plugins.map((name) => ['plugin_load_add', `${name}.so`] as const),
-    // For snapshots. A server without the file starts all the same, and takes none.
+    // For snapshots. A server without this plugin still starts, but cannot be copied.
     ['plugin_load_add', 'mysql_clone.so'],
     ['log_bin_index', 'binlog.index'],
     ['relay_log', 'relay'],
@@ -106,7 +105,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // busy.
     ['create_admin_listener_thread', 'ON'],
     ['loose_mysqlx', 'OFF'],
-    // For accounts that ask for TLS; all other traffic of this machine goes without.
+    // TLS serves only accounts that require it. Other local connections are unencrypted.
     ['auto_generate_certs', 'OFF'],
     ...(identityPath === null
       ? ([['tls_version', '']] as const)
@@ -120,8 +119,8 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // The same on every node, whatever zone each machine is in (HAZARDS H22).
     ['default_time_zone', '+00:00'],
     ['local_infile', 'ON'],
-    // A table without a key is read whole for each event of changed rows: a replica would need the
-    // square of the time.
+    // A replica scans a keyless table once for each row event, so small events would take quadratic
+    // time.
     ['binlog_row_event_max_size', 16 * 1024 * 1024],
     // With more threads, an ALTER TABLE that adds AUTO_INCREMENT numbers the rows in the order in
     // which the threads happen to read them, so each server would give them other numbers.
@@ -130,7 +129,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['binlog_row_metadata', 'FULL'],
     [strictMode, 'OFF'],
     ['session_track_system_variables', trackedVariables.join(',')],
-    // Keys that nobody has asked for are not shown, nor dumped.
+    // Generated invisible primary keys are neither shown nor dumped.
     ...(isAtLeast(version, '8.0.30')
       ? ([['show_gipk_in_create_table_and_information_schema', 'OFF']] as const)
       : []),
@@ -143,16 +142,16 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['binlog_expire_logs_seconds', 1],
     ['max_allowed_packet', 1024 * 1024 * 1024],
     ['replica_net_timeout', 10],
-    // A server meets its own transactions again when it was rebuilt, or when what was cut from its
-    // binlog was committed after all: without this it would drop them silently, by their server id.
+    // A server receives its own transactions after a rebuild, or when a transaction that was cut
+    // from its binlog committed after all. Without this it would silently skip them by their server
+    // id.
     ['replicate_same_server_id', 'ON'],
     ['replica_parallel_workers', tuning.replicaWorkers],
     ['max_connections', tuning.maxConnections],
     ['innodb_buffer_pool_size', tuning.bufferPoolBytes],
     ...redoLogOptions(options),
     ...traceOptions(tuning.performanceSchema),
-    // Lets replicas apply in parallel what did not commit together; later versions know nothing
-    // else.
+    // Lets replicas apply in parallel what did not commit together. Later versions always do this.
     ...(isAtLeast(version, '8.4.0')
       ? []
       : ([['binlog_transaction_dependency_tracking', 'WRITESET']] as const)),
@@ -169,8 +168,8 @@ function redoLogOptions({ tuning, version }: ServerConfigOptions): readonly Opti
 }
 
 /**
- * Names besides the required settings that this project gives, or that would undo what they are
- * for.
+ * Further options that users may not set, because the node sets them or they would defeat a
+ * required setting.
  */
 const ownNames: readonly string[] = [
   'admin_port',
@@ -217,7 +216,7 @@ const ownNames: readonly string[] = [
   'upgrade',
   'user',
 ];
-/** Those of the user's own are lists, and are taken apart. */
+/** The user's values for these options are parsed by `serverExtras` instead of being passed on. */
 const loadOptions: readonly string[] = ['plugin_load', 'plugin_load_add'];
 const ownFamilies: readonly string[] = [
   'replicate_',
@@ -227,7 +226,8 @@ const ownFamilies: readonly string[] = [
 ];
 
 /**
- * What the server loads besides; rejects by FatalError MYSQL_SETTING_UNSAFE what may not be loaded.
+ * Returns the additional plugins and components. Throws FatalError MYSQL_SETTING_UNSAFE for one
+ * that is not allowed.
  */
 export function extrasOf({
   tuning,
@@ -238,7 +238,7 @@ export function extrasOf({
   return serverExtras(lists.join(';'), version);
 }
 
-/** FatalError MYSQL_SETTING_UNSAFE, as at the start of a server of this version. */
+/** Throws FatalError MYSQL_SETTING_UNSAFE if a start of this version would refuse the option. */
 export function checkOption(name: string, value: string, version: MySqlVersion): void {
   const options = { version, tuning: { ...defaultTuning, extraOptions: { [name]: value } } };
   extrasOf(options);
@@ -278,7 +278,7 @@ function userOptions(options: Pick<ServerConfigOptions, 'tuning' | 'version'>): 
 }
 
 /**
- * MySQL takes any unambiguous beginning of a name for the name, and `skip_` in front for its
+ * Whether an option is reserved. MySQL also accepts a unique prefix of a name, and `skip_` for its
  * opposite.
  */
 function isOwn(plain: string, required: readonly RequiredSetting[]): boolean {

@@ -1,17 +1,16 @@
 import { FatalError } from '../../../base/fatal.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
 
-/** What a server loads besides what it must have. */
+/** The optional plugins and components of a server. */
 export interface ServerExtras {
-  /** Names of plugins, which are those of their files without the ending. */
+  /** Plugin names, which equal their file names without the extension. */
   readonly plugins: readonly string[];
   readonly components: readonly string[];
 }
 
 /**
- * What MySQL ships, does the same wherever it is loaded, and keeps nothing that the log does not
- * carry. All of it may be asked for in the settings of a node; docs/concepts/replica-consistency.md
- * says what for.
+ * The plugins and components that a node's settings may load. They ship with MySQL, behave the same
+ * on every node, and keep no state outside the log. See docs/concepts/replica-consistency.md.
  */
 const allowedPlugins: readonly string[] = ['ddl_rewriter', 'mysql_no_login'];
 export const allowedComponents: readonly string[] = [
@@ -20,10 +19,7 @@ export const allowedComponents: readonly string[] = [
 ];
 const maximum = 100;
 
-/**
- * What is asked for by `plugin_load_add`, `NAME=FILE;FILE;…`, and what all servers have from the
- * start.
- */
+/** Parses `plugin_load_add` (`NAME=FILE;FILE;…`), and adds what every server loads by default. */
 export function serverExtras(asked: string, version: MySqlVersion): ServerExtras {
   const names = asked
     .split(/[;,]/)
@@ -46,7 +42,7 @@ export function serverExtras(asked: string, version: MySqlVersion): ServerExtras
 
 const allowed: readonly string[] = [...allowedPlugins, ...allowedComponents];
 
-/** MD5(), SHA() and SHA1() are no part of the server since 9.6, and applications use them. */
+/** MySQL 9.6 moved MD5(), SHA() and SHA1() into a component, and applications use them. */
 function hashing(version: MySqlVersion): readonly string[] {
   return isAtLeast(version, '9.6.0') ? ['component_classic_hashing'] : [];
 }

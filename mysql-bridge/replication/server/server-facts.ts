@@ -20,16 +20,13 @@ export async function readSemisyncStatus(
 }
 
 const counterNames = ['status', 'clients', 'no_tx'];
-/**
- * Only the counters that are needed: SHOW GLOBAL STATUS makes up hundreds of them for each answer.
- */
+/** Selects only the needed counters, because SHOW GLOBAL STATUS computes hundreds each time. */
 const countersSql = `SELECT VARIABLE_NAME AS Variable_name, VARIABLE_VALUE AS Value
   FROM performance_schema.global_status
   WHERE VARIABLE_NAME IN (${counterNames.map((name) => `'Rpl_semi_sync_source_${name}'`).join(', ')})`;
 
 /**
- * What may tell that commits passed without our ack: the same, but for the number of waiting
- * sessions.
+ * Reads the counters that can show commits without an ack. It is cheaper than `readSemisyncStatus`.
  */
 export async function readSemisyncCounters(
   connection: SqlConnection,

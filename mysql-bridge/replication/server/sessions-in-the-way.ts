@@ -4,16 +4,15 @@ import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
 import type { SqlRow } from './sql-session.ts';
 
-// Whom the appliers of a server wait for, as the server itself knows it: metadata locks (a schema
-// change behind a reader, a table or an instance that was locked), rows locked by a reader, and a
-// table that cannot be closed after FLUSH while somebody uses it.
+// Finds the sessions that block a server's appliers: by metadata locks (DDL that waits for a
+// reader, a locked table or instance), by row locks, or by using a table that FLUSH wants to close.
 
 /** The replication tables no longer name a worker that STOP REPLICA waits for. */
 const appliers = `
   SELECT THREAD_ID FROM performance_schema.threads
   WHERE NAME IN ('thread/sql/replica_sql', 'thread/sql/replica_worker')`;
 
-/** Of each object that an applier waits for, everybody who has or wants a lock on it. */
+/** Selects all granted and pending locks on the objects that an applier waits for. */
 const metadataLocksSql = `
   WITH appliers AS (${appliers}),
   locks AS (
@@ -37,16 +36,16 @@ const rowLocksSql = `
   WHERE w.REQUESTING_THREAD_ID IN (SELECT THREAD_ID FROM appliers)
     AND w.BLOCKING_THREAD_ID NOT IN (SELECT THREAD_ID FROM appliers)`;
 
-/** Never the connections of `ownUser`. */
+/** Returns the blocking sessions, except for those of `ownUser`. */
 export async function readSessionsInTheWay(
   connection: SqlConnection,
   options: { readonly timeoutMs: number; readonly ownUser: string },
 ): Promise<readonly SessionInTheWay[]> {
   const { timeoutMs, ownUser } = options;
   const locks = await connection.query(metadataLocksSql, { timeoutMs });
-  const inTheWay = connectionsInTheWay(locks.map(lockOf));
+  const blocking = connectionsInTheWay(locks.map(lockOf));
   const holdsObject = locks
-    .filter((row) => inTheWay.has(Number(textOf(row, 'id'))))
+    .filter((row) => blocking.has(Number(textOf(row, 'id'))))
     .map((row) => ({ ...row, object: `a lock (${textOf(row, 'object').replace('.', ' ')})` }));
   const holdsRows = await connection.query(rowLocksSql, { timeoutMs });
   const sessions = new Map<number, SessionInTheWay>();
@@ -59,7 +58,8 @@ export async function readSessionsInTheWay(
 
 function lockOf(row: SqlRow): MetadataLock {
   const id = textOf(row, 'id');
-  // Who waits until nobody uses a table any more has the lock on its name already.
+  // A thread that waits for a table flush already holds its lock. Treat it as a pending exclusive
+  // one.
   const isFlush = textOf(row, 'is_flush') === '1';
   return {
     connectionId: id === '' ? null : Number(id),

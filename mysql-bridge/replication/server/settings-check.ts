@@ -4,14 +4,14 @@ import { type CheckedRole, requiredSettings } from './required-settings.ts';
 /** One setting that is not what it must be. */
 export interface SettingFault {
   readonly name: string;
-  /** What the server has; null when it does not know the setting at all. */
+  /** The server's value; null if it does not have the setting. */
   readonly value: string | null;
   readonly allowed: string;
 }
 
 /**
- * What is wrong with a running server's settings (HAZARDS H9, H10, H13). Run when it starts, and
- * every few seconds while it runs: an administrator on the local socket can change any of them.
+ * Returns the unsafe settings of a running server (H9, H10, H13). It runs at the start and then
+ * every few seconds, because an administrator on the local socket can change them.
  */
 export function checkSettings(facts: {
   /** SHOW GLOBAL VARIABLES. */
@@ -27,24 +27,24 @@ export function checkSettings(facts: {
   });
 }
 
-/** What the semisync plugin counts, as far as it tells of commits past semisync. */
+/** The semisync status variables that can show commits that bypassed semisync. */
 export interface SemisyncCounters {
   /** Whether the source waits at all: it turns itself OFF when a wait has timed out. */
   readonly isWaiting: boolean;
-  /** Semisync replicas attached; more than the bridge alone could acknowledge for it. */
+  /** The number of semisync replicas. A second one could send acks in place of the bridge. */
   readonly clients: number;
   /** Transactions released without an acknowledgement since the server started (`no_tx`). */
   readonly unacknowledged: number;
 }
 
-/** All that is asked of it, from SHOW GLOBAL STATUS. */
+/** The counters, and the number of sessions that wait for an ack. */
 export interface SemisyncStatus extends SemisyncCounters {
   readonly waitingSessions: number;
 }
 
 /**
- * What is wrong with semisync on a server the bridge is attached to (HAZARDS G7, H9, H11):
- * it waits, for the bridge alone, and has let nothing through since the process started.
+ * Checks that semisync is on, that the bridge is its only replica, and that nothing has committed
+ * without an ack since the start (G7, H9, H11).
  */
 export function checkSemisync(status: SemisyncCounters): readonly SettingFault[] {
   const facts = [
@@ -58,9 +58,9 @@ export function checkSemisync(status: SemisyncCounters): readonly SettingFault[]
 }
 
 /**
- * Which of these mean that a commit may be in the engine without our acknowledgement (HAZARDS H9,
- * H10). Then cutting the binlog no longer takes it back, and the server's data cannot be trusted.
- * No client at all is none of them: everything waits.
+ * Returns the faults by which InnoDB may have committed without an ack (H9, H10). A binlog cut
+ * cannot undo such a commit, so the data cannot be trusted. Having no semisync replica is not such
+ * a fault, because all commits then wait.
  */
 export function checkBypass(status: SemisyncCounters, waitPoint: string): readonly SettingFault[] {
   const ofCounters = checkSemisync({ ...status, clients: Math.max(1, status.clients) });

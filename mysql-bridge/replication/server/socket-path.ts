@@ -8,8 +8,8 @@ import { FatalError } from '../../../base/fatal.ts';
 const socketPathBytesMax = 100;
 
 /**
- * Where the server of this folder has its unix socket: inside it, or, where the path would be
- * longer than the operating system allows, in a short folder whose name is derived from it.
+ * Returns the path of the server's Unix socket. It is inside the server's directory, or in a
+ * temporary directory if that path would be too long.
  */
 export function socketPathFor(directory: string): string {
   const path = join(directory, 'run', 'mysqld.sock');
@@ -19,20 +19,19 @@ export function socketPathFor(directory: string): string {
 }
 
 /**
- * Makes the socket's folder, for this user alone. A folder of that name that another user made is
- * refused.
+ * Creates the socket's directory, private to this user. Refuses one that another user has created.
  */
 export async function makeSocketFolder(socketPath: string): Promise<void> {
-  const folder = dirname(socketPath);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const status = await lstat(folder);
+  const directory = dirname(socketPath);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const status = await lstat(directory);
   const isOurs = status.uid === (process.getuid?.() ?? status.uid);
   if (!status.isDirectory() || !isOurs || (status.mode & 0o002) !== 0) {
-    const message = `${folder} must be a directory that this user alone can write to; remove it, and the node creates it again`;
+    const message = `${directory} must be a directory that this user alone can write to; remove it, and the node creates it again`;
     throw new FatalError('DATA_NOT_WRITABLE', message);
   }
   // Kubernetes gives the pod's `fsGroup` write access to all of a volume whenever it mounts it.
-  if ((status.mode & 0o020) !== 0) await chmod(folder, 0o700);
+  if ((status.mode & 0o020) !== 0) await chmod(directory, 0o700);
 }
 
 /**

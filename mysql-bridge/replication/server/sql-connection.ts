@@ -12,9 +12,9 @@ export interface StatementDeadline {
 }
 
 /**
- * One connection for statements that answer with at most a few rows, one at a time. It is opened
- * when first needed and again after it was lost; a statement past its deadline costs the
- * connection, since its answer might still come.
+ * A connection for statements with small results, which run one at a time. It opens on first use,
+ * and again after it was lost. A timeout drops the connection, because the response might still
+ * arrive.
  */
 export class SqlConnection {
   readonly #target: SqlSessionTarget;
@@ -23,9 +23,9 @@ export class SqlConnection {
   #session: SqlSession | null = null;
   #opening: Promise<SqlSession> | null = null;
   /**
-   * One per statement under way, rejected at its deadline, and when the connection is dropped:
-   * mysql2 leaves the statements of a destroyed connection unanswered. One promise for all would
-   * keep every answer alive that ever raced with it.
+   * One promise per running statement, rejected at its deadline or when the connection is dropped,
+   * because mysql2 never settles the statements of a destroyed connection. A shared promise would
+   * leak every result that was raced against it.
    */
   readonly #waiting = new Set<PromiseWithResolvers<never>>();
   #isClosed = false;
@@ -58,7 +58,7 @@ export class SqlConnection {
     sql: string,
     options: StatementDeadline & { readonly values?: readonly (string | number)[] },
   ): Promise<readonly SqlRow[]> {
-    // Enough to know it by; what follows may be a secret (HAZARDS S2).
+    // Messages name only the first words, because the rest may contain a secret (S2).
     const statement = sql.split(' ').slice(0, 3).join(' ');
     return await this.#withDeadline(options, statement, async () => {
       const session = await this.#opened(options.timeoutMs);
@@ -93,7 +93,8 @@ export class SqlConnection {
           this.#opening = null;
           return session;
         }
-        // Dropped while it opened: whoever waited for it was answered, and nobody else may use it.
+        // The connection was dropped while it opened, and its waiting statements were already
+        // rejected.
         session.destroy();
         throw notRunning('the connection was dropped');
       },
@@ -182,8 +183,7 @@ function notRunning(message: string, cause?: unknown): MySqlServerError {
 }
 
 /**
- * mysql2 hangs the whole statement on its errors, passwords included; it must not travel to a log
- * from there (HAZARDS S2).
+ * mysql2 attaches the whole statement to its errors. Remove it, so that no password is logged (S2).
  */
 function withoutStatement(error: unknown): unknown {
   if (typeof error === 'object' && error !== null) Reflect.deleteProperty(error, 'sql');

@@ -10,7 +10,7 @@ export interface SqlSessionTarget {
 /** Rows by column name; values as text, or as what the client library makes of their type. */
 export type SqlRow = Readonly<Record<string, unknown>>;
 
-/** One open connection, as a client library gives it: what `SqlConnection` stands on. */
+/** One open connection of a client library, which `SqlConnection` wraps. */
 export interface SqlSession {
   /** The server's number for this connection, as KILL takes it. */
   readonly threadId: number;

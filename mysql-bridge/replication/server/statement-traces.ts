@@ -5,23 +5,21 @@ import type { SettingFault } from './settings-check.ts';
 import type { SqlConnection } from './sql-connection.ts';
 import type { SqlRow } from './sql-session.ts';
 
-// What a server remembers of statements that change settings, and what it must be told for that
-// (MySQL manual, "Performance Schema Statement Event Tables", "Performance Schema Statement Digests
-// and Sampling").
+// Configures and reads the server's record of statements that change settings (MySQL manual,
+// "Performance Schema Statement Event Tables", "Performance Schema Statement Digests and
+// Sampling").
 
 /**
- * Forms of statements that are counted; past half of it, all are forgotten, so that there is always
- * room for another.
+ * The size of the digest table. It is truncated when half full, so that a new digest always fits.
  */
 const digestsMax = 500;
-/** The newest statements, whole. */
+/** The number of recent statements that are kept with their text. */
 const historyMax = 1000;
 /** The server names its own kinds of memory first, and the node needs only some of those. */
 const memoryKindsMax = 128;
 
 /**
- * The first two only lead to the others: the server knows what a statement is once it has parsed
- * it.
+ * The abstract instruments are needed because a statement gets its type only after it is parsed.
  */
 const instruments: readonly string[] = [
   'statement/abstract/new_packet',
@@ -31,7 +29,7 @@ const instruments: readonly string[] = [
   'statement/sql/execute_sql',
   'statement/sp/stmt',
 ];
-/** Who holds which object: tells whom a replica's appliers wait for. */
+/** Shows which sessions block a replica's appliers. */
 const lockInstrument = 'wait/lock/metadata/sql/mdl';
 const consumers: readonly string[] = [
   'global_instrumentation',
@@ -80,8 +78,8 @@ const unusedSizes: readonly string[] = [
 ];
 
 /**
- * Options of a server that remembers no more than it is asked for here: 22 MiB instead of 247. With
- * `isWhole` it remembers what MySQL does by default, as well.
+ * The options for a minimal `performance_schema`, which takes 22 MiB instead of 247. With
+ * `isWhole`, MySQL's default instruments stay on as well.
  */
 export function traceOptions(isWhole: boolean): readonly (readonly [string, string | number])[] {
   const on = [
@@ -108,7 +106,7 @@ function consumerOption(name: string): string {
   return `performance_schema_consumer_${name}`;
 }
 
-/** What keeps a server from remembering: an administrator can turn any of it off. */
+/** Returns the required instruments and consumers that an administrator has turned off. */
 export async function traceFaults(
   connection: SqlConnection,
   options: { readonly timeoutMs: number },
@@ -131,8 +129,8 @@ function quoted(names: readonly string[]): string {
   return names.map((name) => `'${name}'`).join(', ');
 }
 
-/** What a poll of the monitor asks in one statement, see `StatementTraces`. */
-const lookSql = `
+/** The one query of an ordinary poll. See `StatementTraces`. */
+const pollSql = `
   SELECT @@GLOBAL.rpl_semi_sync_source_wait_point AS wait_point,
     (SELECT JSON_ARRAYAGG(JSON_OBJECT('text', DIGEST_TEXT, 'at', LAST_SEEN))
       FROM performance_schema.events_statements_summary_by_digest
@@ -151,10 +149,10 @@ const historySql = `
   WHERE SQL_TEXT LIKE '%sql\\_log\\_bin%' AND MYSQL_ERRNO = 0`;
 
 /**
- * Statements that may have turned a session's binlog off. Those sent as such, and prepared ones,
- * are counted by their form until the server ends. Those within stored programs are only in the
- * history of the newest, so that is read in each poll in which there were some: twice, since a
- * statement is counted a moment before it can be read.
+ * Finds statements that may have turned a session's binlog off. Direct and prepared statements are
+ * counted in the digest table. Statements in stored programs appear only in the recent history. So
+ * the history is read in each poll after a stored program ran, and again in the next, because a
+ * statement is counted shortly before it appears there.
  */
 export class StatementTraces {
   readonly #connection: SqlConnection;
@@ -169,13 +167,13 @@ export class StatementTraces {
     readonly waitPoint: string;
     readonly traces: readonly StatementTrace[];
   }> {
-    const [row] = await this.#connection.query(lookSql, options);
+    const [row] = await this.#connection.query(pollSql, options);
     const forms = formsOf(row);
     const inPrograms = textOf(row, 'in_programs');
     const hasNew = inPrograms !== this.#inPrograms;
     const isFull = textOf(row, 'is_full') === '1';
     if (isFull) await this.#connection.query(forgetSql, options);
-    // What ran between the two statements is in the history still. So is who it was.
+    // The history also has the account, and any statement between the query and the truncation.
     const isAsked = hasNew || this.#isHistoryOld || isFull || forms.length > 0;
     const history = isAsked ? await this.#connection.query(historySql, options) : [];
     this.#inPrograms = inPrograms;

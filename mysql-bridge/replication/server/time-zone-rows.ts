@@ -4,15 +4,15 @@ export interface TimeZoneRows {
   readonly statements: readonly string[];
 }
 
-/** The same zones once more, by other rules for leap seconds. */
+/** These directories repeat the same zones with other rules for leap seconds. */
 const copies = /^(?:posix|right)\//;
 const name = /^INSERT INTO time_zone_name .* VALUES \('([\w/+-]+)', @time_zone_id\);$/;
 const transition = /^[ ,]\(@time_zone_id, (-?\d+, \d+)\)$/;
 const transitionType = /^[ ,]\(@time_zone_id, (\d+, -?\d+, [01], '[\w+-]*')\)$/;
 
 /**
- * From what `mysql_tzinfo_to_sql` prints: thousands of small statements, of which a few large ones
- * are made. Whatever is no row of a zone is left out.
+ * Merges the thousands of small statements that `mysql_tzinfo_to_sql` prints into a few large ones.
+ * Lines that are not rows of a zone are left out.
  */
 export function timeZoneRows(printed: string): TimeZoneRows {
   const names: string[] = [];

@@ -76,25 +76,25 @@ export class RequestDesk {
   }
 
   async #revoke(ticket: string): Promise<ReceiptOutcome> {
-    const order = await this.#takeOrder(ticket);
-    if (order === null) return 'failed';
+    const request = await this.#takeRequest(ticket);
+    if (request === null) return 'failed';
     const names: string[] = [];
-    for (const { user, host } of order.accounts) {
+    for (const { user, host } of request.accounts) {
       const [row] = await this.#query(
         `SELECT User AS user, Host AS host, (User, Host) IN
            (SELECT USER, HOST FROM mysql.global_grants WHERE PRIV = 'SYSTEM_USER') AS is_system
          FROM mysql.user WHERE User = _utf8mb4 X'${user}' AND Host = _ascii X'${host}'`,
       );
-      if (row === undefined && order.ignoresUnknown) continue;
+      if (row === undefined && request.ignoresUnknown) continue;
       if (row === undefined || Number(row['is_system']) !== 0) return 'failed';
       names.push(`${quote(String(row['user']))}@${quote(String(row['host']))}`);
     }
-    await this.#query(`REVOKE ${order.privileges} ON *.* FROM ${names.join(', ')}`);
+    await this.#query(`REVOKE ${request.privileges} ON *.* FROM ${names.join(', ')}`);
     return 'done';
   }
 
-  /** The order is removed first, so that it is never carried out twice. */
-  async #takeOrder(ticket: string): Promise<RevokeOrder | null> {
+  /** Removes the request before it runs, so that it never runs twice. */
+  async #takeRequest(ticket: string): Promise<RevokeOrder | null> {
     const [row] = await this.#query(
       `SELECT User_attributes->>'$.metadata.revokes."${ticket}"' AS text
        FROM mysql.user WHERE User = '${settingsRole}' AND Host = '%'`,

@@ -29,7 +29,7 @@ export interface SettingsKeeperOptions {
   readonly logger: Logger;
 }
 
-/** What was done to one setting in the life of one server. */
+/** The state of one setting in the current mysqld process. */
 interface Applied {
   /** The value that the server started with, from `mysql.options` or MySQL's default. */
   readonly original: string;

@@ -58,7 +58,7 @@ export const bridgeMutations: readonly Mutation[] = [
       { file: 'raft/core/proposals.ts', find: '  leader.awaitsMore = hasMore;\n', replace: '' },
       {
         file: 'mysql-bridge/replication/intake/proposal-outbox.ts',
-        find: '      this.#checkPlace(receipt, hasMore);\n',
+        find: '      this.#checkContiguous(receipt, hasMore);\n',
         replace: '',
       },
     ],

@@ -14,7 +14,7 @@ export type ApplierState =
   | { readonly kind: 'slow'; readonly slowness: number; readonly backlogMs: number };
 
 /** The last poll at which the replica had made progress, or had nothing to apply. */
-interface Departure {
+interface LastProgress {
   readonly atMs: number;
   readonly appliedIndex: number;
   /** The replica should have reached this index by then. */
@@ -36,9 +36,9 @@ export class ApplierPace {
   readonly #speed = new ApplySpeed();
   /** The end of the log at recent polls, the oldest first. */
   #ends: { readonly atMs: number; readonly index: number }[] = [];
-  #departure: Departure | null = null;
+  #lastProgress: LastProgress | null = null;
   /** Since when nothing was applied, although there is something to apply. */
-  #stillSinceMs: number | null = null;
+  #stalledSinceMs: number | null = null;
   #blockedAtMs = Number.NEGATIVE_INFINITY;
   #lateAtMs = Number.NEGATIVE_INFINITY;
   /** The replica has worked without rest since it last caught up. */
@@ -47,13 +47,13 @@ export class ApplierPace {
   /** Call this several times a second, whether the index has changed or not. */
   poll(appliedIndex: number, costs: KnownCosts, nowMs: number): void {
     const dueIndex = this.#dueIndex(costs.lastIndex, nowMs);
-    const from = this.#departure;
+    const from = this.#lastProgress;
     const hasMoved = appliedIndex !== from?.appliedIndex;
     const isBehind = appliedIndex < costs.lastIndex;
     if (from !== null && hasMoved) this.#measure(from, { appliedIndex, nowMs }, costs);
-    if (hasMoved || !isBehind) this.#departure = { atMs: nowMs, appliedIndex, dueIndex };
-    if (!isBehind) this.#stillSinceMs = null;
-    else if (hasMoved || this.#stillSinceMs === null) this.#stillSinceMs = nowMs;
+    if (hasMoved || !isBehind) this.#lastProgress = { atMs: nowMs, appliedIndex, dueIndex };
+    if (!isBehind) this.#stalledSinceMs = null;
+    else if (hasMoved || this.#stalledSinceMs === null) this.#stalledSinceMs = nowMs;
     if (appliedIndex < dueIndex) this.#lateAtMs = nowMs;
     if (nowMs - this.#lateAtMs > caughtUpMs) this.#isSaturated = false;
   }
@@ -63,65 +63,65 @@ export class ApplierPace {
     this.#blockedAtMs = nowMs;
   }
 
-  /** For how long nothing was applied, although there is something to apply. */
+  /** How long the replica has applied nothing, although it has a backlog. */
   standstillMs(nowMs: number): number {
-    return nowMs - (this.#stillSinceMs ?? nowMs);
+    return nowMs - (this.#stalledSinceMs ?? nowMs);
   }
 
   /**
-   * How long the replica needs until it has applied the whole log. One that stands still for
-   * longer than its next transaction explains is taken to need that time again.
+   * How long the replica needs until it has applied the whole log. If it has stalled for longer
+   * than its next transaction explains, it is assumed to need the excess time again.
    */
   takeOverMs(costs: KnownCosts, nowMs: number): number {
-    const appliedIndex = this.#departure?.appliedIndex ?? costs.lastIndex;
+    const appliedIndex = this.#lastProgress?.appliedIndex ?? costs.lastIndex;
     if (appliedIndex >= costs.lastIndex) return 0;
     const { slowness } = this.#speed;
     const nextMs = durationMs(costs.next(appliedIndex), slowness);
     const laterMs = durationMs(costs.between(appliedIndex), slowness) - nextMs;
-    const stillMs = this.standstillMs(nowMs);
-    const runningMs = Math.min(stillMs, nowMs - this.#blockedAtMs);
+    const stalledMs = this.standstillMs(nowMs);
+    const runningMs = Math.min(stalledMs, nowMs - this.#blockedAtMs);
     const remainingMs = Math.max(nextMs - runningMs, remainingShareMin * runningMs);
-    return Math.round(Math.max(remainingMs + laterMs, stillMs - nextMs));
+    return Math.round(Math.max(remainingMs + laterMs, stalledMs - nextMs));
   }
 
   state(costs: KnownCosts, nowMs: number): ApplierState {
-    const appliedIndex = this.#departure?.appliedIndex ?? costs.lastIndex;
+    const appliedIndex = this.#lastProgress?.appliedIndex ?? costs.lastIndex;
     const { slowness, isFresh } = this.#speed;
-    const stillMs = this.standstillMs(nowMs);
+    const stalledMs = this.standstillMs(nowMs);
     const next = costs.next(appliedIndex);
     if (isLong(next, slowness)) {
-      const isOverdue = stillMs >= 2 * durationMs(next, slowness) + standstillMsMax;
+      const isOverdue = stalledMs >= 2 * durationMs(next, slowness) + standstillMsMax;
       return { kind: isOverdue ? 'stuck' : 'long-statement' };
     }
-    if (stillMs >= standstillMsMax) return { kind: 'stuck' };
+    if (stalledMs >= standstillMsMax) return { kind: 'stuck' };
     if (!this.#isSaturated || !isFresh) return { kind: 'keeping-up' };
     // The replica is taken to have gone on since its last report.
-    const backlogMs = Math.max(0, durationMs(costs.between(appliedIndex), slowness) - stillMs);
+    const backlogMs = Math.max(0, durationMs(costs.between(appliedIndex), slowness) - stalledMs);
     return { kind: 'slow', slowness, backlogMs };
   }
 
   /** The server was restarted or replaced. Only the speed of its machine is remembered. */
   forget(): void {
-    this.#departure = null;
-    this.#stillSinceMs = null;
+    this.#lastProgress = null;
+    this.#stalledSinceMs = null;
     this.#isSaturated = false;
   }
 
   /** Returns the end of the log as it was `lateMs` ago. */
   #dueIndex(lastIndex: number, nowMs: number): number {
     this.#ends.push({ atMs: nowMs, index: lastIndex });
-    const place = this.#ends.findLastIndex(({ atMs }) => atMs <= nowMs - lateMs);
-    if (place === -1) return 0;
-    this.#ends = this.#ends.slice(place);
+    const at = this.#ends.findLastIndex(({ atMs }) => atMs <= nowMs - lateMs);
+    if (at === -1) return 0;
+    this.#ends = this.#ends.slice(at);
     return this.#ends[0]?.index ?? 0;
   }
 
   /**
-   * Only a replica that has not finished what was overdue shows its speed. Any other one may have
-   * rested or paused, and shows only that it is at least so fast.
+   * Only a replica that has not finished what was overdue shows its speed. Any other may have been
+   * idle, so its sample is only a lower bound.
    */
   #measure(
-    from: Departure,
+    from: LastProgress,
     { appliedIndex, nowMs }: { readonly appliedIndex: number; readonly nowMs: number },
     costs: KnownCosts,
   ): void {

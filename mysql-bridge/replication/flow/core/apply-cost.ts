@@ -18,7 +18,7 @@ export const noCost: ApplyCost = { nominalMs: 0, statementMs: 0 };
 export const standstillMsMax = 4000;
 
 export const transactionMs = 0.25;
-/** One thread applies a transaction. This is a slow one, with small rows. */
+/** The assumed speed of a slow applier thread with small rows. */
 const bytesPerMs = 10_000;
 /** The binlog has the difference of two whole seconds, so one second can mean a millisecond. */
 const longStatementMsMin = 2000;

@@ -9,7 +9,7 @@ export interface WaitingCommit {
 
 /** Unused time is saved up to this much, so that a load below the limit does not wait at all. */
 const burstMs = 100;
-/** From this time on the replica, a transaction counts as large. */
+/** A transaction counts as large if the replica needs at least this long for it. */
 const largeMs = 250;
 /** A large transaction is rare if the one before it came this many times its duration earlier. */
 const rareFactor = 10;

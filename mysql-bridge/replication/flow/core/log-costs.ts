@@ -76,7 +76,7 @@ export class LogCosts {
 
   /** Forgets the costs of entries that the log no longer has. */
   dropUpTo(index: number): void {
-    const dropped = this.#placeAfter(index) - 1;
+    const dropped = this.#positionAfter(index) - 1;
     if (dropped > 0) this.#totals.splice(0, Math.min(dropped, this.#totals.length - 1));
   }
 
@@ -87,18 +87,18 @@ export class LogCosts {
 
   /** The cost of the first transaction after `after`, if that is a costly one. */
   next(after: number): ApplyCost {
-    const place = this.#placeAfter(after);
-    const total = this.#total(place);
-    if (place === 0 || !total.isSingle || total.index <= after) return noCost;
-    return difference(total, this.#total(place - 1));
+    const at = this.#positionAfter(after);
+    const total = this.#total(at);
+    if (at === 0 || !total.isSingle || total.index <= after) return noCost;
+    return difference(total, this.#total(at - 1));
   }
 
-  #total(place: number): Total {
-    return this.#totals[place] ?? this.#last;
+  #total(at: number): Total {
+    return this.#totals[at] ?? this.#last;
   }
 
-  /** The place of the first total after this index, or that of `#last`. */
-  #placeAfter(index: number): number {
+  /** The array position of the first total after this index, or that of `#last`. */
+  #positionAfter(index: number): number {
     let [low, high] = [0, this.#totals.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -110,9 +110,9 @@ export class LogCosts {
 
   #totalAt(index: number): ApplyCost {
     if (index >= this.lastIndex) return this.#last;
-    const place = this.#placeAfter(index);
-    if (place === 0) return this.#extrapolated(index);
-    const [from, to] = [this.#total(place - 1), this.#total(place)];
+    const at = this.#positionAfter(index);
+    if (at === 0) return this.#extrapolated(index);
+    const [from, to] = [this.#total(at - 1), this.#total(at)];
     const share = to.isSingle ? 0 : (index - from.index) / (to.index - from.index);
     return {
       nominalMs: from.nominalMs + share * (to.nominalMs - from.nominalMs),
@@ -137,11 +137,10 @@ export class LogCosts {
     let kept = this.#total(0);
     const mergedMsMax = msBetween(kept, this.#total(older.length)) / quarter;
     const thinned = [kept];
-    for (const [place, total] of older.entries()) {
-      const isEnd = place === older.length - 1;
-      if (place === 0 || (!isEnd && msBetween(kept, this.#total(place + 1)) <= mergedMsMax))
-        continue;
-      const isWhole = kept.index === this.#total(place - 1).index;
+    for (const [at, total] of older.entries()) {
+      const isEnd = at === older.length - 1;
+      if (at === 0 || (!isEnd && msBetween(kept, this.#total(at + 1)) <= mergedMsMax)) continue;
+      const isWhole = kept.index === this.#total(at - 1).index;
       kept = { ...total, isSingle: total.isSingle && isWhole };
       thinned.push(kept);
     }

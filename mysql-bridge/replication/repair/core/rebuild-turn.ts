@@ -1,7 +1,7 @@
 /**
- * How far a node is with a server rebuilt: not wanted, waiting for its turn, or under way, from
- * before the old data is touched until the new server has applied what the log held then, or cannot
- * go on.
+ * A node's stage in a rebuild. `wanted` waits for its turn. `under-way` lasts from before the old
+ * data is touched until the new server has applied what the log held then, or has stopped with an
+ * error.
  */
 export type RebuildStage = 'none' | 'wanted' | 'under-way';
 
@@ -10,51 +10,51 @@ export interface OtherServer {
   readonly id: string;
   /** Null when the node does not answer. */
   readonly server: {
-    /** A mysqld runs on data that it may keep. */
+    /** A mysqld is running, on data that is not marked for rebuild. */
     readonly isUp: boolean;
     readonly isPrimary: boolean;
     readonly rebuild: RebuildStage;
     /** Everything up to this index of the log is in its data. */
     readonly appliedIndex: number;
-    /** What it cannot apply. */
+    /** The transaction at which its replication has stopped. */
     readonly standstill: { readonly gtid: string; readonly isReplayed: boolean } | null;
   } | null;
 }
 
 export interface RebuildWish {
   readonly self: string;
-  /** False when it was condemned, and no mysqld may run on its data. */
+  /** False if the server is marked for rebuild, so that no mysqld may run on its data. */
   readonly isRunning: boolean;
-  /** The transaction that it cannot apply, if that is why. */
+  /** The GTID that the server cannot apply, if that is the reason for the rebuild. */
   readonly stuckAt: string | null;
   readonly others: readonly OtherServer[];
   /**
-   * Members that have been silent, or under way without getting any further, for so long that
-   * nobody waits for them.
+   * The members that are no longer waited for, because they have been unreachable or their rebuild
+   * has stalled for too long.
    */
   readonly givenUp: ReadonlySet<string>;
 }
 
 export type RebuildTurn =
   | { readonly kind: 'go' }
-  /** `stage` is what the others are told meanwhile. */
+  /** `stage` is reported to the other nodes meanwhile. */
   | { readonly kind: 'wait'; readonly stage: RebuildStage; readonly reason: string };
 
-/** Beside the one that is rebuilt, so that the loss of one more leaves one. */
+/** The number of other servers that must run, so that one more failure still leaves a copy. */
 const copiesMin = 2;
 
 /**
- * Whether this node may throw away what its server has, and build it anew from the log. One node at
- * a time, and while it runs only if enough others have their data.
+ * Decides whether this node may discard its server's data and rebuild it. Nodes rebuild one at a
+ * time, and a running server is given up only if enough others have their data.
  *
- * Called after `under-way` was published, with answers that were asked for after that. So of two
- * nodes that want it at once at least one sees the other (Lamport's one-bit algorithm): the one
- * whose name comes first insists, the other lets it go first.
+ * The caller first publishes `under-way`, and then polls the others. So if two nodes try at once,
+ * at least one sees the other (Lamport's one-bit algorithm). The node with the lower id keeps its
+ * claim, and the other yields.
  */
-export function rebuildTurn(wish: RebuildWish): RebuildTurn {
-  const { self, isRunning, stuckAt, others, givenUp } = wish;
-  // What no mysqld may run on is no copy: nothing is lost by not waiting for ever. A server that
-  // runs waits as long as it takes.
+export function rebuildTurn(request: RebuildWish): RebuildTurn {
+  const { self, isRunning, stuckAt, others, givenUp } = request;
+  // Data that is marked for rebuild is lost already, so its node need not wait forever. A running
+  // server waits as long as it takes.
   const awaited = isRunning ? others : others.filter(({ id }) => !givenUp.has(id));
   const busy = awaited.filter(({ server }) => server?.rebuild === 'under-way');
   const [first] = busy;
@@ -93,9 +93,9 @@ export function mayDeleteFirst(
 }
 
 /**
- * How long a condemned server waits for a member that says nothing, or gets no further. Its node
- * does not serve meanwhile, and may be the only one that could: so without a primary it waits for
- * little longer than a failover takes.
+ * How long a server that is marked for rebuild waits for an unreachable or stalled member. It may
+ * be the only server that could serve, so without a primary it waits little longer than a failover
+ * takes.
  */
 export function patienceMs(others: readonly OtherServer[]): number {
   return others.some(({ server }) => server?.isPrimary === true) ? 60_000 : 10_000;

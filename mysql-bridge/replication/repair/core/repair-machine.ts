@@ -20,14 +20,14 @@ type Causes = {
 };
 
 /**
- * Decides whether and when this node's data is replaced. Pure: `step` takes a fact and returns
- * orders.
+ * Decides whether and when this node's data is replaced. It is pure: `step` takes an input and
+ * returns effects.
  *
- * It condemns a server only if all of this holds in one look:
- * - the server is not writable, and `planRepair` knows of better data;
- * - that data is on this node, as a verified copy or as the whole log, and the disk has room; or
- *   the disk has room only without the old data, and two other servers run;
- * - this node has claimed the turn before it asked the others, and none of them is being rebuilt.
+ * It marks a server for rebuild only if all of this holds in one poll:
+ * - The server is not writable, and `planRepair` knows of better data.
+ * - That data is on this node, as a verified copy or as the whole log, and there is enough free
+ *   space. Or there is enough space only without the old data, and two other servers run.
+ * - This node claimed its turn before it polled the others, and none of them is being rebuilt.
  */
 export class RepairMachine {
   readonly #leadPatienceMs: number;
@@ -103,7 +103,7 @@ export class RepairMachine {
   #receive(input: RepairInput): readonly RepairEffect[] {
     switch (input.kind) {
       case 'look':
-        return this.#look(input.facts);
+        return this.#poll(input.facts);
       case 'found':
         this.#causes = { ...this.#causes, [input.cause.kind]: input.cause };
         return [];
@@ -132,19 +132,19 @@ export class RepairMachine {
   }
 
   #beginCause(): void {
-    const isCondemned = this.cause?.kind === 'condemned';
+    const isMarked = this.cause?.kind === 'condemned';
     this.#areCopiesDistrusted = false;
     this.#better = null;
-    // A condemnation that this machine has ordered keeps its turn.
-    if (isCondemned && this.#progress?.kind === 'rebuilding') return;
-    this.#progress = this.cause && { kind: 'waiting', reason: null, isClaiming: isCondemned };
+    // A rebuild that this machine has started keeps its turn.
+    if (isMarked && this.#progress?.kind === 'rebuilding') return;
+    this.#progress = this.cause && { kind: 'waiting', reason: null, isClaiming: isMarked };
   }
 
-  #look(facts: RepairFacts): readonly RepairEffect[] {
+  #poll(facts: RepairFacts): readonly RepairEffect[] {
     const { cause } = this;
     if (cause === null) return [];
     this.#observe(facts);
-    if (cause.kind === 'condemned') return this.#lookCondemned(facts);
+    if (cause.kind === 'condemned') return this.#pollMarked(facts);
     if (this.state.kind === 'rebuilding') return [];
     if (cause.kind === 'overruled' && cause.isStuck && facts.appliedIndex >= cause.fromIndex) {
       this.#causes.overruled = undefined;
@@ -189,7 +189,7 @@ export class RepairMachine {
   }
 
   /** The data is lost already, so the only questions are the copy and the turn. */
-  #lookCondemned(facts: RepairFacts): readonly RepairEffect[] {
+  #pollMarked(facts: RepairFacts): readonly RepairEffect[] {
     if (deletesFirst(facts)) return [{ kind: 'delete-data' }, { kind: 'look-again' }];
     if (facts.copy.kind === 'wait') {
       this.#progress = { kind: 'fetching', reason: spaceAdvice(facts) ?? facts.copy.reason };
@@ -236,7 +236,7 @@ export class RepairMachine {
       others: facts.others,
       isRunning: countsAsCopy,
       stuckAt: this.#causes.stuck?.standstill.gtid ?? null,
-      givenUp: this.#unmoving(facts),
+      givenUp: this.#stalledNodes(facts),
     });
     if (turn.kind === 'go') return true;
     this.#wait(turn.reason, turn.stage === 'under-way' && facts.copy.kind === 'ready');
@@ -262,15 +262,15 @@ export class RepairMachine {
   }
 
   /** The nodes that have been silent, or have made no progress, for too long. */
-  #unmoving({ nowMs, others }: RepairFacts): ReadonlySet<string> {
-    const unmoving = new Set<string>();
+  #stalledNodes({ nowMs, others }: RepairFacts): ReadonlySet<string> {
+    const stalled = new Set<string>();
     for (const { id, server } of others) {
       const sign = server === null ? 'silent' : `${server.rebuild} ${server.appliedIndex}`;
       const seen = this.#seen.get(id);
       if (seen?.sign !== sign) this.#seen.set(id, { sign, sinceMs: nowMs });
-      else if (nowMs - seen.sinceMs >= patienceMs(others)) unmoving.add(id);
+      else if (nowMs - seen.sinceMs >= patienceMs(others)) stalled.add(id);
     }
-    return unmoving;
+    return stalled;
   }
 }
 

@@ -1,7 +1,7 @@
 import type { Condemnation } from '../../role/core/role-types.ts';
 import type { PeerServer, RepairCause, RepairEffect, RepairFacts } from './repair-types.ts';
 
-// What may replace the data of a server that is not condemned.
+// Decides which data may replace that of a server that is not marked for rebuild.
 
 export type RepairPlan =
   | { readonly kind: 'keep'; readonly reason: string }

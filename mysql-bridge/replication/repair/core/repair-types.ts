@@ -5,7 +5,7 @@ import type { OtherServer } from './rebuild-turn.ts';
 
 /** A replica's need for a copy of the primary's data. */
 export interface ReseedWish {
-  /** What is wrong with the replica's data, in words. */
+  /** A description of what is wrong with the replica's data. */
   readonly reason: string;
   /** The snapshot must include this log index. */
   readonly fromIndex: number;
@@ -17,7 +17,7 @@ export interface ReseedWish {
 
 /** Why this node's data should be replaced. Of several causes, the first in this list counts. */
 export type RepairCause =
-  /** No mysqld may run on the data again. */
+  /** The server is marked for rebuild: no mysqld may run on the data again. */
   | { readonly kind: 'condemned' }
   /** The primary's data is right, and the log may not reproduce it. */
   | ({ readonly kind: 'overruled' } & ReseedWish)
@@ -30,13 +30,13 @@ export type RepairCause =
 
 export type RepairState =
   | { readonly kind: 'idle' }
-  /** No safe repair is known, so the data stays. This is decided again at each look. */
+  /** No safe repair is known, so the data stays. This is decided again at each poll. */
   | { readonly kind: 'given-up'; readonly reason: string }
   /** No verified copy is on this node yet. */
   | { readonly kind: 'fetching'; readonly reason: string | null }
   /** It waits for its turn, or for disk space. `isClaiming`: other nodes must wait for this one. */
   | { readonly kind: 'waiting'; readonly reason: string | null; readonly isClaiming: boolean }
-  /** The server is being condemned and replaced. */
+  /** The server is being marked for rebuild and replaced. */
   | { readonly kind: 'rebuilding' }
   /** The new server applies what the log held when it was built. */
   | { readonly kind: 'replaying' };
@@ -47,7 +47,7 @@ export interface RepairStatus {
   readonly cause: RepairCause['kind'] | null;
   /** What holds the repair up; null if nothing does. */
   readonly waitsFor: string | null;
-  /** The damaged pages of this server, in words; null if none are known. */
+  /** A description of this server's damaged pages; null if none are known. */
   readonly damage: string | null;
   /** False while the node leaves leadership to a node with better data. */
   readonly mayLead: boolean;
@@ -61,7 +61,7 @@ export interface RepairPeer extends OtherServer {
 export interface PeerServer extends NonNullable<OtherServer['server']> {
   /** A copy of it could run on this node's version of MySQL. */
   readonly isCompatible: boolean;
-  /** What is known against its data. */
+  /** The known fault of its data, if any. */
   readonly flaw: 'unusable' | 'damaged' | 'differs' | null;
   readonly isVoter: boolean;
   /** It is an electable replica that has caught up. */
@@ -72,7 +72,7 @@ export interface PeerServer extends NonNullable<OtherServer['server']> {
   readonly isDisputing: boolean;
 }
 
-/** What the machine is shown about once a second while it has a cause. */
+/** The input of a poll, which runs about once a second while there is a cause for a repair. */
 export interface RepairFacts {
   readonly self: string;
   readonly nowMs: number;
@@ -83,7 +83,7 @@ export interface RepairFacts {
   readonly firstUnverified: number | null;
   /** This node, as the primary, has found differences that an operator must decide. */
   readonly hasDisputes: boolean;
-  /** They were asked after the previous look, so they may have seen this node's claim. */
+  /** The other members, polled after the previous step published this node's claim. */
   readonly others: readonly RepairPeer[];
   /** An empty server could be built from this node's log alone. */
   readonly isLogWhole: boolean;
@@ -93,9 +93,9 @@ export interface RepairFacts {
     | { readonly kind: 'wait'; readonly reason: string | null };
   /** Why the disk cannot take a second server; null if it can. */
   readonly roomFault: string | null;
-  /** Deleting the present data would cure `roomFault`. */
+  /** Deleting the present data would cure `spaceFault`. */
   readonly canDeleteData: boolean;
-  /** The server was condemned because its data is older than the log. */
+  /** The server was marked for rebuild because its data is older than the log. */
   readonly isOutdated: boolean;
 }
 
@@ -113,11 +113,11 @@ export type RepairInput =
   /** The new server has applied what the log held when it was built. */
   | { readonly kind: 'replayed' };
 
-/** Only a look has effects. Each must be durable before the next one begins. */
+/** Only a poll (`look`) has effects. Each must be durable before the next one begins. */
 export type RepairEffect =
   /** The copies of this server, and the copy that it began from, may have its fault. */
   | { readonly kind: 'distrust-copies' }
-  /** Records the barrier, if any, and answers with the cause `overruled`. */
+  /** Records the barrier, if any, and reports the cause `overruled`. */
   | {
       readonly kind: 'reseed';
       readonly wish: ReseedWish;
@@ -126,9 +126,9 @@ export type RepairEffect =
       readonly barrier: ReplayBarrier | null;
     }
   | { readonly kind: 'hand-over'; readonly target: string }
-  /** The data of the condemned server makes way for the new data. */
+  /** Deletes the data that is marked for rebuild, to free space for the new data. */
   | { readonly kind: 'delete-data' }
-  /** The next look should not wait. */
+  /** The next poll should run at once. */
   | { readonly kind: 'look-again' }
   | { readonly kind: 'condemn'; readonly condemnation: Condemnation };
 

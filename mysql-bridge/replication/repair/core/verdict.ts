@@ -1,4 +1,4 @@
-// Whose data is right when replicas differ from the primary.
+// Decides whose data is right when replicas differ from the primary.
 
 export const rulings = [
   /** A statement or a careful retry can have caused it, and clients saw the primary's result. */
@@ -32,10 +32,10 @@ export function ruleOn(evidence: DifferenceEvidence): Ruling {
   const { primary, odd, comparedCount, serverCount, retriedBy, earlier } = evidence;
   // A majority that forms later may consist of copies of the primary.
   if (earlier === 'contested') return earlier;
-  const haveAllOddRetried = odd.every((id) => retriedBy.includes(id));
+  const haveAllDivergedRetried = odd.every((id) => retriedBy.includes(id));
   // A server that ran the original transaction outweighs any number of careful retries.
-  if (retriedBy.includes(primary) && !haveAllOddRetried) return 'contested';
-  const isFromRetry = haveAllOddRetried && !retriedBy.includes(primary);
+  if (retriedBy.includes(primary) && !haveAllDivergedRetried) return 'contested';
+  const isFromRetry = haveAllDivergedRetried && !retriedBy.includes(primary);
   const isExplained = evidence.isFromStatement || isFromRetry;
   // A statement does not explain a difference that was there before it.
   if (earlier === 'explained' || (earlier === undefined && isExplained)) return 'explained';

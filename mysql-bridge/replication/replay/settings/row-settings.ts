@@ -57,7 +57,7 @@ export function otherModes(sqlMode: bigint): readonly bigint[] {
     .slice(1);
 }
 
-/** The offsets from UTC that MySQL accepts, in steps of so many minutes, the smallest first. */
+/** The offsets from UTC that MySQL accepts, in steps of `stepMinutes`, the smallest first. */
 export function zoneOffsets(stepMinutes: number): readonly string[] {
   const twoDigits = (value: number): string => String(value).padStart(2, '0');
   const offsets = ['+00:00'];
