@@ -21,7 +21,10 @@ export async function syncFile(path: string): Promise<void> {
  * needs `syncDirectory`. Each attempt writes a new file, because after a failed sync the kernel may
  * mark pages as clean that never reached the disk.
  */
-export async function replaceFile(path: string, text: string | Uint8Array): Promise<void> {
+export async function replaceFile(
+  path: string,
+  text: string | Uint8Array | AsyncIterable<Uint8Array>,
+): Promise<void> {
   const unfinished = `${path}.unfinished`;
   await rm(unfinished, { force: true });
   await writeFile(unfinished, text, { mode: 0o600, flag: 'wx', flush: true });
