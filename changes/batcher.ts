@@ -7,9 +7,9 @@ import type { EventFormat } from './event-format.ts';
 export interface ChangeBatch {
   /** Each event is one line, with its line feed. */
   readonly lines: Buffer;
-  /** Where to go on after these events. Null if their transaction or initial copy continues. */
+  /** The cursor after these events. Null if their transaction or initial copy continues. */
   readonly cursor: string | null;
-  /** For the person who runs the consumer. */
+  /** Warnings for the operator of the consumer. */
   readonly warnings?: readonly string[];
 }
 

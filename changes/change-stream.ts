@@ -13,11 +13,11 @@ import { committedNow, type FollowedRange, followLog } from './follow-log.ts';
 import type { NodePorts, TurnOptions } from './node-turns.ts';
 import { TableChoice } from './table-choice.ts';
 
-/** What a consumer asks for, unchecked. */
+/** A consumer's request, before validation. */
 export interface ConsumerRequest {
   /** The cursor after which to go on; empty if the consumer has none yet. */
   readonly cursor: string;
-  /** Without a cursor, whether to begin with the rows that the tables have. Otherwise: now. */
+  /** Without a cursor, whether to begin with a copy of the existing rows, instead of from now. */
   readonly wantsCopy: boolean;
   /** See `TableChoice`. */
   readonly tables: readonly string[];

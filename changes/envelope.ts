@@ -24,8 +24,8 @@ export function defaultFormat(isGrouped: boolean): EventFormat {
       const fields = tableFields(schema, name, key);
       return (op, origin) => new RowEnvelope(op, fields, origin, isGrouped);
     },
-    writeStatement: (out, change, place) => {
-      out.text(statementEvent(change, place));
+    writeStatement: (out, change, position) => {
+      out.text(statementEvent(change, position));
       return true;
     },
     appendCursor: (out, cursor) => insertCursor(out, cursor, eventEnd),
@@ -37,7 +37,7 @@ export function tableFields(schema: string, table: string | null, key?: readonly
   return JSON.stringify({ connector: 'binraft', db: schema, table, key }).slice(1, -1);
 }
 
-/** What the events of one operation on one table in one transaction have in common. */
+/** The envelope shared by the events of one operation on one table in one transaction. */
 class RowEnvelope implements RowEventWriter {
   readonly #hasTwoImages: boolean;
   readonly #isGrouped: boolean;
@@ -87,9 +87,9 @@ class RowEnvelope implements RowEventWriter {
 }
 
 /** TRUNCATE is also a row event, of Debezium's kind `t`. */
-function statementEvent(change: SchemaChange, place: EventPlace): string {
+function statementEvent(change: SchemaChange, position: EventPlace): string {
   const { ddl, schema, isTruncate, target } = change;
-  const source = sourceMembers(tableFields(target.schema, target.table), place);
+  const source = sourceMembers(tableFields(target.schema, target.table), position);
   const op = isTruncate ? '"op":"t","before":null,"after":null,' : '';
   const fields = `"ddl":${JSON.stringify(ddl)},"databaseName":${JSON.stringify(schema)}`;
   return `{${op}${fields},${source}${eventEnd}`;
@@ -106,11 +106,11 @@ export function insertCursor(out: JsonBytes, cursor: string, tail: string): void
 }
 
 /** The members `source` and `ts_ms` of an event. `table` comes from `tableFields`. */
-export function sourceMembers(table: string, place: EventPlace): string {
-  return `${sourceHead(table, place)}${place.row}${sourceTail(place)}`;
+export function sourceMembers(table: string, position: EventPlace): string {
+  return `${sourceHead(table, position)}${position.row}${sourceTail(position)}`;
 }
 
-/** The number of the change follows it. */
+/** The start of `source`, up to the number of the change. */
 function sourceHead(table: string, { gtid }: EventOrigin): string {
   const origin =
     gtid === null ? '"snapshot":"true","gtid":null' : `"snapshot":"false","gtid":"${gtid}"`;

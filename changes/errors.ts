@@ -1,6 +1,6 @@
 import { OperationalError } from '../base/errors.ts';
 
-/** Each has a row in docs/reference/errors.md. */
+/** Each code has a row in docs/reference/errors.md. */
 export type ChangesErrorCode =
   | 'CHANGES_ACCESS_DENIED'
   | 'CHANGES_BAD_REQUEST'

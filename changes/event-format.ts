@@ -1,14 +1,14 @@
 import type { JsonBytes } from '../base/json-bytes.ts';
 import type { SchemaChange } from './decode/statements.ts';
 
-// What the decoder and the initial copy tell a format. `envelope.ts` has the default format, and
-// `debezium/` has the other one.
+// The interface through which the decoder and the initial copy write events. `envelope.ts` has the
+// default format, and `debezium/` has the other one.
 
 export interface EventFormat {
   /** Prepares what all events of a table have in common. */
   forTable(table: StreamedTable): TableEvents;
   /** Returns false if the format has no event for this statement. Throws a ChangesError. */
-  writeStatement(out: JsonBytes, change: SchemaChange, place: EventPlace): boolean;
+  writeStatement(out: JsonBytes, change: SchemaChange, position: EventPlace): boolean;
   /** Marks the event that was written last as the end of a transaction, or of the initial copy. */
   appendCursor(out: JsonBytes, cursor: string): void;
 }

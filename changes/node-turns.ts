@@ -25,7 +25,7 @@ export interface TurnOptions {
   readonly signal: AbortSignal;
   /** Whether a stream that has begun waits for ever for a node. */
   readonly isPatient: boolean;
-  /** Hears why a node was left. */
+  /** Called with the reason when the stream gives up on a node. */
   readonly onLeave?: (address: string, reason: string) => void;
 }
 
@@ -86,7 +86,7 @@ export class NodeTurns {
     this.#failures.clear();
   }
 
-  /** Notes why the current node failed. Throws what no other node can help with. */
+  /** Records why the current node failed. Throws an error that trying another node cannot fix. */
   failed(thrown: unknown): void {
     const { clock, signal, onLeave } = this.#options;
     signal.throwIfAborted();
@@ -119,9 +119,7 @@ export class NodeTurns {
   }
 }
 
-/**
- * The binlog port has one error number for all that ends a replica, so its text tells them apart.
- */
+/** The binlog port has one error number for all fatal errors, so their text tells them apart. */
 function refusalOf(error: OperationalError): ChangesError | null {
   if (codeOf(error) === 'MYSQL_ACCESS_DENIED') {
     const message = `${error.message}; use binlog, administrator or an account with REPLICATION SLAVE, and its password`;

@@ -14,7 +14,7 @@ import { portNumber } from './numbers.ts';
 
 // Arguments that `backup`, `restore` and `recover` share.
 
-/** For a command that reads or writes a backup. */
+/** Adds the arguments of a command that reads or writes a backup. */
 export function withTarget(command: Command): Command {
   return command
     .argument('<target>', 'a directory, or s3://BUCKET/PREFIX')
@@ -26,7 +26,7 @@ export interface ServerArguments {
   readonly mysqld?: string;
 }
 
-/** For a command that runs a server of its own. */
+/** Adds the options of a command that runs a server of its own. */
 export function withServer(command: Command, port = 7120): Command {
   return command
     .option(
@@ -45,7 +45,7 @@ export interface MySqlOptionArguments {
   readonly mysqlOption?: MySqlOptions;
 }
 
-/** For a command that applies a log: `--mysql-option NAME=VALUE`, any number of times. */
+/** Adds `--mysql-option NAME=VALUE`, which may be repeated, to a command that applies a log. */
 export function withMySqlOptions(command: Command): Command {
   return command.option(
     '--mysql-option <name=value>',
@@ -71,17 +71,17 @@ export function restoreShell(
   };
 }
 
-/** The proof of a backup in `directory`; undefined without one. */
+/** Returns the function that test-restores a backup in `directory`; undefined without one. */
 export function proverOf(
   directory: string | undefined,
   server: ServerArguments,
   shell: Pick<RestoreShell, 'clock' | 'terminal'>,
 ): CareOptions['prove'] {
   if (directory === undefined) return undefined;
-  const place = { directory: resolve(directory), port: server.port };
+  const location = { directory: resolve(directory), port: server.port };
   return async (subject, signal) => {
     const { proveArchive } = await import('../tools/backup/prove.ts');
-    await proveArchive(subject, place, restoreShell(shell, server), signal);
+    await proveArchive(subject, location, restoreShell(shell, server), signal);
   };
 }
 

@@ -50,7 +50,7 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
     )
     .action(async (target: string, options: BackupArguments) => {
       const admin = askedAddress(options);
-      const order = {
+      const request = {
         store: await openStore(target, options),
         admin,
         isFollowed: options.follow,
@@ -58,7 +58,7 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
         keepDays: options.keepDays,
         prove: proverOf(options.proveIn, options, shell),
       };
-      await untilStopped(shell.clock, (signal) => runBackup(order, shell, signal));
+      await untilStopped(shell.clock, (signal) => runBackup(request, shell, signal));
     });
   addVerify(backup, shell);
   addList(backup, shell);

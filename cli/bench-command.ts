@@ -108,7 +108,9 @@ function adminOf(given: BenchArguments, target: SqlTarget): AdminAddress | null 
   return { ...admin, authorization: basicAuthorization(given.adminUser, password) };
 }
 
-/** `binraft init` and `up` pair the port 7101 with 7105. Beside 3306, anything may listen. */
+/**
+ * `binraft init` and `up` pair port 7101 with 7105. For a port such as 3306, nothing is guessed.
+ */
 function usualAdminAddress({ addresses: [first] }: SqlTarget): AdminAddress | null {
   return first !== undefined && first.port % 100 === 1 ? { ...first, port: first.port + 4 } : null;
 }

@@ -7,7 +7,7 @@ import type { BenchResult, MeasuredLoad } from '../tools/bench/run-bench.ts';
 import { renderTable } from '../tools/text/table.ts';
 import { renderLatency } from './latency-table.ts';
 
-// What `binraft bench` prints, for people and as JSON.
+// The output of `binraft bench`, as text and as JSON.
 
 const percentiles = [
   { field: 'p50', header: 'p50 ms', share: 0.5 },

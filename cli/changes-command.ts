@@ -60,7 +60,7 @@ async function run(
   // Other commands need not load the decoder.
   const { printChanges } = await import('../tools/changes/print-changes.ts');
   const { user, passwordFile = environment.passwordFile, cursorFile } = options;
-  const order = {
+  const request = {
     tables,
     cursor: options.after ?? '',
     wantsCopy: options.copy,
@@ -73,7 +73,7 @@ async function run(
     account: passwordFile ? { user, password: readExactPassword(resolve(passwordFile)) } : null,
   };
   await untilStopped(clock, (signal) =>
-    printChanges(order, { output: jsonOutput, notices: standardError, clock, signal }),
+    printChanges(request, { output: jsonOutput, notices: standardError, clock, signal }),
   );
 }
 

@@ -42,7 +42,7 @@ export async function checkConfig(configFile: string, terminal: Terminal): Promi
 
 async function startFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
   const { clusterId, node, dataDirectory, mysql } = config;
-  const judges = [
+  const checks = [
     () => checkDataFolder(dataDirectory, { formatVersion: 1, clusterId, node }),
     ...Object.entries(mysql.options).flatMap(([name, value]) =>
       versions.map((version) => () => checkOption(name, String(value), version)),
@@ -52,9 +52,9 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
       : [() => locateMySql(mysql.mysqld, { logger: terminalLogger(terminal), terminal })]),
   ];
   const found = new Set<string>();
-  for (const judge of judges) {
+  for (const check of checks) {
     try {
-      await judge();
+      await check();
     } catch (thrown) {
       found.add(messageOf(thrown));
     }
@@ -62,7 +62,7 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
   return [...found];
 }
 
-/** What only the data directory and mysqld itself can tell about `mysql.options`. */
+/** The faults of `mysql.options` that only the data directory and mysqld itself can reveal. */
 async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
   const options = extraOptions(config);
   const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));

@@ -34,8 +34,7 @@ interface CheckHistoryArguments {
 }
 
 /**
- * Exit status 1 says that the history is not valid, and nothing else: whatever goes wrong here ends
- * with 2.
+ * Exit status 1 means only that the history is invalid: every failure of the command exits with 2.
  */
 export function addCheckHistory(program: Command, { terminal, end }: CommandShell): void {
   program
@@ -78,8 +77,8 @@ export function addCheckHistory(program: Command, { terminal, end }: CommandShel
 }
 
 /**
- * `binraft check-history FILE`: prints the verdict; gives the exit status 0 valid, 1 not valid, 2
- * undecided.
+ * `binraft check-history FILE`: prints the verdict. Returns 0 (valid), 1 (invalid) or 2
+ * (undecided).
  */
 async function runCheckHistory(
   file: string,

@@ -5,13 +5,10 @@ import type {
 import { wrap } from '../tools/text/status-text.ts';
 import { type Cell, renderTable } from '../tools/text/table.ts';
 
-/** More equal tables than that are counted, not listed. */
+/** Above this number, equal tables are counted instead of listed. */
 const equalShownMax = 50;
 
-/**
- * What a comparison found: a table, then each difference with what follows from it, then what was
- * not compared.
- */
+/** Renders a comparison: a table, each difference with its consequence, and the skipped objects. */
 export function renderCheck(report: CheckReport, options: { readonly colours: boolean }): string {
   const { tables, differences, notCompared } = report;
   const isLong = tables.length > equalShownMax;
@@ -39,7 +36,7 @@ export function renderCheck(report: CheckReport, options: { readonly colours: bo
   return [...table, ...lines.flatMap((line) => wrap(line, '    '))].join('\n');
 }
 
-/** What was repaired without a copy of all data, and why that was not possible elsewhere. */
+/** Describes the repairs that needed no rebuild, and why a rebuild was needed elsewhere. */
 export function repairLines({ repairs = [], rebuilds }: CheckReport): readonly string[] {
   return [
     ...repairs.map(({ node, tables, rows }) =>
@@ -61,14 +58,14 @@ function summary({ outcome, tables, nodes, logIndex }: CheckReport): string {
   const rows = tables.reduce((sum, table) => sum + table.rows, 0).toLocaleString('en');
   const count = `${tables.length} table${tables.length === 1 ? '' : 's'} with ${rows} rows`;
   const where = nodes.length === 0 ? 'no node' : nodes.join(', ');
-  const place = `${count} on ${where}, up to log index ${logIndex}`;
+  const scope = `${count} on ${where}, up to log index ${logIndex}`;
   switch (outcome) {
     case 'equal':
-      return `EQUAL: ${place}`;
+      return `EQUAL: ${scope}`;
     case 'differ':
-      return `NOT EQUAL: ${place}`;
+      return `NOT EQUAL: ${scope}`;
     default:
-      return `NOT COMPARED, or not all of it: ${place}`;
+      return `NOT COMPARED, or not all of it: ${scope}`;
   }
 }
 

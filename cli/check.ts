@@ -38,8 +38,7 @@ export function addCheck(program: Command, { terminal, end }: CommandShell): voi
 }
 
 /**
- * `binraft check`: has a node compare them all, and shows how far that is. Answers with the exit
- * status.
+ * `binraft check`: has one node compare all nodes, and shows the progress. Returns the exit status.
  */
 export async function runCheckNodes(
   tables: readonly string[],

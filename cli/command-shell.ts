@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
-/** What `main.ts` gives to every command. */
+/** The environment that `main.ts` gives to every command. */
 export interface CommandShell {
   readonly terminal: Terminal;
   readonly clock: Clock;

@@ -59,13 +59,13 @@ async function runHistory(
   { terminal, clock, signal }: Shell & { readonly signal: AbortSignal },
 ): Promise<void> {
   const { since = 0, json, follow } = options;
-  const look = { colours: terminal.hasColours, columns: outputColumns() };
+  const display = { colours: terminal.hasColours, columns: outputColumns() };
   const print = (event: TimelineEvent): void =>
-    terminal.line(json ? JSON.stringify(event) : eventLine(event, look));
+    terminal.line(json ? JSON.stringify(event) : eventLine(event, display));
   const first = await requestHistory(admin);
   const events = first.events.filter(({ at }) => Date.parse(at) >= since);
   const last = options.last ?? (options.since === undefined ? defaultLast : events.length);
-  if (!json) terminal.line(historyHeader(clock.wallMs(), look));
+  if (!json) terminal.line(historyHeader(clock.wallMs(), display));
   for (const event of events.slice(Math.max(0, events.length - last))) print(event);
   for (const { id, reason } of first.missing)
     remark(`the newest events of ${id} may be missing: ${reason}`);

@@ -8,7 +8,7 @@ import {
 import { type Cell, renderTable } from '../tools/text/table.ts';
 
 export interface LatencyTableOptions {
-  /** How long was watched; 0: since each node began. */
+  /** The length of the measurement; 0 means since each node started. */
   readonly seconds: number;
   readonly colours: boolean;
 }
@@ -23,10 +23,7 @@ const stageTexts: Readonly<Record<CommitStage, string>> = {
 const numberHeaders = ['count', 'p50 ms', 'p99 ms', 'max ms'];
 const barLength = 30;
 
-/**
- * The way of a commit stage by stage, on each node on which any committed, and below it the log
- * writes of all nodes.
- */
+/** Renders the stages of a commit for each node that committed any, then all nodes' log writes. */
 export function renderLatency(cluster: ClusterLatency, options: LatencyTableOptions): string {
   const reports = cluster.nodes.flatMap((member) =>
     member.kind === 'reached' ? [member.report] : [],
@@ -92,7 +89,7 @@ function numbers(snapshot: HistogramSnapshot): Cell[] {
   return [String(count), ...[0.5, 0.99, 1].map((share) => msText(quantileUs(snapshot, share)))];
 }
 
-/** To the longest p99 of the table; whatever was counted shows. */
+/** The bar is scaled to the table's longest p99. A stage with any samples gets a visible bar. */
 function bar(snapshot: HistogramSnapshot, longestUs: number): Cell {
   const middleUs = quantileUs(snapshot, 0.5);
   const tailUs = quantileUs(snapshot, 0.99);
@@ -102,7 +99,7 @@ function bar(snapshot: HistogramSnapshot, longestUs: number): Cell {
   return { text: '█'.repeat(middle) + '░'.repeat(tail), style: 'cyan' };
 }
 
-/** Three digits that matter. */
+/** Formats milliseconds with three significant digits. */
 function msText(us: number | null): string {
   if (us === null) return '-';
   const ms = us / 1000;

@@ -40,8 +40,8 @@ function watchSeconds(text: string): number {
 }
 
 /**
- * `binraft latency`: what commits took while it watched, because that is the trouble of now; what
- * happened since each node began, a good week included, would hide it.
+ * `binraft latency`: shows the commit latency during the measurement. The totals since each node
+ * started could hide a current problem.
  */
 async function runLatency(
   options: LatencyArguments,

@@ -19,8 +19,8 @@ export function addRequireTls(program: Command, { terminal }: CommandShell): voi
 }
 
 /**
- * `binraft require-tls`: has all nodes refuse links without TLS, for ever. ADMIN_TLS_NOT_REQUIRED
- * when that did not come about everywhere.
+ * `binraft require-tls`: makes all nodes refuse links without TLS, permanently. Rejects with
+ * ADMIN_TLS_NOT_REQUIRED unless that took effect on every node.
  */
 async function runRequireTls(address: AdminAddress, terminal: Terminal): Promise<void> {
   const response = await askNode(address, '/require-tls', { body: {}, timeoutMs });

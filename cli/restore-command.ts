@@ -43,7 +43,7 @@ export function addRestore(
   shell: Pick<RestoreShell, 'clock' | 'terminal'>,
 ): void {
   const moments = ['toTime', 'toGtid', 'beforeGtid', 'before'];
-  const moment = (flags: string, description: string): Option => {
+  const restorePointOption = (flags: string, description: string): Option => {
     const option = new Option(flags, description);
     return option.conflicts(moments.filter((name) => name !== option.attributeName()));
   };
@@ -54,15 +54,15 @@ export function addRestore(
     )
     .option('--into <directory>', 'restore into this new directory')
     .addOption(
-      moment(
+      restorePointOption(
         '--to-time <time>',
         "restore up to this time; without a zone it is this host's time",
       ).argParser(timeParser(shell.clock)),
     )
-    .addOption(moment('--to-gtid <gtid>', 'stop just after this transaction'))
-    .addOption(moment('--before-gtid <gtid>', 'stop just before this transaction'))
+    .addOption(restorePointOption('--to-gtid <gtid>', 'stop just after this transaction'))
+    .addOption(restorePointOption('--before-gtid <gtid>', 'stop just before this transaction'))
     .addOption(
-      moment(
+      restorePointOption(
         '--before <statement>',
         "stop just before this statement, such as 'DROP TABLE shop.orders'",
       ),
@@ -80,10 +80,10 @@ export function addRestore(
     .option('--cluster', 'restore as the first node of a new cluster', false);
   asking(withMySqlOptions(withServer(withDecisions(command)))).action(
     async (target: string, options: RestoreArguments) => {
-      const order = {
+      const request = {
         use: await useOf(options, command),
         store: await openStore(target, options),
-        moment: momentOf(options),
+        moment: restorePointOf(options),
         mysqlOptions: options.mysqlOption ?? {},
         decisions: decisionsOf(options, command),
         port: options.port,
@@ -91,7 +91,7 @@ export function addRestore(
       tuneHeapForCopying();
       const { runRestore } = await import('../tools/restore/run-restore.ts');
       await untilStopped(shell.clock, (signal) =>
-        runRestore(order, restoreShell(shell, options), signal),
+        runRestore(request, restoreShell(shell, options), signal),
       );
     },
   );
@@ -119,7 +119,7 @@ async function useOf(options: RestoreArguments, command: Command): Promise<Resto
   return { kind: 'copy-back', into, tables: options.copyBack, target };
 }
 
-function momentOf({ toTime, toGtid, beforeGtid, before }: RestoreArguments): WantedMoment {
+function restorePointOf({ toTime, toGtid, beforeGtid, before }: RestoreArguments): WantedMoment {
   if (toTime !== undefined) return { kind: 'to-time', ms: toTime };
   if (toGtid !== undefined) return { kind: 'to-gtid', gtid: toGtid };
   if (beforeGtid !== undefined) return { kind: 'before-gtid', gtid: beforeGtid };

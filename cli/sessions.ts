@@ -21,7 +21,7 @@ interface ConsumerId {
   readonly id: number;
 }
 
-/** A witness has no consumers, and a node of version 0.2.0 does not list them. */
+/** A witness has no consumers. Version 0.2.0 does not list them. */
 type ReachedNode = MemberSessions & {
   readonly kind: 'reached';
   readonly report: { readonly consumers?: readonly ListedConsumer[] };
@@ -45,7 +45,7 @@ export function addSessions(program: Command, { terminal }: CommandShell): void 
     );
 }
 
-/** `binraft sessions`: who is connected from where, on every node. */
+/** `binraft sessions`: lists the connected users and their addresses, on every node. */
 async function runSessions(
   options: { readonly admin: AdminAddress; readonly json: boolean; readonly end?: ConsumerId },
   terminal: Terminal,
@@ -58,8 +58,8 @@ async function runSessions(
     return;
   }
   const cluster = await fetchSessions(options.admin);
-  const look = { colours: terminal.hasColours };
-  terminal.line(options.json ? JSON.stringify(cluster, null, 2) : renderSessions(cluster, look));
+  const display = { colours: terminal.hasColours };
+  terminal.line(options.json ? JSON.stringify(cluster, null, 2) : renderSessions(cluster, display));
 }
 
 async function endConsumer(admin: AdminAddress, body: ConsumerId): Promise<EndConsumerReport> {
@@ -75,17 +75,19 @@ export async function fetchSessions(admin: AdminAddress): Promise<ClusterSession
   return (await answerOf(response)) as ClusterSessions;
 }
 
-/** As text: a line for each session, and one for each node that has more, or does not answer. */
+/**
+ * Renders a line for each session, and for each node that has unlisted sessions or does not answer.
+ */
 export function renderSessions(
   { nodes }: ClusterSessions,
-  look: { readonly colours: boolean },
+  display: { readonly colours: boolean },
 ): string {
   const reached = nodes.filter((node) => node.kind === 'reached');
   const rows = reached.flatMap(rowsOf);
   const consumers = reached.flatMap(consumerRowsOf);
   const tables = [
-    ...(rows.length === 0 ? [] : [renderTable(headers, rows, look)]),
-    ...(consumers.length === 0 ? [] : [renderTable(consumerHeaders, consumers, look)]),
+    ...(rows.length === 0 ? [] : [renderTable(headers, rows, display)]),
+    ...(consumers.length === 0 ? [] : [renderTable(consumerHeaders, consumers, display)]),
   ];
   return [tables.join('\n\n') || 'Nobody is connected.', ...nodes.flatMap(remarkOn)].join('\n');
 }

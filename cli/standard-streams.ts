@@ -8,10 +8,10 @@ import { createJsonOutput, createTerminal, type Terminal } from '../tools/text/t
 // print can control the terminal.
 
 const { stdout, stderr } = process;
-const look = { noColor: environment.noColor };
+const display = { noColor: environment.noColor };
 
-export const standardOutput: Terminal = createTerminal(stdout, look);
-export const standardError: Terminal = createTerminal(stderr, look);
+export const standardOutput: Terminal = createTerminal(stdout, display);
+export const standardError: Terminal = createTerminal(stderr, display);
 /** Standard output, for a stream of JSON lines that must wait for its reader. */
 export const jsonOutput: Writable = createJsonOutput(stdout);
 
@@ -44,7 +44,7 @@ export async function confirmAtTerminal(question: string): Promise<boolean> {
   }
 }
 
-/** Asks a person at the terminal, and shows nothing of the answer; null without a terminal. */
+/** Prompts at the terminal without echoing the answer. Returns null without a terminal. */
 export async function askSecret(question: string): Promise<string | null> {
   const { stdin } = process;
   if (!stdin.isTTY || !stderr.isTTY) return null;

@@ -4,22 +4,22 @@ import { readFileSync } from 'node:fs';
 export interface ProcessView {
   readonly parent: number;
   readonly session: number;
-  /** What it was started with: `NAME=value`. */
+  /** Its initial environment, as `NAME=value`. */
   readonly environment: readonly string[];
 }
 
-/** Null when it is gone, or the system has no proc(5). */
+/** Returns null if the process is gone, or the system has no proc(5). */
 export type ReadProcess = (pid: number) => ProcessView | null;
 
-/** npm sets it for what it runs, and so for all that this runs. */
-const scriptMark = 'npm_lifecycle_event=';
+/** npm sets this variable for a script, and the script's children inherit it. */
+const scriptVariable = 'npm_lifecycle_event=';
 const linesMax = 32;
 
 /**
- * The processes from this one's parent up to npm, when npm runs this one as a script. npm that dies
- * of SIGHUP or SIGKILL tells nobody, and its shell takes a signal for itself: that this line has
- * changed is all there is to see. Empty when nobody's end matters: nothing to do with npm, or a
- * session of its own, as setsid(1) gives to what shall live on.
+ * Returns the ancestors of a process up to npm, if npm runs it as a script. When npm dies of SIGHUP
+ * or SIGKILL it notifies no child, and its shell forwards no signal, so a change of this list is
+ * the only sign. The list is empty if npm is not involved, or if the process was detached into its
+ * own session with setsid(1).
  */
 export function lineUpToNpm(pid: number, read: ReadProcess): readonly number[] {
   const line: number[] = [];
@@ -34,12 +34,12 @@ export function lineUpToNpm(pid: number, read: ReadProcess): readonly number[] {
 }
 
 function isScript({ environment }: ProcessView): boolean {
-  return environment.some((entry) => entry.startsWith(scriptMark));
+  return environment.some((entry) => entry.startsWith(scriptVariable));
 }
 
 /**
- * Whether nohup(1) started it. Node, npm included, undoes what nohup does, which is to ignore
- * SIGHUP; what remains is the name that shells give to each program of its own path.
+ * Whether nohup(1) started the process. Node, and therefore npm, resets the ignored SIGHUP, so the
+ * only trace is the variable `_`, in which shells store the path of the program they run.
  */
 export function isUnderNohup(pid: number, read: ReadProcess): boolean {
   return [pid, ...lineUpToNpm(pid, read)].some((each) =>
@@ -50,7 +50,7 @@ export function isUnderNohup(pid: number, read: ReadProcess): boolean {
 export const readProcess: ReadProcess = (pid) => {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // Behind the name, which may hold anything: state, parent, group, session.
+    // The name may contain any character. State, parent, group and session follow it.
     const [, parent, , session] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return { parent: Number(parent), session: Number(session), environment: environmentOf(pid) };
   } catch {
@@ -58,7 +58,7 @@ export const readProcess: ReadProcess = (pid) => {
   }
 };
 
-/** Nothing, of a process of somebody else. */
+/** Returns an empty list for another user's process. */
 function environmentOf(pid: number): readonly string[] {
   try {
     return readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');

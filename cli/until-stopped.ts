@@ -4,17 +4,17 @@ import { isUnderNohup, lineUpToNpm, readProcess } from './starter.ts';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /**
- * One Ctrl-C arrives twice in what npm runs: from the terminal, and passed on by npm. So does the
- * signal of timeout(1).
+ * Under npm, one Ctrl-C arrives twice: from the terminal, and forwarded by npm. So does the signal
+ * of timeout(1). A repetition within this time is ignored.
  */
 const echoMs = 1000;
-const lookMs = 500;
+const pollIntervalMs = 500;
 
 /**
- * Runs `action` until it ends by itself or is told to, in order, by aborting its signal: at the
- * first SIGINT, SIGTERM or SIGHUP, or when the npm that ran this program is gone. A second signal
- * ends the process, unless the action takes it with `takeNextSignal`. Under nohup neither SIGHUP
- * matters nor the end of npm, which SIGHUP kills.
+ * Runs `action`, and stops it gracefully by aborting its signal: at the first SIGINT, SIGTERM or
+ * SIGHUP, or when the npm that ran this program is gone. A second signal ends the process, unless
+ * the action takes it with `takeNextSignal`. Under nohup, both SIGHUP and the end of npm, which
+ * SIGHUP kills, are ignored.
  */
 export async function untilStopped(
   clock: Clock,
@@ -22,7 +22,7 @@ export async function untilStopped(
 ): Promise<void> {
   const stop = new AbortController();
   const livesOn = isUnderNohup(process.pid, readProcess);
-  const takeNextSignal = endInOrder(stop, { clock, livesOn });
+  const takeNextSignal = stopGracefully(stop, { clock, livesOn });
   const stopLooking = livesOn ? () => undefined : onStarterGone(clock, () => stop.abort());
   try {
     await action(stop.signal, takeNextSignal);
@@ -31,7 +31,7 @@ export async function untilStopped(
   }
 }
 
-function endInOrder(
+function stopGracefully(
   stop: AbortController,
   { clock, livesOn }: { readonly clock: Clock; readonly livesOn: boolean },
 ): TakeNextSignal {
@@ -66,7 +66,7 @@ function onStarterGone(clock: Clock, callback: () => void): () => void {
   const line = (): string => lineUpToNpm(process.pid, readProcess).join();
   const atStart = line();
   if (atStart === '') return () => undefined;
-  return clock.every(lookMs, () => {
+  return clock.every(pollIntervalMs, () => {
     if (line() !== atStart) callback();
   });
 }

@@ -67,12 +67,12 @@ export async function recordRun<Site extends NemesisSite>(
     signal,
     checkNodes(run.cluster, timedBy ? settleMsMax : lastResortMs),
   );
-  const notes = events.map(({ nemesis, variant, ...note }) => ({
+  const faultEvents = events.map(({ nemesis, variant, ...note }) => ({
     ...note,
     nemesis: `${nemesis}-${variant}`,
   }));
   return {
-    load: await unlessAborted(signal, load.stop(notes)),
+    load: await unlessAborted(signal, load.stop(faultEvents)),
     events,
     leaders: [...poller.samples],
     schedule: { planned: plan.length, leftOut },

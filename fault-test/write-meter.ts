@@ -15,7 +15,7 @@ const reportLagMs = 2_000;
 export class WriteMeter {
   readonly #counts: () => Pick<LoadCounts, 'writes'>;
   readonly #clock: Clock;
-  readonly #standstill = new AbortController();
+  readonly #stalled = new AbortController();
   #servedCount = 0;
 
   constructor(counts: () => Pick<LoadCounts, 'writes'>, clock: Clock = new SystemClock()) {
@@ -25,7 +25,7 @@ export class WriteMeter {
 
   /** Aborts when a wait is given up. Further faults would only delay the verdict. */
   get standstill(): AbortSignal {
-    return this.#standstill.signal;
+    return this.#stalled.signal;
   }
 
   /** Waits until enough new writes are acknowledged, for at most `lastResortMs`. */
@@ -34,7 +34,7 @@ export class WriteMeter {
     await this.#clock.delay(reportLagMs, { signal }).catch(() => undefined);
     const needed = this.#counts().writes + writesMin;
     while (this.#counts().writes < needed) {
-      if (this.#clock.monotonicMs() >= deadlineMs) this.#standstill.abort();
+      if (this.#clock.monotonicMs() >= deadlineMs) this.#stalled.abort();
       if (signal.aborted || this.standstill.aborted) return;
       await this.#clock.delay(everyMs, { signal }).catch(() => undefined);
     }

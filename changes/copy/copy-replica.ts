@@ -6,7 +6,7 @@ import { ChangesError } from '../errors.ts';
 import type { NodeEndpoint, TurnOptions } from '../node-turns.ts';
 import type { CopySession } from './copy-session.ts';
 
-// What an initial copy needs in order to read a replica in place of the primary.
+// The checks that let an initial copy read a replica instead of the primary.
 
 export interface ReplicaPort {
   /** The read-only port of a node. */
@@ -38,7 +38,7 @@ export async function expectCurrent(
   if (isLate !== '0') throw unavailable('it is behind');
 }
 
-/** Call it once the snapshot is open. Rejects unless all statements in that are verified. */
+/** Call it once the snapshot is open. Rejects unless the nodes have verified all its statements. */
 export async function expectVerified(
   node: string,
   replicas: ReplicaPorts,

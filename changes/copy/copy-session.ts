@@ -13,15 +13,17 @@ import type { NodeEndpoint } from '../node-turns.ts';
 export type RawRow = readonly (Buffer | null)[];
 
 const connectTimeoutMs = scaledDeadline(15_000);
-/** A server that has said nothing for this long counts as lost. */
+/** A server that has sent nothing for this long counts as lost. */
 const silenceMsMax = 120_000;
 /** A consumer may stop reading for this long. Meanwhile the server keeps old versions of rows. */
 const stallSecondsMax = 600;
 /** Invisible primary keys are in the binlog, so the copy must list them too. */
 const settings = `${ownSessionSettings}, SESSION net_write_timeout = ${stallSecondsMax}
   /*!80030 , SESSION show_gipk_in_create_table_and_information_schema = ON */`;
-/** The primary changed, or a table was dropped, rebuilt or locked just now. */
-const passingErrors: readonly number[] = [1040, 1049, 1053, 1146, 1205, 1213, 1290, 1317, 1412];
+/**
+ * These errors are transient: the primary changed, or a table was just dropped, rebuilt or locked.
+ */
+const transientErrors: readonly number[] = [1040, 1049, 1053, 1146, 1205, 1213, 1290, 1317, 1412];
 const accessErrors: readonly number[] = [1044, 1045, 1142, 1227, 1235];
 
 /** A session that returns raw bytes. Its methods reject with a ChangesError. */
@@ -136,7 +138,7 @@ function errorOf(error: QueryError): ChangesError {
     const message = `the initial copy needs the account administrator, which may read all tables: ${reason}`;
     return new ChangesError('CHANGES_ACCESS_DENIED', message, error);
   }
-  const isPassing = sqlState === '' || sqlState.startsWith('08') || passingErrors.includes(errno);
+  const isPassing = sqlState === '' || sqlState.startsWith('08') || transientErrors.includes(errno);
   if (isPassing || reason.includes('PROXY_')) return lost(reason);
   return new ChangesError('CHANGES_COPY_FAILED', `the initial copy failed: ${reason}`, error);
 }

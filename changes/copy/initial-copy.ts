@@ -17,7 +17,7 @@ import { beginSnapshot } from './snapshot-point.ts';
 export interface CopyAccess extends LogAccess {
   /** Ports that lead to the primary, with an account that may read all tables and sessions. */
   readonly primary: NodePorts;
-  /** They are read with the same account. Without them, the primary is read. */
+  /** The replicas, which are read with the same account. Without them, the primary is read. */
   readonly replicas?: ReplicaPorts | undefined;
 }
 
@@ -31,7 +31,7 @@ interface OpenCopy extends Disposable {
   readonly point: GtidSet;
 }
 
-/** Where a copy is read. The checks reject if that server cannot serve it. */
+/** The server that a copy reads. The checks reject if it cannot serve the copy. */
 interface CopySource {
   readonly endpoint: NodeEndpoint;
   readonly beforeSnapshot?: (session: CopySession) => Promise<void>;
@@ -42,7 +42,7 @@ const lockPollMs = 1000;
 const tablesPerCommand = 100;
 
 /**
- * Yields all rows of the chosen tables as of one moment, and returns the cursor of that moment.
+ * Yields all rows of the chosen tables from one consistent snapshot, and returns its cursor.
  * Rejects with a ChangesError. A copy that has failed cannot be resumed.
  */
 export async function* copyTables(
@@ -161,8 +161,8 @@ async function lockDefinitions(
     await session.query(statements.slice(at, at + tablesPerCommand).join(';'));
 }
 
-function savepointBefore(tablePlace: number): string {
-  return `before_table_${tablePlace}`;
+function savepointBefore(tableIndex: number): string {
+  return `before_table_${tableIndex}`;
 }
 
 /**

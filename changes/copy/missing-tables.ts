@@ -38,7 +38,7 @@ export async function missingNames(
   return names.filter((name) => !known.has(name));
 }
 
-/** A missing table is no error, because it may be created later, or be in the log only. */
+/** A missing table is not an error, because it may be created later, or be in the log only. */
 export async function missingTableWarnings(
   choice: TableChoice,
   primary: NodePorts | null,

@@ -3,7 +3,7 @@ import type { StreamedColumn, StreamedType } from '../event-format.ts';
 import { type ConnectSchema, optional, required } from './connect-schema.ts';
 import { durationMicros, epochDays, epochTime, zonedTimestamp } from './temporal-values.ts';
 
-// What each column type becomes. docs/developing/debezium.md has the same table.
+// Debezium's encoding of each column type. docs/developing/debezium.md has the same table.
 
 export interface ColumnEncoding {
   readonly schema: ConnectSchema;

@@ -35,7 +35,7 @@ export class DebeziumFormat implements EventFormat {
   readonly #options: DebeziumOptions;
   readonly #warn: (warning: string) => void;
   readonly #image = new JsonBytes();
-  /** What was written after the last member of the newest event. */
+  /** The text that follows the last JSON member of the newest event. */
   #tail = '';
 
   constructor(options: DebeziumOptions, warn: (warning: string) => void) {
@@ -48,13 +48,13 @@ export class DebeziumFormat implements EventFormat {
     const fields = tableFields(table.schema, table.name, table.key);
     const wrapKey = this.#wrapperOf(encoder.keySchema);
     const wrapValue = this.#wrapperOf(encoder.valueSchema);
-    const recordOf = ({ op, before, after }: RowChange, place: EventPlace): ChangeRecord => {
+    const recordOf = ({ op, before, after }: RowChange, position: EventPlace): ChangeRecord => {
       const key = (after ?? before)?.key ?? null;
       const images = `"before":${before?.value ?? null},"after":${after?.value ?? null}`;
       return {
         table: `${table.schema}.${table.name}`,
         key: key === null ? '' : wrapKey(key),
-        value: wrapValue(`{"op":"${op}",${images},${sourceMembers(fields, place)}}`),
+        value: wrapValue(`{"op":"${op}",${images},${sourceMembers(fields, position)}}`),
       };
     };
     return (op, { gtid, timeMs }) => ({

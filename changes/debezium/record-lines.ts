@@ -1,6 +1,6 @@
 // A batch has one line for each record. Its fields are separated by tabs, which JSON escapes.
 
-/** What Debezium would send to Kafka. */
+/** A record as Debezium would send it to Kafka. */
 export interface ChangeRecord {
   /** As `schema.table`. */
   readonly table: string;

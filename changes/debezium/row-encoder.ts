@@ -10,7 +10,7 @@ import {
   struct,
 } from './connect-schema.ts';
 
-/** Both are JSON objects. */
+/** A row and its key, each as a JSON object. */
 export interface DebeziumRow {
   readonly value: string;
   /** Null if the table has no primary key. */
@@ -22,7 +22,7 @@ interface EncodedColumn extends StreamedColumn, ColumnEncoding {
   readonly label: string;
 }
 
-/** What Debezium sends for a zero date in a NOT NULL column. */
+/** The values that Debezium sends for a zero date in a NOT NULL column. */
 const epochs: Partial<Record<StreamedType, string>> = {
   date: '0',
   datetime: '0',

@@ -62,7 +62,7 @@ const operations: ReadonlyMap<number, 'c' | 'u' | 'd'> = new Map([
   [EventType.updateRows, 'u'],
   [EventType.deleteRows, 'd'],
 ] as const);
-/** They hold no change. */
+/** The event types that hold no change. */
 const ignoredTypes: readonly number[] = [
   EventType.xid,
   EventType.rowsQuery,

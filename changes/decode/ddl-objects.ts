@@ -1,12 +1,12 @@
 import type { LoggedToken } from '../../mysql-bridge/replication/replay/statements/statement-text.ts';
 
 // Finds the objects that a DDL statement changes. MySQL has run the statement, so it is valid, and
-// the place of a name says what it stands for.
+// the position of a name determines what it refers to.
 
 export interface DdlToken extends LoggedToken {
   /** As the statement spells it, with its quotes. */
   readonly written: string;
-  /** A keyword in lower case, or a mark. Empty for anything that is quoted or qualified. */
+  /** A keyword in lower case, or punctuation. Empty for anything that is quoted or qualified. */
   readonly word: string;
   /** The token as a name, in the spelling that the server stores. */
   readonly name: string;

@@ -3,7 +3,7 @@ import type { ChangeBatch } from '../batcher.ts';
 // The message Batch of binraft.proto. The library would first turn the events into a string, which
 // takes as long as decoding them.
 
-/** A field's number, and that its value follows its length. */
+/** The protobuf tags: each field's number, with the wire type for length-delimited values. */
 const tags = { events: (1 << 3) | 2, cursor: (2 << 3) | 2, warnings: (3 << 3) | 2 } as const;
 const lineFeed = 0x0a;
 const comma = 0x2c;
@@ -29,7 +29,7 @@ function textField(tag: number, text: string): Buffer {
   return Buffer.concat([Uint8Array.from(fieldHead(tag, bytes.length)), bytes]);
 }
 
-/** A tag, and a length of seven bits per byte. */
+/** Encodes a tag, and a length as a varint. */
 function fieldHead(tag: number, length: number): readonly number[] {
   const bytes = [tag];
   let rest = length;

@@ -7,7 +7,7 @@ import { readRecordLines } from '../debezium/record-lines.ts';
 import type { ChangesErrorCode } from '../errors.ts';
 import { encodeBatch } from './batch-message.ts';
 
-// What clients see of the service: `binraft.proto`, and the status of each error.
+// The public contract of the service: `binraft.proto`, and the gRPC status of each error.
 
 export const changesService = 'binraft.v1.Changes';
 export const clusterService = 'binraft.v1.Cluster';
@@ -38,7 +38,7 @@ export const statusOfError: Readonly<Record<ChangesErrorCode, status>> = {
   CHANGES_UNAVAILABLE: status.UNAVAILABLE,
 };
 
-/** With fields in camel case, as handlers use them. */
+/** Loads `binraft.proto` with field names in camel case, as the handlers use them. */
 export function loadContract(): PackageDefinition {
   return loadSync(pathOf('binraft.proto'), { defaults: true, longs: Number });
 }
@@ -57,7 +57,7 @@ export function changesDefinition(contract: PackageDefinition): ServedDefinition
   };
 }
 
-/** With fields as they are written, and with the health service. */
+/** Loads the definitions for reflection: with the original field names, and the health service. */
 export function loadReflected(): PackageDefinition {
   return loadSync(['binraft.proto', 'health.proto'].map(pathOf), { keepCase: true });
 }

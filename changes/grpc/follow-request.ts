@@ -7,7 +7,7 @@ import type { FollowRequest } from './contract.ts';
 
 const mebibyte = 1024 * 1024;
 const messageBytes = { usual: 4 * mebibyte, min: mebibyte, max: 128 * mebibyte } as const;
-/** Room in a message for its warnings and its cursor, which the last event repeats. */
+/** The space in a message for its warnings and its cursor, which the last event repeats. */
 const reservedBytes = 64 * 1024;
 
 export type FollowRequestReader = (request: FollowRequest) => ConsumerRequest;

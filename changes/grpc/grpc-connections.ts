@@ -39,7 +39,7 @@ export class GrpcConnections {
     this.#tls.accept(socket, (secured) => {
       const peer = `${secured.remoteAddress}:${secured.remotePort}`;
       secured.on('error', () => secured.destroy());
-      // A call must never be judged by the certificate of another connection.
+      // A call must never be authenticated by the certificate of another connection.
       if (this.#sockets.has(peer)) return void secured.destroy();
       this.#sockets.set(peer, secured);
       secured.once('close', () => {

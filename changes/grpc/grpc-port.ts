@@ -26,7 +26,7 @@ export interface GrpcPortOptions {
   readonly logger: Logger;
 }
 
-/** A service that has died is not started again sooner. */
+/** The minimum delay before a service that has died is restarted. */
 const restartMs = 1000;
 /**
  * The service has a small heap, and passes many buffers through it. With V8's own limits it would
@@ -110,14 +110,14 @@ export class GrpcPort {
     this.#handOver();
   }
 
-  /** One at a time, because a socket in the channel's own queue could no longer be closed. */
+  /** Passes one socket at a time, because one in the IPC channel's queue could not be closed. */
   #handOver(): void {
     const service = this.#service;
     const socket = this.#waiting.values().find(({ destroyed }) => !destroyed);
     if (this.#isHandingOver || service === null || socket === undefined) return;
     this.#isHandingOver = true;
     this.#waiting.delete(socket);
-    // From here on, the service holds it to a deadline and a limit.
+    // From here on, the service enforces the login deadline and the connection limit.
     this.#pending.loggedIn(socket);
     service.send({ kind: 'connection' } satisfies ToService, socket, (error) => {
       if (error !== null) socket.destroy();

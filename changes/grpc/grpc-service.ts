@@ -44,7 +44,7 @@ import type { NodeLink } from './node-link.ts';
 import type { ServiceSettings } from './service-messages.ts';
 import { StreamAccess } from './stream-access.ts';
 
-/** Each takes one of the binlog port's 64 sessions. */
+/** Each consumer takes one of the binlog port's 64 sessions. */
 const consumersMax = 32;
 const watchersMax = 100;
 
@@ -52,7 +52,7 @@ const serverOptions = {
   'grpc.enable_channelz': 0,
   'grpc.max_concurrent_streams': 128,
   'grpc.max_receive_message_length': 256 * 1024,
-  // A client whose host has died must not keep its place for long.
+  // A client whose host has died must not keep its slot for long.
   'grpc.keepalive_time_ms': 30_000,
   'grpc.keepalive_timeout_ms': 60_000,
   'grpc.max_connection_idle_ms': 300_000,
@@ -162,14 +162,14 @@ export class GrpcService {
   ): Promise<void> {
     const { login, signal } = stream;
     const { name, tables } = call.request;
-    using _place = this.#takePlace(name, login);
+    using _place = this.#takeSlot(name, login);
     using _listed = this.#register(stream, `consumer ${name.slice(0, 64)}`.trim(), tables);
     const batches = streamChanges(requestOf(call.request), this.#accessFor(login, signal));
     const send = senderOf(call, signal);
     for await (const batch of batches) await send(batch);
   }
 
-  #takePlace(name: string, login: ConsumerLogin): Disposable {
+  #takeSlot(name: string, login: ConsumerLogin): Disposable {
     if (this.#consumers.size >= consumersMax) throw tooMany(`${consumersMax} consumers`);
     const consumer = { name, user: userOfLogin(login) };
     // The newer of two consumers with one name ends the older, which not every account may do.
@@ -237,15 +237,15 @@ export class GrpcService {
     using _listed = this.#register(stream, 'watch', null);
     const send = senderOf(call, signal);
     const unsent: Topology[] = [];
-    let news = Promise.withResolvers<void>();
-    using _cancel = addAbortListener(signal, () => news.resolve());
+    let changed = Promise.withResolvers<void>();
+    using _cancel = addAbortListener(signal, () => changed.resolve());
     using _watch = this.#node.watch((topology) => {
       unsent[0] = topology;
-      news.resolve();
+      changed.resolve();
     });
     while (!signal.aborted) {
-      await news.promise;
-      news = Promise.withResolvers();
+      await changed.promise;
+      changed = Promise.withResolvers();
       for (const topology of unsent.splice(0)) await send(topology);
     }
   }

@@ -9,7 +9,7 @@ import type { FromService, ServedStream, ToLink } from './service-messages.ts';
 
 type StreamListener = Required<Pick<ConsumerSession, 'confirm' | 'end'>>;
 
-/** Bounds what a node that hangs makes this process keep. */
+/** Limits the pending logins that accumulate in this process if the node hangs. */
 const loginsMax = 256;
 
 /** The service's end of the link to its node. However many clients ask, the node is asked once. */

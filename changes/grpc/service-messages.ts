@@ -13,7 +13,7 @@ import type { InternalAccount } from '../../mysql-bridge/replication/server/mysq
 import type { ReplicaPort } from '../copy/copy-replica.ts';
 import type { NodeEndpoint } from '../node-turns.ts';
 
-// What a node and the process that serves its gRPC port tell each other.
+// The messages between a node and the process that serves its gRPC port.
 
 /** All that the service knows about its node. It is sent again whenever it changes. */
 export interface ServiceSettings {
@@ -26,7 +26,7 @@ export interface ServiceSettings {
   readonly ownBinlogPort: NodeEndpoint;
   readonly otherBinlogPorts: readonly NodeEndpoint[];
   readonly readWritePort: NodeEndpoint;
-  /** By node. */
+  /** The read-only ports by node id. */
   readonly readOnlyPorts: Readonly<Record<string, ReplicaPort>>;
   /** The service may start while DNS is down. */
   readonly knownAddresses: KnownAddresses;
@@ -45,7 +45,7 @@ export type ToService =
   | { readonly kind: 'connection' }
   | ToLink;
 
-/** What the service has asked for. It chooses the `id` of a login or a stream. */
+/** The node's replies to the service, which chooses the `id` of a login or a stream. */
 export type ToLink =
   | { readonly kind: 'verdict'; readonly id: number; readonly verdict: ConsumerVerdict }
   | { readonly kind: 'confirm-stream'; readonly id: number; readonly access: OpenAccess }

@@ -45,7 +45,7 @@ export class StreamAccess implements Disposable {
     const { clock, tables } = this.#options;
     const before = this.#access ?? access;
     this.#access = access;
-    // This process outlasts a node that hangs, and would then hear of no lock.
+    // This process keeps running if its node hangs, and would then miss that the account is locked.
     this.#stopTimer();
     this.#stopTimer = after(clock, unconfirmedMsMax, () => this.end(unconfirmed));
     if (tables !== null && !isDeepStrictEqual(before.scope, access.scope))

@@ -44,10 +44,10 @@ export function confirmationCheck(
   faultShare: number,
 ): Check {
   const violations = faults.flatMap((fault) => {
-    const place = `${fault.name} at ${secondsText(fault.beginMs)}`;
+    const label = `${fault.name} at ${secondsText(fault.beginMs)}`;
     return [
-      ...fault.unconfirmed.map((reason) => `${place}: ${reason}`),
-      ...(fault.endMs === null ? [`${place} was not seen to end`] : []),
+      ...fault.unconfirmed.map((reason) => `${label}: ${reason}`),
+      ...(fault.endMs === null ? [`${label} was not seen to end`] : []),
     ];
   });
   violations.unshift(...missingFaults(faults.length, schedule, faultShare));

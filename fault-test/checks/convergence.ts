@@ -55,7 +55,7 @@ interface Replay {
   readonly tookMs: number;
 }
 
-/** Waits until no server is far behind, for at most `replayMsMax`. */
+/** Waits until no server lags far, for at most `replayMsMax`. */
 export async function replaysEnded(
   input: Pick<ConvergenceInput, 'nodes' | 'ask'>,
 ): Promise<Replay> {

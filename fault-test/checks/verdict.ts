@@ -66,7 +66,9 @@ export function verdictOf(run: CheckedRun): RunVerdict {
   };
 }
 
-/** Lost writes, wrong answers, stale reads, other violations, open questions, then the rest. */
+/**
+ * Sorts by severity: lost writes, wrong answers, stale reads, other violations, undecided, held.
+ */
 export function rankChecks(checks: readonly Check[]): readonly Check[] {
   const rankOf = (check: Check): number => {
     if (!breaksGuarantee(check)) return guarantees.length + Number(check.outcome === 'held');

@@ -8,7 +8,7 @@ import type { WorkloadSession } from './workload-session.ts';
 
 export type PortKind = 'read-write' | 'read-only';
 
-/** What one session of a workload has to work with. */
+/** The resources of one session of a workload. */
 export interface SessionContext {
   readonly session: WorkloadSession;
   /** Creates another session, which is not yet connected. It ends with the client process. */
@@ -49,7 +49,7 @@ export interface SessionKind {
 
 /** How the history of one stream is checked. */
 export interface StreamRule extends CheckOptions {
-  /** What a valid history shows, for the report. */
+  /** The property that a valid history proves, for the report. */
   readonly claim?: string;
 }
 

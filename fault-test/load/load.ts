@@ -5,7 +5,7 @@ import type { ClientWorkload, PortKind, StreamRule } from './client-workload.ts'
 import type { LoadCounts } from './recorder.ts';
 import type { SqlEndpoint } from './workload-session.ts';
 
-// What a run needs to know about its load: where it goes, how it starts, and what it records.
+// The types of a run's load: its target, its options, and what it records.
 
 /** A cluster as the clients see it. This is sent to the client processes as JSON. */
 export interface LoadSite {
@@ -52,7 +52,9 @@ export interface RecordedLoad {
   readonly ednFile: string;
   /** `performance.now()` of the runner at time 0 of the histories. */
   readonly originMs: number;
-  /** When the clients were told to stop; nanoseconds since the origin. Final reads come later. */
+  /**
+   * When the clients were asked to stop, in nanoseconds since the origin. Final reads come later.
+   */
   readonly stoppedNanos: number;
   readonly counts: LoadCounts;
   readonly finalRead: FinalRead;
@@ -75,7 +77,7 @@ export interface RunningLoad extends AsyncDisposable {
   /** Stops the clients. */
   quiesce(): Promise<void>;
   /** Stops the clients, runs the final reads, and merges the histories. */
-  stop(notes?: readonly NemesisNote[]): Promise<RecordedLoad>;
+  stop(faultEvents?: readonly NemesisNote[]): Promise<RecordedLoad>;
 }
 
 type NodePorts = Pick<ScratchNode, 'id' | 'host' | 'readWritePort' | 'readOnlyPort'>;

@@ -46,28 +46,28 @@ const chunkBytes = 1 << 20;
  */
 export async function mergeLogs(
   logFiles: readonly string[],
-  notes: readonly TimedNote[],
+  faultEvents: readonly TimedNote[],
   out: string,
 ): Promise<MergedLogs> {
-  const folder = join(out, 'histories');
-  await mkdir(folder, { recursive: true });
+  const directory = join(out, 'histories');
+  await mkdir(directory, { recursive: true });
   const files = { jsonLinesFile: join(out, 'history.jsonl'), ednFile: join(out, 'history.edn') };
-  await using writers = new HistoryWriters(folder, files);
+  await using writers = new HistoryWriters(directory, files);
   let index = 0;
-  const waiting = notes.toSorted((one, other) => one.timeNanos - other.timeNanos);
-  const noteUntil = async (time: number): Promise<void> => {
-    for (let [note] = waiting; note !== undefined && note.timeNanos <= time; [note] = waiting) {
+  const waiting = faultEvents.toSorted((one, other) => one.timeNanos - other.timeNanos);
+  const writeFaultsUntil = async (time: number): Promise<void> => {
+    for (let [fault] = waiting; fault !== undefined && fault.timeNanos <= time; [fault] = waiting) {
       waiting.shift();
-      await writers.write(noteEvent(note, index), null);
+      await writers.write(writtenFault(fault, index), null);
       index += 1;
     }
   };
   for (const event of inOrder(logFiles)) {
-    await noteUntil(event.time);
+    await writeFaultsUntil(event.time);
     await writers.write(writtenEvent(event, index), event.stream);
     index += 1;
   }
-  await noteUntil(Number.POSITIVE_INFINITY);
+  await writeFaultsUntil(Number.POSITIVE_INFINITY);
   return { ...files, streamFiles: writers.streamFiles, eventCount: index };
 }
 
@@ -141,7 +141,10 @@ function writtenEvent(event: TimedEvent, index: number): WrittenEvent {
   return { process, type, f, value: historyValue(value), timeNanos: time, index, extra };
 }
 
-function noteEvent({ timeNanos, nemesis, phase, detail }: TimedNote, index: number): WrittenEvent {
+function writtenFault(
+  { timeNanos, nemesis, phase, detail }: TimedNote,
+  index: number,
+): WrittenEvent {
   return {
     process: 'nemesis',
     type: 'info',
@@ -163,13 +166,16 @@ function historyValue(value: JsonValue): HistoryValue {
 /** Open files: the whole history in two forms, and one per stream. */
 class HistoryWriters implements AsyncDisposable {
   readonly streamFiles: Map<string, string> = new Map();
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #edn: WriteStream;
   readonly #json: WriteStream;
   readonly #streams = new Map<string, WriteStream>();
 
-  constructor(folder: string, files: { readonly jsonLinesFile: string; readonly ednFile: string }) {
-    this.#folder = folder;
+  constructor(
+    directory: string,
+    files: { readonly jsonLinesFile: string; readonly ednFile: string },
+  ) {
+    this.#directory = directory;
     this.#edn = createWriteStream(files.ednFile);
     this.#json = createWriteStream(files.jsonLinesFile);
   }
@@ -186,7 +192,7 @@ class HistoryWriters implements AsyncDisposable {
   #stream(name: string): WriteStream {
     const known = this.#streams.get(name);
     if (known !== undefined) return known;
-    const file = join(this.#folder, `${name}.jsonl`);
+    const file = join(this.#directory, `${name}.jsonl`);
     const created = createWriteStream(file);
     this.#streams.set(name, created);
     this.streamFiles.set(name, file);

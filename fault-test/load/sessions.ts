@@ -8,7 +8,7 @@ import { sessionOn } from './tables.ts';
 import type { UniqueNumbers } from './unique-numbers.ts';
 import type { WorkloadSession } from './workload-session.ts';
 
-/** What all sessions of a client process share. */
+/** The resources that all sessions of a client process share. */
 export interface ClientResources {
   readonly site: LoadSite;
   readonly log: OperationLog;

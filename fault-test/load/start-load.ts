@@ -66,7 +66,7 @@ class Load implements RunningLoad {
   readonly #originNanos = process.hrtime.bigint();
   readonly originMs: number = performance.now();
   readonly #slots: readonly ClientSlot[];
-  /** When the clients were told to stop. */
+  /** When the clients were asked to stop. */
   #stoppedNanos: number | null = null;
 
   constructor(site: LoadSite, options: LoadOptions) {
@@ -100,7 +100,7 @@ class Load implements RunningLoad {
     await Promise.all(this.#slots.map((slot) => slot.stop()));
   }
 
-  async stop(notes: readonly NemesisNote[] = []): Promise<RecordedLoad> {
+  async stop(faultEvents: readonly NemesisNote[] = []): Promise<RecordedLoad> {
     await this.quiesce();
     const stoppedNanos = this.#stoppedNanos ?? 0;
     const problems = this.#slots.flatMap((slot) => slot.problems);
@@ -108,7 +108,7 @@ class Load implements RunningLoad {
     const logs = [...this.#slots.map((_, client) => client), clientsMax - 1].map((client) =>
       this.#logFile(client),
     );
-    const timed = notes.map(({ atMs, ...note }) => ({
+    const timed = faultEvents.map(({ atMs, ...note }) => ({
       ...note,
       timeNanos: Math.round((atMs - this.originMs) * nanosPerMs),
     }));

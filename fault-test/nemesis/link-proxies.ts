@@ -206,7 +206,7 @@ class Lane {
     return this.#queue.length > 0;
   }
 
-  /** The source has closed. A link without a fault still delivers what it had sent. */
+  /** The source has closed. A link without a fault still delivers the queued data. */
   close(): void {
     if (this.#faultNow() !== null) {
       this.#sink.destroy();

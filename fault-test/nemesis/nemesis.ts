@@ -7,7 +7,7 @@ export interface Observation {
   readonly atMs: number;
   /** The affected nodes, and the evidence. */
   readonly detail: string;
-  /** What happened, in a short sentence for users. */
+  /** A short description of the event for users. */
   readonly headline?: string;
   readonly confirmed: boolean;
 }

@@ -61,9 +61,7 @@ export async function strikeLinks(site: NemesisSite, strike: LinkStrike): Promis
   }
 }
 
-/**
- * If the node still has the same term after the cut, it had not heard of a newer leader before it.
- */
+/** A node that has the same term after the cut did not know of a newer leader before it. */
 async function ledWhenCut(site: NemesisSite, leader: ServingLeader): Promise<boolean> {
   const after = await site.status(leader.id);
   if (after === null) return false;

@@ -13,7 +13,7 @@ export interface FaultyLink {
   readonly to: string;
   /** `sessions`: only the connections on which one node's proxy passes sessions on to another. */
   readonly traffic: 'everything' | 'sessions';
-  /** 1000: nothing arrives. */
+  /** The share of lost packets. 1000 cuts the link. */
   readonly lostPermille: number;
   readonly delayMs: number;
 }
@@ -50,7 +50,7 @@ export interface FaultEvent {
   readonly phase: 'begin' | 'end';
   /** The affected nodes, and the evidence. */
   readonly detail: string;
-  /** What happened, in a short sentence for users. */
+  /** A short description of the event for users. */
   readonly headline?: string;
   /** The kernel, the link proxies or the nodes showed that the fault really began or ended. */
   readonly confirmed: boolean;

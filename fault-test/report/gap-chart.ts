@@ -76,17 +76,17 @@ function marks(
 }
 
 /** Puts each dot into the lowest row in which it touches no other. */
-function rowsFor(places: readonly number[]): readonly number[] {
-  const order = places
+function rowsFor(positions: readonly number[]): readonly number[] {
+  const order = positions
     .map((_, index) => index)
-    .sort((one, other) => (places[one] ?? 0) - (places[other] ?? 0));
+    .sort((one, other) => (positions[one] ?? 0) - (positions[other] ?? 0));
   const lastIn: number[] = [];
-  const rows = new Array<number>(places.length).fill(0);
+  const rows = new Array<number>(positions.length).fill(0);
   for (const index of order) {
-    const place = places[index] ?? 0;
-    const free = lastIn.findIndex((last) => place - last >= dotRadius * 2);
+    const position = positions[index] ?? 0;
+    const free = lastIn.findIndex((last) => position - last >= dotRadius * 2);
     const row = Math.min(rowsMax, free < 0 ? lastIn.length : free);
-    lastIn[row] = place;
+    lastIn[row] = position;
     rows[index] = row;
   }
   return rows;

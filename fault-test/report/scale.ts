@@ -11,7 +11,7 @@ const logSteps = [1, 2, 5];
 /** An axis with more decades has ticks only at powers of ten. */
 const finelyMarkedDecadesMax = 2.5;
 
-/** From 0 to a round number not below `max`. */
+/** An axis from 0 to a round number that is not below `max`. */
 export function linearScale(max: number): Scale {
   const top = max > 0 ? max : 1;
   const rough = top / linearTicksWanted;
@@ -25,8 +25,7 @@ export function linearScale(max: number): Scale {
 }
 
 /**
- * From a round number not above `min` to one not below `max`; both are above 0. Each factor of ten
- * takes the same room.
+ * A logarithmic axis between round numbers that enclose `min` and `max`, which must be positive.
  */
 export function logScale(min: number, max: number): Scale {
   const low = roundDown(min);
@@ -43,7 +42,7 @@ export function logScale(min: number, max: number): Scale {
   };
 }
 
-/** `1.5`, `20k`: as short as an axis needs it. */
+/** Formats a short label for an axis, such as `1.5` or `20k`. */
 export function tickText(value: number): string {
   if (value >= 1_000_000) return `${tidy(value / 1_000_000)}M`;
   if (value >= 10_000) return `${tidy(value / 1000)}k`;

@@ -1,11 +1,11 @@
-/** A piece of SVG text. Only this file makes any, so that nothing gets in unescaped. */
+/** A fragment of SVG markup. Only this file creates one, so all text in it is escaped. */
 export interface SvgNode {
   readonly markup: string;
 }
 
 export type SvgAttributes = Readonly<Record<string, string | number>>;
 
-/** An element with what is in it: elements, or text. */
+/** Creates an element with child elements or text. */
 export function svg(
   name: string,
   attributes: SvgAttributes,

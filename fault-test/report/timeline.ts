@@ -108,9 +108,9 @@ function faultsPart(run: CheckedRun, x: (ms: number) => number): Part {
       heading('Faults', top),
       ...rows.flatMap(({ label, faults }, index) => {
         const y = top + rowTop(index);
-        const place = { x: geometry.left - 10, y: y + 12, 'text-anchor': 'end' };
+        const position = { x: geometry.left - 10, y: y + 12, 'text-anchor': 'end' };
         return [
-          svg('text', place, label),
+          svg('text', position, label),
           ...faults.flatMap((fault) => faultBar(fault, { x, stoppedMs: run.stoppedMs, y })),
         ];
       }),
@@ -134,9 +134,9 @@ function rowsWithoutOverlap(
 
 function faultBar(
   fault: SeenFault,
-  place: { readonly x: (ms: number) => number; readonly stoppedMs: number; readonly y: number },
+  position: { readonly x: (ms: number) => number; readonly stoppedMs: number; readonly y: number },
 ): readonly SvgNode[] {
-  const { x, stoppedMs, y } = place;
+  const { x, stoppedMs, y } = position;
   const from = x(fault.beginMs);
   const width = Math.max(3, x(fault.endMs ?? stoppedMs) - from);
   const kind = fault.isMajorityWhole ? 'fault' : 'grave';
@@ -155,20 +155,20 @@ function faultBar(
   const variant = fault.name.slice(fault.kind.length).trim();
   // A headline is too long for a bar, and is in its tooltip.
   if (fault.headline !== undefined || variant.length * 5.8 > width - 8) return [bar];
-  const textPlace = { x: from + 5, y: y + 11.5, 'pointer-events': 'none' };
-  return [bar, svg('text', { class: 'in-bar', ...textPlace }, variant)];
+  const textPosition = { x: from + 5, y: y + 11.5, 'pointer-events': 'none' };
+  return [bar, svg('text', { class: 'in-bar', ...textPosition }, variant)];
 }
 
 function pausesPart(pauses: readonly WritePause[], x: (ms: number) => number): Part {
   const shown = pauses.filter(({ ms }) => ms >= notablePauseMs);
   const bar = ({ atMs, ms }: WritePause, y: number): SvgNode => {
-    const place = {
+    const position = {
       x: x(atMs),
       y,
       width: Math.max(1, x(atMs + ms) - x(atMs)),
       height: faultHeight,
     };
-    return svg('rect', { class: 'bar pause', ...place }, [
+    return svg('rect', { class: 'bar pause', ...position }, [
       svg('title', {}, `${durationText(ms)} at ${clockText(atMs)}`),
     ]);
   };
@@ -196,16 +196,18 @@ function leaderBar(
 ): readonly SvgNode[] {
   const width = Math.max(1, x(toMs) - x(fromMs));
   const times = `${clockText(fromMs)} to ${clockText(toMs)}`;
-  const place = { x: x(fromMs), y: top, width, height: leaderHeight };
+  const position = { x: x(fromMs), y: top, width, height: leaderHeight };
   if (leader === null) {
-    return [svg('rect', { class: 'nobody', ...place }, [svg('title', {}, `no primary, ${times}`)])];
+    return [
+      svg('rect', { class: 'nobody', ...position }, [svg('title', {}, `no primary, ${times}`)]),
+    ];
   }
   const title = svg('title', {}, `${leader}, term ${term}, ${times}`);
-  const bar = svg('rect', { class: `node${node}`, ...place }, [title]);
+  const bar = svg('rect', { class: `node${node}`, ...position }, [title]);
   if (width <= 24) return [bar];
   const text = width > 62 ? `${leader} · ${term}` : leader;
-  const textPlace = { x: place.x + 5, y: top + 16, 'pointer-events': 'none' };
-  return [bar, svg('text', { class: 'in-bar', ...textPlace }, text)];
+  const textPosition = { x: position.x + 5, y: top + 16, 'pointer-events': 'none' };
+  return [bar, svg('text', { class: 'in-bar', ...textPosition }, text)];
 }
 
 function throughputPart({ buckets, widthMs }: Buckets, x: (ms: number) => number): Part {

@@ -14,7 +14,7 @@ export async function writeReport(
   run: CheckedRun,
   options: {
     readonly out: string;
-    /** What was run, in a line. */
+    /** A one-line description of the run. */
     readonly title: string;
     /** The options that repeat the run. */
     readonly about: object;

@@ -73,14 +73,14 @@ function read(context: SessionContext): Promise<Recorded> {
 
 async function transfer(
   context: SessionContext,
-  order: { readonly from: number; readonly to: number; readonly amount: number },
+  request: { readonly from: number; readonly to: number; readonly amount: number },
 ): Promise<void> {
   const { session } = context;
-  const { from, to, amount } = order;
+  const { from, to, amount } = request;
   await context.record({
     stream: 'bank',
     f: 'transfer',
-    input: order,
+    input: request,
     attempt: async () => {
       await session.transaction(async () => {
         const [row] = await session.rows(`SELECT balance FROM ${table} WHERE id = ? FOR UPDATE`, [
@@ -96,7 +96,7 @@ async function transfer(
           to,
         ]);
       });
-      return order;
+      return request;
     },
   });
 }

@@ -8,15 +8,15 @@ import type { WorkloadRow } from '../load/workload-session.ts';
 /** Adds a new, unique element. */
 export function addElement(
   context: SessionContext,
-  order: { readonly stream: string; readonly insert: (element: number) => Promise<void> },
+  request: { readonly stream: string; readonly insert: (element: number) => Promise<void> },
 ): Promise<Recorded> {
   const element = context.uniqueNumber();
   return context.record({
-    stream: order.stream,
+    stream: request.stream,
     f: 'add',
     input: element,
     attempt: async () => {
-      await order.insert(element);
+      await request.insert(element);
       return element;
     },
   });
@@ -25,13 +25,13 @@ export function addElement(
 /** Reads the whole set. `elementOf` maps a row to its element, which by default is its id. */
 export function readElements(
   context: SessionContext,
-  order: {
+  request: {
     readonly stream: string;
     readonly sql: string;
     readonly elementOf?: (row: WorkloadRow) => JsonValue;
   },
 ): Promise<Recorded> {
-  const { stream, sql, elementOf = idOf } = order;
+  const { stream, sql, elementOf = idOf } = request;
   return context.record({
     stream,
     f: 'read',

@@ -8,9 +8,9 @@ import {
 import type { JsonValue } from '../load/operation-log.ts';
 import type { Recorded } from '../load/recorder.ts';
 
-// Reads of the read-only port are states of one order of commits, and never go back on a connection
-// (HAZARDS C7). A lane is a counter row and what was appended under it: the counter's lock is held
-// until the commit, so positions are commit order.
+// Checks that every read on the read-only port sees a prefix of one commit order, and that no
+// connection goes back in time (HAZARDS C7). A lane is a counter row with the rows appended under
+// it. The counter stays locked until the commit, so the positions in a lane are in commit order.
 
 const counters = 'lanes';
 const appends = 'lane_appends';
