@@ -6,7 +6,7 @@ import type { CheckLimits, Verdict } from './verdict.ts';
 export const checkLimits: CheckLimits = { memoryBytesMax: 512 * 2 ** 20, stepsMax: 4e8 };
 
 export interface CheckOptions extends ModelOptions {
-  /** Guessed from the operations where it is null. */
+  /** If null, the model is guessed from the operations. */
   readonly model?: string | null;
   readonly limits?: CheckLimits;
 }
@@ -17,10 +17,7 @@ export interface CheckedHistory {
   readonly verdict: Verdict;
 }
 
-/**
- * Judges a history by a model, named or guessed. A history without operations of clients says
- * nothing.
- */
+/** Checks a history against a model. One without client operations is `undecided`. */
 export async function checkHistory(
   history: History,
   options: CheckOptions = {},

@@ -1,36 +1,33 @@
 import { OperationalError } from '../base/errors.ts';
 import type { Operation } from './history.ts';
 
-/**
- * Where in a file something is; the column is null where only a whole line can be named. Both count
- * from 1.
- */
+/** A position in a file, counted from 1. The column is null if only the line is known. */
 export interface FilePlace {
   readonly line: number;
   readonly column: number | null;
 }
 
-/** The file is not a history: not EDN or JSON, or events that no clients can have had. */
+/** The file is not valid EDN or JSON, or its events are not a possible sequence of calls. */
 export class HistoryMalformedError extends OperationalError {
   override readonly name = 'HistoryMalformedError';
   readonly line: number;
   readonly column: number | null;
 
-  constructor(place: FilePlace, reason: string) {
-    super('HISTORY_MALFORMED', `${placeText(place)}: ${reason}`);
-    this.line = place.line;
-    this.column = place.column;
+  constructor(position: FilePlace, reason: string) {
+    super('HISTORY_MALFORMED', `${positionText(position)}: ${reason}`);
+    this.line = position.line;
+    this.column = position.column;
   }
 }
 
-/** The history is larger than this program agrees to hold. Nothing is wrong with it otherwise. */
+/** The history exceeds a size limit. */
 export class HistoryTooLargeError extends OperationalError {
   override readonly name = 'HistoryTooLargeError';
   readonly line: number;
 
-  constructor(place: FilePlace, reason: string) {
-    super('HISTORY_TOO_LARGE', `${placeText(place)}: ${reason}`);
-    this.line = place.line;
+  constructor(position: FilePlace, reason: string) {
+    super('HISTORY_TOO_LARGE', `${positionText(position)}: ${reason}`);
+    this.line = position.line;
   }
 }
 
@@ -58,7 +55,7 @@ export class HistoryOperationError extends OperationalError {
   }
 }
 
-/** No model of that name, none that fits the operations, or an option it does not have. */
+/** The model is unknown, cannot be guessed, or does not take a given option. */
 export class HistoryModelError extends OperationalError {
   override readonly name = 'HistoryModelError';
 
@@ -67,8 +64,8 @@ export class HistoryModelError extends OperationalError {
   }
 }
 
-function placeText(place: FilePlace): string {
-  return place.column === null
-    ? `line ${place.line}`
-    : `line ${place.line}, column ${place.column}`;
+function positionText(position: FilePlace): string {
+  return position.column === null
+    ? `line ${position.line}`
+    : `line ${position.line}, column ${position.column}`;
 }

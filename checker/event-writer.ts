@@ -14,7 +14,7 @@ export interface WrittenEvent {
 }
 
 /**
- * One line of Jepsen's EDN, without its end: `{:process 0, :type :invoke, :f :read, :value nil,
+ * One line of Jepsen's EDN, without a line feed: `{:process 0, :type :invoke, :f :read, :value nil,
  * :time 1, :index 0}`.
  */
 export function ednLine(event: WrittenEvent): string {
@@ -32,14 +32,14 @@ export function ednLine(event: WrittenEvent): string {
   return `{${fields.join(', ')}}`;
 }
 
-/** One JSON object in one line, without its end. Integers beyond 2^53 keep all their digits. */
+/** One line of JSON, without a line feed. Integers beyond 2^53 keep all their digits. */
 export function jsonLine(event: WrittenEvent): string {
   const { process, type, f, value, timeNanos, index, extra = {} } = event;
   const head = JSON.stringify({ index, process, type, f, time: timeNanos, ...extra });
   return `${head.slice(0, -1)},"value":${json(value)}}`;
 }
 
-/** Elle knows the steps of a transaction by keywords: `[[:append 1 2] [:r 1 nil]]`. */
+/** Elle expects keywords for the steps of a transaction: `[[:append 1 2] [:r 1 nil]]`. */
 function ednTransaction(value: HistoryValue): string {
   if (!isArray(value)) return edn(value);
   const steps = value.map((step) => {

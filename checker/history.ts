@@ -12,7 +12,7 @@ export type HistoryValue =
   | readonly HistoryValue[]
   | ReadonlyMap<HistoryValue, HistoryValue>;
 
-/** Who acts: a number for a client, a name (`nemesis`) for anything else. */
+/** A client has a number. Any other process, such as `nemesis`, has a name. */
 export type ProcessName = number | string;
 
 /** How an operation ended. `info`: nobody knows whether it happened. */
@@ -24,25 +24,19 @@ export type Outcome = 'ok' | 'fail' | 'info';
  * `endAt` says. Jepsen retires its process; a checker must not rely on that.
  */
 export interface Operation {
-  /** Place in the list of operations, by call. */
+  /** The position in the list of operations, which is ordered by call. */
   readonly index: number;
   readonly process: ProcessName;
-  /** What was done: `read`, `write`, `cas`, `txn`, `add`, `transfer`, … */
+  /** The function: `read`, `write`, `cas`, `txn`, `add`, `transfer`, … */
   readonly f: string;
-  /** As asked. */
   readonly input: HistoryValue;
-  /** As answered; null unless `outcome` is `ok`. */
+  /** Null unless `outcome` is `ok`. */
   readonly output: HistoryValue;
   readonly outcome: Outcome;
-  /**
-   * Places of call and end in the file's order of events; `endAt` is Infinity when nobody saw an
-   * end.
-   */
+  /** The positions of the call and the end among all events. Without an end, it is Infinity. */
   readonly callAt: number;
   readonly endAt: number;
-  /**
-   * Nanoseconds since the start of the run, where the file tells; for people, never for a verdict.
-   */
+  /** Nanoseconds since the start of the run, if the file has them. Only reports use them. */
   readonly callNanos: number | null;
   readonly endNanos: number | null;
   /** Lines of the file, from 1, for messages. */
@@ -50,9 +44,7 @@ export interface Operation {
   readonly endLine: number | null;
 }
 
-/**
- * Operations of clients, by call. Those of a nemesis are kept apart: they are shown, never judged.
- */
+/** The operations in the order of their calls. Those of the nemesis are shown, but not checked. */
 export interface History {
   readonly operations: readonly Operation[];
   readonly nemesis: readonly Operation[];

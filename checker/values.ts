@@ -1,6 +1,6 @@
 import type { HistoryValue } from './history.ts';
 
-/** Something that equal values share and different ones do not, fit to be a key of a `Map`. */
+/** A `Map` key that is equal exactly for equal values. */
 export type ValueKey = null | boolean | number | bigint | string;
 
 /**
@@ -62,7 +62,7 @@ function write(value: HistoryValue, budget: number): string {
   return String(value);
 }
 
-/** Stops where the budget ends: a read of a million elements is not written out to be cut. */
+/** Stops when the budget is used up, so that a read of a million elements stays cheap. */
 function writeAll<Item>(
   items: readonly Item[],
   budget: number,

@@ -1,12 +1,12 @@
 import type { Operation } from './history.ts';
 
-/** One thing that cannot have happened, with the smallest part of the history that shows it. */
+/** A violation of the model, with the smallest part of the history that shows it. */
 export interface Anomaly {
   /** As the literature names it: `G-single`, `lost-update`, `nonlinearizable`, `wrong-total`, … */
   readonly name: string;
   /** For a person: what was seen, and why no correct system shows it. */
   readonly explanation: string;
-  /** The operations it takes to show it, in an order that tells the story. */
+  /** The operations that show the anomaly, in the order of the explanation. */
   readonly operations: readonly Operation[];
   /**
    * For a cycle: why each operation comes before the next, `operations.length` of them. Empty
@@ -15,7 +15,6 @@ export interface Anomaly {
   readonly steps: readonly string[];
 }
 
-/** What a checker says of a history. */
 export type Verdict =
   | { readonly kind: 'valid'; readonly counts: ReadonlyMap<string, number> }
   | {
@@ -26,15 +25,10 @@ export type Verdict =
   /** It would take more memory or steps than allowed: neither yes nor no. */
   | { readonly kind: 'undecided'; readonly reason: string };
 
-/**
- * A model judges a whole history. Pure: neither clock nor luck; bounded by the limits it is given.
- */
+/** A consistency model that checks a whole history. It is deterministic, and obeys the limits. */
 export interface Model {
   readonly name: string;
-  /**
-   * What a fault in the values is, as an error naming the line: an operation this model does not
-   * know.
-   */
+  /** Throws `HistoryOperationError` for an operation or a value that the model does not know. */
   check(operations: readonly Operation[], limits: CheckLimits): Verdict;
 }
 

@@ -85,7 +85,7 @@ export class AccessWatch {
     };
   }
 
-  /** Throws if none is known. */
+  /** Throws if no leader is known. */
   leader(): MemberConfig {
     const leader = this.#options.members.find(({ id }) => id === this.#leaderId);
     if (leader === undefined) throw new Error('this node knows no leader');
@@ -107,7 +107,7 @@ export class AccessWatch {
   async #review(mark: MarkFile): Promise<void> {
     await this.consumers.review(async (identities) => {
       const { administrator, accounts } = await this.#ask(identities);
-      if (administrator !== null) this.#noteAdministrator(administrator);
+      if (administrator !== null) this.#updateAdministrator(administrator);
       return accounts;
     });
     if (this.#isMarked === this.#isLocked) return;
@@ -115,7 +115,7 @@ export class AccessWatch {
     this.#isMarked = this.#isLocked;
   }
 
-  #noteAdministrator({ user, isLocked }: NonNullable<AccessReport['administrator']>): void {
+  #updateAdministrator({ user, isLocked }: NonNullable<AccessReport['administrator']>): void {
     const { files, logger } = this.#options;
     if (user !== files.current.administrator?.user || isLocked === this.#isLocked) return;
     this.#isLocked = isLocked;

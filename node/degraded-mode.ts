@@ -73,7 +73,7 @@ function forwardingView({ nodes }: ClusterStatus, members: readonly MemberConfig
   return {
     readWrite: remote(primary, 'forwardReadWritePort'),
     readOnly: remote(replica, 'forwardReadOnlyPort'),
-    // A version without TLS between nodes does not report this field.
+    // Version 0.1.0a has no TLS between nodes, and does not report this field.
     plainNodes: statuses
       .filter(({ isTlsRequired }) => isTlsRequired === undefined)
       .map(({ node }) => nodeId(node)),

@@ -22,7 +22,7 @@ const resumeMsMax = scaledDeadline(3000);
 const busyMsMax = scaledDeadline(1000);
 const blockerPollMs = 200;
 
-/** See `DrainedParts.handOver`. */
+/** Switches over to another node before a drain or a stop. See `DrainedParts.handOver`. */
 export async function handOver(
   cause: HandOverCause,
   parts: NodeParts,

@@ -30,7 +30,7 @@ export interface MemberBookOptions {
 /** The addresses of all members: those in `node.yaml`, and those that were added since. */
 export class MemberBook {
   readonly #options: MemberBookOptions;
-  readonly #places: MemberConfig[];
+  readonly #members: MemberConfig[];
   readonly #witnesses: string[];
   /** The members that `node.yaml` has gained since the node started. */
   readonly #declaredLater: MemberConfig[] = [];
@@ -40,9 +40,9 @@ export class MemberBook {
 
   constructor(options: MemberBookOptions) {
     this.#options = options;
-    this.#places = [...options.config.members];
+    this.#members = [...options.config.members];
     this.#witnesses = [...options.config.witnesses];
-    this.config = { ...options.config, members: this.#places, witnesses: this.#witnesses };
+    this.config = { ...options.config, members: this.#members, witnesses: this.#witnesses };
   }
 
   /** Undefined until `reloadDeclaration` is called. */
@@ -55,13 +55,15 @@ export class MemberBook {
     const { config, configFile, world, logger } = this.#options;
     const before = this.#declared;
     try {
-      const { clusterId, members: places } = world.readDeclaration(configFile ?? '');
+      const { clusterId, members: entries } = world.readDeclaration(configFile ?? '');
       if (clusterId !== config.clusterId) throw new Error(`${configFile} has another clusterId`);
-      const members = places.map(({ id }) => id);
+      const members = entries.map(({ id }) => id);
       // Raft keeps the addresses with which the node has started, so only the others can change.
-      for (const place of places.filter(({ id }) => config.members.every((one) => one.id !== id))) {
-        put(this.#declaredLater, place);
-        put(this.#places, place);
+      for (const entry of entries.filter(({ id }) =>
+        config.members.every((one) => one.id !== id),
+      )) {
+        put(this.#declaredLater, entry);
+        put(this.#members, entry);
       }
       this.#declared = { members };
       if (members.join() !== before?.members.join()) logger.info('members-declared', { members });
@@ -75,40 +77,40 @@ export class MemberBook {
   /** Follows membership changes. Call it before any other part subscribes to Raft. */
   follow(raft: NodeRaft, transport: NodeTransport): void {
     let seen: RaftStatus | null = null;
-    const look = (status: RaftStatus): void => {
+    const update = (status: RaftStatus): void => {
       const { membership, leaderId } = status;
       if (membership === seen?.membership && leaderId === seen.leaderId) return;
       for (const member of allMembers(membership)) {
-        this.#note(member.id, member.address);
+        this.#recordAddress(member.id, member.address);
         if (isWithoutState(member) && !this.#witnesses.includes(member.id))
           this.#witnesses.push(member.id);
       }
       // After a long absence or with an empty directory, a node's log may not name its leader.
-      if (leaderId !== null) this.#note(leaderId, transport.addressOf?.(leaderId) ?? null);
-      if (membership !== seen?.membership) this.#keep(status);
+      if (leaderId !== null) this.#recordAddress(leaderId, transport.addressOf?.(leaderId) ?? null);
+      if (membership !== seen?.membership) this.#store(status);
       seen = status;
     };
-    raft.onChange(look);
-    look(raft.status);
+    raft.onChange(update);
+    update(raft.status);
   }
 
-  #note(id: string, address: MemberAddress | null): void {
+  #recordAddress(id: string, address: MemberAddress | null): void {
     // An address in `node.yaml` takes precedence over the one in the log.
     const listed = [...this.#options.config.members, ...this.#declaredLater].find(
       (member) => member.id === id,
     );
-    const place = listed ?? (address && usualMember(id, address));
-    if (place !== null) put(this.#places, place);
+    const entry = listed ?? (address && usualMember(id, address));
+    if (entry !== null) put(this.#members, entry);
   }
 
-  #keep({ membership, lastIndex }: RaftStatus): void {
+  #store({ membership, lastIndex }: RaftStatus): void {
     // Before the bootstrap, the declared list may still change freely.
     if (this.#declared !== undefined && lastIndex === 0) return;
     const { config, logger, world } = this.#options;
     const isCurrent = ({ id }: MemberConfig): boolean => memberOf(membership, nodeId(id)) !== null;
     try {
       world.keepMembers?.(config, {
-        members: this.#places.filter(isCurrent),
+        members: this.#members.filter(isCurrent),
         witnesses: this.#witnesses,
       });
     } catch (thrown) {
@@ -117,7 +119,7 @@ export class MemberBook {
   }
 }
 
-function put(places: MemberConfig[], place: MemberConfig): void {
-  const at = places.findIndex(({ id }) => id === place.id);
-  places[at === -1 ? places.length : at] = place;
+function put(entries: MemberConfig[], entry: MemberConfig): void {
+  const at = entries.findIndex(({ id }) => id === entry.id);
+  entries[at === -1 ? entries.length : at] = entry;
 }

@@ -8,7 +8,7 @@ import type { MySqlInstallation } from '../mysql-bridge/replication/server/mysql
 import type { NodeConfig } from './config/config-schema.ts';
 import type { World } from './world.ts';
 
-/** What a node or a witness is started with. */
+/** The options for starting a node or a witness. */
 export interface NodeOptions extends RetireOptions {
   readonly config: NodeConfig;
   /** The path of `node.yaml`, shown in the status; null if there is no file. */

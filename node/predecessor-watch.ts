@@ -14,12 +14,12 @@ import { peerAccess } from './identity/admin-access.ts';
 import { isRenewalDue } from './identity/certificate-life.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
 
-/** Shorter than a node needs from the opening of its admin port until its MySQL serves. */
+/** Shorter than the time between a node opening its admin port and its MySQL serving clients. */
 const pauseMs = 500;
-/** Where another program has the port, such as a node of the new cluster. */
-const strangerPauseMs = 5000;
+/** The pause if another program has the port, such as a node of the new cluster. */
+const otherProgramPauseMs = 5000;
 const dialTimeoutMs = scaledDeadline(1000);
-const orderTimeoutMs = scaledDeadline(5000);
+const requestTimeoutMs = scaledDeadline(5000);
 /** An old cluster that had a leader this recently may only be restarting a node or electing. */
 const servingMemoryMs = 60_000;
 
@@ -38,8 +38,9 @@ export interface PredecessorWatchOptions {
 }
 
 /**
- * Retires each node of the old cluster as soon as it answers, so that its majority cannot serve
- * beside the new one. A retired node is still looked for: its disk may be put back from a copy.
+ * After disaster recovery, permanently shuts down ("retires") each node of the old cluster as soon
+ * as it responds, so that its majority cannot serve beside the new one. A retired node is still
+ * polled, because its disk may be restored from a copy.
  *
  * An old cluster that has a leader may be a live one whose directories were only copied. It is left
  * alone, unless the operator has confirmed that it is to be retired.
@@ -47,7 +48,7 @@ export interface PredecessorWatchOptions {
 export class PredecessorWatch implements Disposable {
   readonly #options: PredecessorWatchOptions;
   readonly #closing = new AbortController();
-  #shown: { readonly madeMs: number; readonly access: Promise<PeerAccess> } | null = null;
+  #credentials: { readonly madeMs: number; readonly access: Promise<PeerAccess> } | null = null;
   /** When an old node last reported a leader. */
   #servingMs = Number.NEGATIVE_INFINITY;
 
@@ -58,7 +59,7 @@ export class PredecessorWatch implements Disposable {
       cluster: predecessor.clusterId,
       nodes: predecessor.members.map(({ id }) => id),
     });
-    // Ahead of the first order, since it is slow to make.
+    // Deriving the credentials is slow, so begin before the first request.
     this.#access().catch(() => undefined);
     for (const member of predecessor.members) void this.#watch(member);
   }
@@ -70,29 +71,32 @@ export class PredecessorWatch implements Disposable {
   async #watch(member: AdminPeer): Promise<void> {
     const { clock, logger } = this.#options;
     const { signal } = this.#closing;
-    let told: string | null = null;
+    let lastReason: string | null = null;
     while (!signal.aborted) {
-      let isStranger = false;
+      let isOtherProgram = false;
       if (await isListening(member)) {
-        const reason = await this.#order(member);
+        const reason = await this.#retire(member);
         if (signal.aborted) return;
         if (reason === null) logger.warn('old-node-retired', { peer: member.id });
-        else if (reason !== told) logger.warn('old-node-not-retired', { peer: member.id, reason });
+        else if (reason !== lastReason)
+          logger.warn('old-node-not-retired', { peer: member.id, reason });
         // One failure may be that of a node that was just starting or ending.
-        isStranger = reason !== null && reason === told;
-        told = reason;
-      } else told = null;
-      await clock.delay(isStranger ? strangerPauseMs : pauseMs, { signal }).catch(() => undefined);
+        isOtherProgram = reason !== null && reason === lastReason;
+        lastReason = reason;
+      } else lastReason = null;
+      await clock
+        .delay(isOtherProgram ? otherProgramPauseMs : pauseMs, { signal })
+        .catch(() => undefined);
     }
   }
 
-  /** Null when the node is retired; else why not. */
-  async #order(member: AdminPeer): Promise<string | null> {
+  /** Asks the node to retire. Returns null on success, and otherwise the reason. */
+  async #retire(member: AdminPeer): Promise<string | null> {
     const { predecessor, into } = this.#options;
     const body: RetireOrder = { recovered: predecessor.clusterId, into };
     try {
       const access = await this.#access();
-      const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(orderTimeoutMs)]);
+      const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(requestTimeoutMs)]);
       const objection = predecessor.retiresServing ? null : await this.#objection(member, signal);
       if (objection !== null) return objection;
       const { isOk, status } = await requestPeer(member, { path: '/retire', body, signal }, access);
@@ -116,9 +120,9 @@ export class PredecessorWatch implements Disposable {
 
   #access(): Promise<PeerAccess> {
     const nowMs = this.#options.clock.wallMs();
-    if (this.#shown === null || isRenewalDue(this.#shown.madeMs, nowMs))
-      this.#shown = { madeMs: nowMs, access: this.#makeAccess(nowMs) };
-    return this.#shown.access;
+    if (this.#credentials === null || isRenewalDue(this.#credentials.madeMs, nowMs))
+      this.#credentials = { madeMs: nowMs, access: this.#makeAccess(nowMs) };
+    return this.#credentials.access;
   }
 
   async #makeAccess(nowMs: number): Promise<PeerAccess> {
@@ -126,14 +130,14 @@ export class PredecessorWatch implements Disposable {
     const credentials = await makeNodeCredentials({ ...predecessor, nowMs });
     const shown = { secret: predecessor.secret, identity: null, credentials };
     const { password, tls } = peerAccess({ members: [], dataDirectory }, shown);
-    // Whoever has the address of a lost machine today is sent no password.
+    // Require TLS, so that the new owner of a lost machine's address gets no password.
     return { password, tls: tls && { ...tls, arePlainLinksAllowed: () => false } };
   }
 }
 
 /**
- * The name is looked up outside the time limit. A lookup cannot be cancelled: those of a name
- * server that was lost too would pile up, in front of the lookups of living nodes.
+ * The DNS lookup has no timeout, because it cannot be cancelled. If the name server was lost too,
+ * abandoned lookups would pile up and delay those for live nodes.
  */
 async function isListening({ host, adminPort: port }: AdminPeer): Promise<boolean> {
   const found = await lookup(host, { all: true }).catch(() => []);

@@ -45,7 +45,7 @@ export interface ShellOptions extends RetireOptions, Pick<ClusterOptions, 'onRes
   readonly logger: Logger;
 }
 
-/** What the proxy needs from the MySQL behind it. */
+/** The proxy's access to the local MySQL. */
 export type ProxyBackend = Pick<
   ProxyOptions,
   | 'admission'
@@ -76,8 +76,9 @@ export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'>;
 const declarationPollMs = 2000;
 
 /**
- * What every kind of node has: settings, certificates, passwords, the client ports and the admin
- * port. A node in degraded mode is only this; a witness adds Raft; a full node also adds MySQL.
+ * The parts that every kind of node has: settings, certificates, passwords, the client ports and
+ * the admin port. A node in degraded mode is only this; a witness adds Raft; a full node also
+ * MySQL.
  */
 export class NodeShell {
   /** The settings, with a list of members that grows as `book` learns of new ones. */

@@ -11,11 +11,11 @@ import { SqlConnection } from '../mysql-bridge/replication/server/sql-connection
 import type { OpenSqlSession } from '../mysql-bridge/replication/server/sql-session.ts';
 import { timeZoneRows } from '../mysql-bridge/replication/server/time-zone-rows.ts';
 
-const zoneFolder = '/usr/share/zoneinfo';
+const zoneDirectory = '/usr/share/zoneinfo';
 const printMs = 60_000;
-/** The program prints 5 MB today. */
+/** `mysql_tzinfo_to_sql` prints about 5 MB. */
 const printedBytesMax = 64 * 1024 * 1024;
-/** The last one waits for a quorum. */
+/** The timeout of each statement. The COMMIT waits for a quorum. */
 const statementMs = 30_000;
 
 export interface TimeZonesOptions {
@@ -26,7 +26,7 @@ export interface TimeZonesOptions {
   readonly openSession?: OpenSqlSession;
 }
 
-/** Gives a primary the names of time zones, if it has none. Never rejects. */
+/** Loads the time zone tables on a primary if they are empty. Never rejects. */
 export async function ensureTimeZones(
   options: TimeZonesOptions & { readonly logger: Logger },
 ): Promise<void> {
@@ -39,8 +39,9 @@ export async function ensureTimeZones(
 }
 
 /**
- * All nodes get the names of one machine, as one transaction: where each took its own, a replica
- * could lack a name that the primary knows. Answers how many came; 0 when there are some.
+ * Loads this machine's time zones in one replicated transaction. If each node loaded its own, a
+ * replica could lack a name that the primary has. Returns the number of zones loaded, which is 0 if
+ * the tables were not empty.
  */
 export async function bringTimeZones(options: TimeZonesOptions): Promise<number> {
   const { account, clock, installation, openSession, port } = options;
@@ -59,10 +60,10 @@ export async function bringTimeZones(options: TimeZonesOptions): Promise<number>
   }
 }
 
-/** By the program beside mysqld. */
+/** Runs the `mysql_tzinfo_to_sql` that belongs to this mysqld. */
 async function printedZones({ mysqldCommand }: MySqlInstallation): Promise<string> {
   const program = join(dirname(mysqldCommand.at(-1) ?? ''), '..', 'bin', 'mysql_tzinfo_to_sql');
-  const command = [...mysqldCommand.slice(0, -1), program, zoneFolder];
+  const command = [...mysqldCommand.slice(0, -1), program, zoneDirectory];
   const printed = await runProgram(command, {
     timeoutMs: printMs,
     outputBytesMax: printedBytesMax,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** From package.json, which lies one folder up in a checkout and two in a published package. */
+/** Read from package.json, which is one directory up in a checkout and two in the package. */
 export const packageVersion: string = readVersion(['../package.json', '../../package.json']);
 
 function readVersion(candidates: readonly string[]): string {
@@ -11,7 +11,7 @@ function readVersion(candidates: readonly string[]): string {
       );
       if (name === 'binraft' && typeof version === 'string') return version;
     } catch {
-      // The next candidate is looked at; none found is told below.
+      // Try the next path.
     }
   }
   return '0.0.0';

@@ -5,7 +5,7 @@ import type { NodeProxy } from '../proxy/index.ts';
 import { logIndex } from '../raft/core/types.ts';
 import type { NodeShell, ProxyBackend } from './shell.ts';
 
-// What a witness and a node in degraded mode use in place of MySQL.
+// The substitutes for MySQL on a witness, and on a node in degraded mode.
 
 export const noServerStatus = {
   standstill: null,

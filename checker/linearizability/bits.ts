@@ -15,7 +15,7 @@ export function hasBit(words: Bits, bit: number): boolean {
   return (at(words, bit >>> 5) & (1 << (bit & 31))) !== 0;
 }
 
-/** Adds to `words` what `added` holds; of that only what is in `within`, where it is given. */
+/** Adds the bits of `added` to `words`, masked by `within` if that is given. */
 export function addBits(words: Bits, added: Bits, within: Bits | null = null): void {
   for (let word = 0; word < words.length; word += 1) {
     const mask = within === null ? -1 : at(within, word);

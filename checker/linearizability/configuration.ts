@@ -3,36 +3,25 @@ import type { OpenOperations } from './open-operations.ts';
 import { at } from './transition-table.ts';
 
 /**
- * What one way of ordering the operations so far leaves to be decided; sets are sets of open
- * operations. See `sweep.ts` for what a turn is, and for what can still be put before it.
+ * The result of one ordering of the operations so far. Its bit sets hold open operations.
+ * `sweep.ts` defines the terms turn, excused, offered and tail.
  */
 export interface Configuration {
-  /** A state, or `anyState` while nobody has asked. */
+  /** The register's state, or `anyState` while no operation has constrained it. */
   state: number;
-  /**
-   * The state was made by a write that might as well have been overwritten, and nobody has seen it.
-   */
+  /** The state comes from an excused write, and no operation has observed it yet. */
   isUnseen: boolean;
-  /**
-   * Where chains of operations may go on that are over for good otherwise, because a turn came
-   * after them.
-   */
+  /** The points at which chains of operations before earlier turns can still be extended. */
   tails: readonly TurnStart[];
-  /**
-   * Those that took effect where that matters: reads saw their value, writes and exchanges made
-   * theirs.
-   */
+  /** The open operations that have taken effect. */
   readonly done: Bits;
-  /**
-   * Writes that need not be placed: they can have been overwritten at once, or have written what
-   * was there.
-   */
+  /** Writes that need not be placed: they were overwritten at once, or changed nothing. */
   readonly excused: Bits;
-  /** Those that were open at the turn, and can be put before it even now. */
+  /** The operations that were open at the latest turn, and can still be placed before it. */
   readonly offered: Bits;
 }
 
-/** A state just before a turn, and what was open at that turn. */
+/** A state just before a turn, with the operations that were open at that turn. */
 export interface TurnStart {
   readonly value: number;
   readonly offered: Bits;
@@ -49,17 +38,16 @@ export function copyOf(configuration: Configuration): Configuration {
 }
 
 /**
- * Whether any way on from `worse` is a way on from `better` too, so that only `better` needs to be
- * followed; `sweep.ts` says why. Of equal states, the better one
+ * Whether every continuation of `worse` is also one of `better`, so that `worse` can be dropped.
+ * `sweep.ts` has the proof. The states must be equal, and `better` must:
  *
- * - is no bet that somebody will see the state, unless the other one is;
- * - did all reads that the other one did, which are then owed no more;
- * - did the same exchanges of those that must happen: each changes the state when it does, so
- *   neither is better;
- * - used no write and no optional exchange that the other one still has;
- * - excuses the writes that the other one excuses or used, unless it used them;
- * - offers what the other one offers, unless one of them did it;
- * - has a tail for each tail of the other one, of the same value and offered to as many.
+ * - not depend on its state being observed, unless `worse` does;
+ * - have done all reads that `worse` has done;
+ * - have done exactly the same mandatory exchanges, because each one changes the state;
+ * - have used no write and no optional exchange that `worse` still has;
+ * - excuse or have used each write that `worse` excuses or has used;
+ * - offer each operation that `worse` offers, unless either has done it;
+ * - match each tail of `worse` with one of the same value that offers the same operations or more.
  */
 export function dominates(
   better: Configuration,
@@ -77,7 +65,7 @@ export function dominates(
     if ((reads & otherDone & ~done) !== 0) return false;
     if ((exchanges & ~optional & (done ^ otherDone)) !== 0) return false;
     if (((writes | (exchanges & optional)) & done & ~otherDone) !== 0) return false;
-    // A write that the other one used needs no excuse there.
+    // A write that `worse` has used counts as excused there.
     const excused = at(worse.excused, word) | otherDone;
     if ((writes & ~done & excused & ~at(better.excused, word)) !== 0) return false;
     if ((at(worse.offered, word) & ~otherDone & ~done & ~at(better.offered, word)) !== 0) {
@@ -88,8 +76,8 @@ export function dominates(
 }
 
 /**
- * Adds to the configurations kept what none of them dominates, and drops those that it dominates.
- * Gives the comparisons made.
+ * Adds the candidate unless a kept configuration dominates it, and drops those that it dominates.
+ * Returns the number of comparisons.
  */
 export function keepBest(
   kept: Configuration[],
@@ -118,7 +106,7 @@ export function isDone({ done }: Configuration, slot: number): boolean {
   return hasBit(done, slot);
 }
 
-/** Whether each tail of `worse` has one of its own in `better` that is as good. */
+/** Whether each tail of `worse` is matched by a separate tail of `better`. */
 function haveTails(better: readonly TurnStart[], worse: readonly TurnStart[]): boolean {
   if (better.length < worse.length) return false;
   const left = [...better];
@@ -129,7 +117,7 @@ function haveTails(better: readonly TurnStart[], worse: readonly TurnStart[]): b
   });
 }
 
-/** How much is still to be done, and how much is used up that nobody had to use. */
+/** Ranks a configuration, lowest first: operations still to do, plus optional ones used up. */
 export function burdenOf(configuration: Configuration, open: OpenOperations): number {
   const { done, isUnseen } = configuration;
   let burden = isUnseen ? 1 : 0;

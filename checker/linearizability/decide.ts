@@ -6,20 +6,17 @@ import { anyState, at, sameState, type TransitionTable } from './transition-tabl
 
 type Stage = (table: TransitionTable, limits: CheckLimits) => Decision;
 
-/**
- * Of all steps, those for a first search: a history in which most orders are possible is found out
- * by luck, and soon.
- */
+/** The share of the steps for a first search, which soon succeeds if most orders are valid. */
 const firstSearchShare = 0.01;
 const sweepShare = 0.5;
 
 /**
- * Is there an order of the operations, in keeping with real time, in which each finds the state
- * that it needs?
+ * Decides whether the operations have an order that respects real time, and in which each finds the
+ * state that it needs.
  *
- * The search guesses and goes back, the sweep keeps all that is possible; either may be quick where
- * the other is lost. Where nothing but reads and writes is in it the sweep has little to keep, and
- * begins.
+ * Two algorithms take turns, because either may be fast where the other is not: a backtracking
+ * search, and a sweep that tracks all possibilities. With only reads and writes, the sweep has
+ * little to track, and goes first.
  */
 export function decideLinearization(table: TransitionTable, limits: CheckLimits): Decision {
   const stages: readonly (readonly [Stage, number])[] = [

@@ -1,6 +1,6 @@
-/** What is known of a history of an automaton after looking for an order of its operations. */
+/** The result of a linearizability check. */
 export type Decision =
   | { readonly kind: 'linearizable'; readonly steps: number }
-  /** No order passes the end of this row; up to there, there is one. */
+  /** The history is linearizable only until just before the end of `blockedRow`. */
   | { readonly kind: 'impossible'; readonly blockedRow: number; readonly steps: number }
   | { readonly kind: 'undecided'; readonly reason: string; readonly steps: number };

@@ -3,17 +3,17 @@ import type { OpenOperations } from './open-operations.ts';
 import type { StepBudget } from './step-budget.ts';
 
 /**
- * The configurations of one place that no other one there dominates, and not many more than the
- * width of them: past twice the width those with the most to do are left out.
+ * The undominated configurations at one point of the history. When there are more than twice the
+ * width, only those with the lowest `burdenOf` are kept.
  */
 export class Frontier {
   readonly #open: OpenOperations;
   readonly #budget: StepBudget;
   readonly #width: number;
-  /** By state: configurations of different states do not compare. */
+  /** Grouped by state, because only configurations with equal states dominate each other. */
   readonly #byState = new Map<number, Configuration[]>();
   #count = 0;
-  /** Some were left out that none dominates. */
+  /** Whether an undominated configuration was dropped. */
   isNarrowed = false;
 
   constructor(options: {
@@ -35,7 +35,7 @@ export class Frontier {
     if (this.#count > this.#width * 2) this.#narrow();
   }
 
-  /** At most as many as the width. */
+  /** Returns at most `width` configurations. */
   all(): Configuration[] {
     if (this.#count > this.#width) this.#narrow();
     return [...this.#byState.values()].flat();

@@ -4,9 +4,9 @@ import type { Timeline } from './timeline.ts';
 import { anyState, at, sameState, type TransitionTable } from './transition-table.ts';
 
 /**
- * - `read`: needs a state and leaves it
- * - `write`: needs no state, and leaves one
- * - `exchange`: needs a state and leaves one, as a compare-and-set does
+ * - `read` needs a state, and does not change it.
+ * - `write` needs no particular state, and sets one.
+ * - `exchange` needs a state and sets one, like a compare-and-set.
  */
 export type OperationKind = 'read' | 'write' | 'exchange';
 
@@ -17,10 +17,7 @@ interface Placement {
   readonly tails: readonly { readonly offered: Bits }[];
 }
 
-/**
- * The operations that are open at a place of a timeline, in their slots, by what they need and
- * leave.
- */
+/** The operations that are open at one point, indexed by the states that they need and set. */
 export class OpenOperations {
   readonly #table: TransitionTable;
   readonly #timeline: Timeline;
@@ -36,7 +33,7 @@ export class OpenOperations {
   readonly reads: Bits;
   readonly writes: Bits;
   readonly exchanges: Bits;
-  /** Those that may never have happened. */
+  /** The operations whose outcome is unknown. */
   readonly optional: Bits;
 
   constructor(table: TransitionTable, timeline: Timeline, budget: StepBudget) {
@@ -116,7 +113,7 @@ export class OpenOperations {
     return set === undefined ? [] : this.rowsOf(set, this.none, null);
   }
 
-  /** Whether a set holds one that must take effect, of those not in `without` and in `within`. */
+  /** Whether `set` has a mandatory read or exchange that is in `within`, and not in `without`. */
   hasOwed(set: Bits, without: Bits, within: Bits): boolean {
     for (let word = 0; word < set.length; word += 1) {
       const settled = at(without, word) | at(this.optional, word) | at(this.writes, word);
@@ -125,10 +122,7 @@ export class OpenOperations {
     return false;
   }
 
-  /**
-   * The row of a set that ends first, of those that are not in `without` and, where it is given,
-   * are in `within`; -1 if none.
-   */
+  /** Returns the row from `rowsOf` that ends first, or -1. */
   firstToEnd(set: Bits, without: Bits, within: Bits | null): number {
     let found = -1;
     for (const row of this.rowsOf(set, without, within)) {

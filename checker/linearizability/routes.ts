@@ -6,43 +6,38 @@ import { anyState } from './transition-table.ts';
 
 /** Moves that are possible at any time and any number of times. */
 export interface FreeMoves {
-  /** What can be made of any state. */
+  /** The states that can be reached from any state. */
   readonly written: ReadonlySet<number>;
-  /** What can be made of a state, and of which states it can be made. */
+  /** The successors and the predecessors of each state. */
   readonly from: ReadonlyMap<number, ReadonlySet<number>>;
   readonly to: ReadonlyMap<number, ReadonlySet<number>>;
 }
 
-/**
- * A chain of operations under way: it has come to `value`, and what it did so far is in
- * `configuration`.
- */
+/** A chain of operations in progress. It has reached `value`, and `configuration` records it. */
 interface Chain {
   readonly value: number;
   readonly configuration: Configuration;
 }
 
-/** A chain before a turn has come to a value, and is not yet put back to be gone on with. */
+/** A chain before a turn, whose tail has not yet been added to its configuration. */
 export interface ChainBeforeTurn {
   readonly configuration: Configuration;
   readonly tail: TurnStart;
 }
 
-/** Tails of a configuration, and chains followed at a time for each way that may come of them. */
+/** The limits on the tails of a configuration, and on the chains explored for each result. */
 export const tailsMax = 16;
 export const chainsPerWay = 8;
-/** A copy takes as long as so many comparisons. */
+/** A copy costs as much as this many comparisons. */
 const stepsPerCopy = 8;
 
-/**
- * Where a chain runs: at the end of everything so far, or before a turn, made of what was open at
- * that turn.
- */
+/** A chain runs at the current point, or before a turn with the operations that were open then. */
 type Level = 'now' | Bits;
 
 /**
- * The ways in which a configuration can come to a state: from the state it is in or a write,
- * through exchanges. The shortest are found first, and what is past a maximum is left out.
+ * Finds the ways in which a configuration can reach a state: from its current state or a write,
+ * through exchanges. The shortest come first, and those past the limit are dropped. `sweep.ts`
+ * defines the terms.
  */
 export class Routes {
   readonly #open: OpenOperations;
@@ -66,7 +61,7 @@ export class Routes {
     this.#chainsMax = options.waysMax * chainsPerWay;
   }
 
-  /** Every way to be in `goal` at the end of everything so far. */
+  /** Returns every way to be in state `goal` at the current point. */
   toStateNow(from: Configuration, goal: number): Configuration[] {
     const sources = this.#sourcesOf(goal);
     const starts = this.#startsAt(sources, (value) => {
@@ -76,7 +71,7 @@ export class Routes {
     return this.#follow(starts, { sources, level: 'now' });
   }
 
-  /** The state is this one; where nobody had asked, it always was. */
+  /** Starts a chain at the current state. An unconstrained state becomes `value`. */
   #startHere(from: Configuration, value: number): Chain {
     const configuration = this.#copyOf(from);
     this.#arrive(configuration, value, 'now');
@@ -137,8 +132,8 @@ export class Routes {
   }
 
   /**
-   * A turn: a write takes effect now, and over all open writes, which are excused. `row` is -1 for
-   * a free write. Null where that would overwrite a state made for nothing.
+   * Makes a turn: a write takes effect now, and excuses all open writes. `row` is -1 for a free
+   * write. Returns null if that would overwrite a state that was set only to be observed.
    */
   turn(from: Configuration, row: number, value: number): Configuration | null {
     const isTailOfUse = this.canContinue(from.state, this.#open.all, from.done);
@@ -171,20 +166,20 @@ export class Routes {
     this.endChain({ configuration, tail: { value, offered: tail.offered } });
   }
 
-  /** A chain before a turn stops for now, where another operation may take it up. */
+  /** Ends a chain before a turn, and keeps its tail if another operation could extend it. */
   endChain({ configuration, tail }: ChainBeforeTurn): void {
     if (!this.canContinue(tail.value, tail.offered, configuration.done)) return;
     this.#addTail(configuration, tail);
   }
 
-  /** Past the maximum the oldest goes, which the fewest operations are offered to. */
+  /** At the limit the oldest tail is dropped, because it offers the fewest operations. */
   #addTail(configuration: Configuration, tail: TurnStart): void {
     const isFull = configuration.tails.length === tailsMax;
     if (isFull) this.isNarrowed = true;
     configuration.tails = [...configuration.tails.slice(isFull ? 1 : 0), tail];
   }
 
-  /** A write that is excused, and was open at the turn, makes its value there for a moment. */
+  /** Places an excused write before the turn, so that its value was briefly visible there. */
   writeBeforeTurn(configuration: Configuration, row: number): void {
     const { offered } = configuration;
     const value = this.#open.resultOf(row);
@@ -192,7 +187,7 @@ export class Routes {
     this.endChain({ configuration, tail: { value, offered: offered.slice() } });
   }
 
-  /** Leaves out the tails that nothing can take up any more. */
+  /** Drops the tails that no operation can extend any more. */
   dropTails(configuration: Configuration): void {
     if (configuration.tails.length === 0) return;
     configuration.tails = configuration.tails.filter(({ value, offered }) =>
@@ -201,12 +196,12 @@ export class Routes {
   }
 
   /**
-   * Whether a chain that has come to a value, made of operations in a set, can still come to one of
-   * them that must take effect and has not. An unknown value may be what it needs.
+   * Whether a chain at `value` can still reach a mandatory operation that is not done, using only
+   * operations in `within`. An unconstrained value fits any operation.
    */
   canContinue(value: number, within: Bits, done: Bits): boolean {
     if (value === anyState) return this.#open.hasOwed(this.#open.all, done, within);
-    // A set that grows while it is walked gives what is added, too.
+    // Iterating over a `Set` also visits the values that are added meanwhile.
     const values = new Set([value]);
     for (const here of values) {
       this.#budget.spend(1);
@@ -226,7 +221,7 @@ export class Routes {
     );
   }
 
-  /** The state is this value, or was for a moment before a turn. */
+  /** Records that the state is this value, or briefly was before a turn. */
   #arrive(configuration: Configuration, value: number, level: Level): void {
     const { done, excused } = configuration;
     const reads = this.#open.readsOf(value);
@@ -250,7 +245,7 @@ export class Routes {
     return writes === undefined ? -1 : this.#open.firstToEnd(writes, done, within);
   }
 
-  /** Values from which open exchanges and free moves may lead to `goal`: itself first. */
+  /** Returns `goal`, followed by the values from which exchanges and free moves lead to it. */
   #sourcesOf(goal: number): ReadonlySet<number> {
     const sources = new Set([goal]);
     for (const target of sources) {
@@ -276,8 +271,8 @@ export class Routes {
   }
 
   /**
-   * What chains come to that go on from those given, through values that lead to the goal, which is
-   * the first of `sources`.
+   * Extends the chains through the values in `sources`, and returns the configurations that reach
+   * the first of them, which is the goal.
    */
   #follow(
     starts: readonly Chain[],
@@ -286,19 +281,19 @@ export class Routes {
     const [goal = anyState] = sources;
     const best = new Map([[goal, [] as Configuration[]]]);
     const chains = starts.filter(({ value }) => sources.has(value));
-    // An array that grows while it is walked gives what is added, too: the shortest chains first.
+    // The loop also visits the chains that it appends, so the search is breadth-first.
     for (const chain of chains) {
       if (this.#budget.isSpent) break;
       if (!this.#isAmongBest(best, chain)) continue;
       const next = this.#next(chain, level).filter(({ value }) => sources.has(value));
-      const room = Math.max(0, this.#chainsMax - chains.length);
-      if (next.length > room) this.isNarrowed = true;
-      chains.push(...next.slice(0, room));
+      const capacity = Math.max(0, this.#chainsMax - chains.length);
+      if (next.length > capacity) this.isNarrowed = true;
+      chains.push(...next.slice(0, capacity));
     }
     return best.get(goal) ?? [];
   }
 
-  /** Keeps a chain, unless another one that came to its value dominates it, or enough did. */
+  /** Keeps a chain, unless another at the same value dominates it, or the limit is reached. */
   #isAmongBest(best: Map<number, Configuration[]>, { value, configuration }: Chain): boolean {
     const there = best.get(value) ?? [];
     best.set(value, there);

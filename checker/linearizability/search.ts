@@ -8,32 +8,29 @@ import { VisitedCache, type VisitedKey } from './visited-cache.ts';
 export type SearchResult =
   /** Rows in an order in which they can have taken effect; those left out never did. */
   | { readonly kind: 'linearizable'; readonly order: readonly number[]; readonly steps: number }
-  /** No order passes the end of this row; up to there, there is one. */
+  /** The history is linearizable only until just before the end of `blockedRow`. */
   | { readonly kind: 'impossible'; readonly blockedRow: number; readonly steps: number }
   | { readonly kind: 'undecided'; readonly reason: string; readonly steps: number };
 
-/** What a search keeps per row besides the cache, rounded up. */
+/** The memory for each row besides the cache, rounded up. */
 const bytesPerRow = 96;
 const turnCount = 4;
-/** Places in a history are smaller, and rows can still be told apart above it. */
+/** Larger than any position in a history, and small enough to add a row number exactly. */
 const afterAllEnds = 2 ** 50;
 
 /**
- * Is there an order of the operations, in keeping with real time, in which each finds the state
- * that it needs?
- *
- * A depth-first search for a linearization with a memory of visited configurations (Wing and Gong
- * 1993; Lowe, "Testing for linearizability", 2017), walked by events rather than by operations: an
- * operation takes effect no earlier than some end forces it or another one before it. A
- * configuration is then just a place in the history, a state, and which *open* operations have
- * taken effect: as many bits as clients, however long the history is.
+ * Searches for a linearization, depth-first with a cache of visited configurations (Wing and Gong
+ * 1993; Lowe, "Testing for linearizability", 2017). It walks through events rather than operations:
+ * an operation takes effect only when the end of some operation forces a choice. A configuration is
+ * then just a position in the history, a state, and the set of *open* operations that have taken
+ * effect. That is one bit for each client, however long the history is.
  *
  * Three rules keep the tree small, and none loses a solution:
- * - an open read takes effect as soon as the state is the one it saw: it changes nothing, and
- *   waiting only keeps it owed;
- * - of open operations that do the same, the one that ends first goes first: the two can be swapped
- *   in any solution that has it otherwise;
- * - an operation that may never have happened is not used where it changes nothing.
+ * - An open read takes effect as soon as the state is the one that it saw, since it changes
+ *   nothing.
+ * - Among equivalent open operations, the one that ends first goes first. Any other solution stays
+ *   valid if the two are swapped.
+ * - An operation with an unknown outcome is not used where it would change nothing.
  */
 export function searchLinearization(table: TransitionTable, limits: CheckLimits): SearchResult {
   const bytes = table.needs.length * bytesPerRow;
@@ -50,20 +47,20 @@ class Search {
   readonly #stepsMax: number;
   readonly #cache: VisitedCache;
   readonly #reaches: Uint8Array | null;
-  /** Place in the timeline, state, and which slots hold open operations that took effect. */
+  /** The position in the timeline, the state, and the open operations that have taken effect. */
   readonly #now: VisitedKey;
   /** Which slots hold an open operation, and its row. */
   readonly #open: Int32Array;
   readonly #rowIn: Int32Array;
   readonly #tookEffect: Uint8Array;
-  /** Rows in the order they took effect; also how to go back. */
+  /** The rows in the order in which they took effect. This is also the undo log. */
   readonly #order: Int32Array;
   #ordered = 0;
   /**
-   * Choices made, outermost first: where, in which state, after how many effects, and which
-   * alternatives are used up: by turns, within a turn by urgency.
+   * The stack of choices. Each has its position, its state, the length of `#order`, and the last
+   * alternative tried, as a priority class ("turn") and an urgency within it.
    */
-  readonly #choicePlace: Int32Array;
+  readonly #choicePosition: Int32Array;
   readonly #choiceState: Int32Array;
   readonly #choiceOrdered: Int32Array;
   readonly #choiceTurn: Uint8Array;
@@ -86,7 +83,7 @@ class Search {
     this.#rowIn = new Int32Array(this.#timeline.slotCount);
     this.#tookEffect = new Uint8Array(rowCount);
     this.#order = new Int32Array(rowCount);
-    this.#choicePlace = new Int32Array(rowCount + 1);
+    this.#choicePosition = new Int32Array(rowCount + 1);
     this.#choiceState = new Int32Array(rowCount + 1);
     this.#choiceOrdered = new Int32Array(rowCount + 1);
     this.#choiceTurn = new Uint8Array(rowCount + 1);
@@ -129,8 +126,7 @@ class Search {
   }
 
   /**
-   * Passes events until the end of an operation that has not taken effect; true when there is none
-   * left.
+   * Advances to the end of an operation that has not taken effect. Returns true if none is left.
    */
   #advance(): boolean {
     const { events, slotOf } = this.#timeline;
@@ -159,7 +155,7 @@ class Search {
   }
 
   #pushChoice(): void {
-    this.#choicePlace[this.#choices] = this.#now.place;
+    this.#choicePosition[this.#choices] = this.#now.place;
     this.#choiceState[this.#choices] = this.#now.state;
     this.#choiceOrdered[this.#choices] = this.#ordered;
     this.#choiceTurn[this.#choices] = 0;
@@ -167,10 +163,7 @@ class Search {
     this.#choices += 1;
   }
 
-  /**
-   * Back to the newest choice; to the start when there is none, where nothing is left to undo that
-   * matters.
-   */
+  /** Backtracks to the newest choice, if there is one. */
   #retreat(): void {
     if (this.#choices === 0) return;
     const choice = this.#choices - 1;
@@ -182,8 +175,8 @@ class Search {
       this.#tookEffect[row] = 0;
       clearBit(this.#now.bits, at(slotOf, row));
     }
-    const place = at(this.#choicePlace, choice);
-    while (this.#now.place > place) this.#stepBack();
+    const position = at(this.#choicePosition, choice);
+    while (this.#now.place > position) this.#stepBack();
     this.#now.state = at(this.#choiceState, choice);
   }
 
@@ -207,10 +200,10 @@ class Search {
   }
 
   /**
-   * The next operation to try at the newest choice, or -1. Any sequence is complete; this one finds
-   * an order soon where there is one: first operations that need the very state there is, which is
-   * soon gone; then the one whose end forces the choice; then those that leave the state it needs;
-   * then all others; in each turn the one that ends first.
+   * Returns the next operation to try at the newest choice, or -1. Any sequence would be correct,
+   * and this one finds a solution early. First come the operations that need the current state,
+   * then the one whose end forces the choice, then those that set the state that it needs, and then
+   * the rest. Within each class, the one that ends first goes first.
    */
   #nextCandidate(): number {
     const choice = this.#choices - 1;
@@ -229,7 +222,7 @@ class Search {
     return -1;
   }
 
-  /** Of the operations of a turn that are less urgent than those tried, the most urgent. */
+  /** Returns the most urgent operation of a class that was not tried yet. */
   #mostUrgent(turn: number, forced: number, tried: number): number {
     let found = -1;
     let foundUrgency = Number.POSITIVE_INFINITY;
@@ -254,7 +247,7 @@ class Search {
     return this.#resultOf(row) === at(this.#table.needs, forced) ? 2 : 3;
   }
 
-  /** Where it ends; what may never happen comes after all ends, by call. No two are equal. */
+  /** A unique rank: the position of the end. Unknown outcomes come last, in the order of calls. */
   #urgencyOf(row: number): number {
     const end = at(this.#table.endAt, row);
     return end === Number.POSITIVE_INFINITY ? afterAllEnds + row : end;
@@ -272,7 +265,7 @@ class Search {
     return !isOptional || this.#resultOf(row) !== this.#now.state;
   }
 
-  /** Of the open operations of each kind that have not taken effect, the one that ends first. */
+  /** Finds the waiting operation of each kind that ends first. */
   #findFirstOfKinds(): void {
     const { kindOf, slotCount } = this.#timeline;
     this.#firstOfKind.fill(-1);
@@ -330,7 +323,7 @@ class Search {
   }
 }
 
-/** Which states the free moves lead to from which, as a square of flags. */
+/** A matrix that says which states are reachable from which by free moves. */
 function reachability({ stateCount, freeMoves }: TransitionTable): Uint8Array {
   const reaches = new Uint8Array(stateCount * stateCount);
   for (let from = 0; from < stateCount; from += 1) {

@@ -10,7 +10,7 @@ import {
   tableOf,
 } from './transition-table.ts';
 
-/** A part of a history that has no order by itself, whatever the rest of it did. */
+/** A part of a history that is not linearizable, whatever the other operations did. */
 export interface Core {
   /** Rows of the table given, by call. */
   readonly rows: readonly number[];
@@ -18,7 +18,7 @@ export interface Core {
   readonly needsInitialState: boolean;
 }
 
-/** Above it, single operations are not tried: the part found so far is told as it is. */
+/** A larger part is reported as it is, without trying to remove single operations. */
 const reducibleRowsMax = 1500;
 
 interface Part {
@@ -28,16 +28,14 @@ interface Part {
 }
 
 /**
- * The smallest part of a history that shows why it has no order.
+ * Finds a minimal part of a history that shows why it is not linearizable.
  *
- * Leaving operations out would not do: without its write any read is a contradiction. So what is
- * left out is not forgotten but made as weak as can be: a read that is left out saw something
- * fitting, a write that is left out may happen at any time and any number of times, and the state
- * before the first operation kept is unknown. What still has no order then has none whatever the
- * rest did.
+ * Operations cannot simply be dropped, because any read is a contradiction without its write. They
+ * are weakened instead: an omitted read fits any state, an omitted write may happen at any time and
+ * any number of times, and the initial state is unknown. If the remaining operations still have no
+ * valid order, they have none whatever the others did.
  *
- * Bounded by steps: past them the part found so far is the answer, sound but perhaps not the
- * smallest.
+ * When the steps run out, the result is still a counterexample, but may not be minimal.
  */
 export function shrink(table: TransitionTable, blockedRow: number, limits: CheckLimits): Core {
   const shrinker = new Shrinker(table, at(table.endAt, blockedRow), limits);
@@ -46,7 +44,7 @@ export function shrink(table: TransitionTable, blockedRow: number, limits: Check
 
 class Shrinker {
   readonly #table: TransitionTable;
-  /** Nothing after it matters: up to there no order was found. */
+  /** The position at which the check failed. Later events do not matter. */
   readonly #cutAt: number;
   readonly #limits: CheckLimits;
   #stepsLeft: number;
@@ -71,17 +69,13 @@ class Shrinker {
     return { rows: core.rows, needsInitialState: core.initial !== anyState };
   }
 
-  /**
-   * The part since the latest moment after which nothing fits, whatever the state was then; null if
-   * the start of it all is needed.
-   */
+  /** The shortest suffix that is not linearizable from any initial state; null if there is none. */
   #shortestWindow(rows: readonly number[]): Part | null {
     const ends = rows
       .map((row) => at(this.#table.endAt, row))
       .filter((end) => end <= this.#cutAt)
       .sort((one, other) => other - one);
-    // `skipped` ends are inside the window, which grows backwards in time: first in leaps, then by
-    // halves.
+    // Grow the window backwards by doubling its number of ends, and then bisect.
     let tooShort = 0;
     let enough = 1;
     while (!this.#isImpossible(this.#since(rows, ends[enough]))) {
@@ -97,9 +91,9 @@ class Shrinker {
     return this.#since(rows, ends[enough]);
   }
 
-  #since(rows: readonly number[], place: number = Number.NEGATIVE_INFINITY): Part {
+  #since(rows: readonly number[], position: number = Number.NEGATIVE_INFINITY): Part {
     return {
-      rows: rows.filter((row) => at(this.#table.endAt, row) > place),
+      rows: rows.filter((row) => at(this.#table.endAt, row) > position),
       initial: anyState,
       freeMoves: this.#table.freeMoves,
     };
@@ -142,7 +136,7 @@ class Shrinker {
     return result.kind === 'impossible';
   }
 
-  /** With the states numbered anew: those that do not occur would cost memory. */
+  /** Renumbers the states, because those that do not occur would cost memory. */
   #tableOfPart(part: Part): TransitionTable {
     const numbers = new Map<number, number>();
     const renamed = (state: number): number => {

@@ -1,14 +1,13 @@
 /**
- * Steps of a decision, counted where they are made. What loops asks at each round whether they are
- * spent and then ends as if it were through, so that a decision ends soon after its last step, in
- * the middle of an event as well; what it gave so far is not an answer.
+ * Counts the steps of a check. Every loop exits early once `isSpent`, even in the middle of an
+ * event, so the caller must then discard the result.
  */
 export class StepBudget {
   readonly #stepsMax: number;
   readonly #weight: number;
   #steps = 0;
 
-  /** A step counts `weight` times, where sets are so large that it takes longer. */
+  /** Each step counts `weight` times, because larger bit sets make it slower. */
   constructor(stepsMax: number, weight: number) {
     this.#stepsMax = stepsMax;
     this.#weight = weight;

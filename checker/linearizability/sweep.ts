@@ -9,61 +9,56 @@ import { StepBudget } from './step-budget.ts';
 import { type Timeline, timelineOf } from './timeline.ts';
 import { anyState, at, type TransitionTable } from './transition-table.ts';
 
-/** Orders kept at first, and how many times more when those left out may matter. */
+/** The configurations kept in the first pass, and the factor for each further pass. */
 const widthMin = 8;
 const widening = 4;
-/** With so many more slots to a set, a step takes as long again. */
+/** Each this many slots add the cost of one step to every step. */
 const slotsPerWeight = 512;
 /**
- * Narrow passes look for few ways from each configuration and are soon over; wide ones leave out
- * little, for the sake of "impossible".
+ * Narrow passes try few ways from each configuration, and finish quickly. Wide passes drop few,
+ * because only a pass that drops none can prove a violation.
  */
 const narrowMax = 128;
 const waysOfNarrow = 8;
 const waysShareOfWide = 1 / 4;
-/** Rounded up; a set besides its words, as an array with a buffer of its own. */
+/** Memory estimates, rounded up. `bytesPerSet` is the overhead of a typed array. */
 const bytesPerRow = 32;
 const bytesPerConfiguration = 1024;
 const bytesPerSet = 512;
 
 /**
- * Decides as the search does, by keeping all configurations that are possible at a place, from
- * event to event (Lowe, "Testing for linearizability", 2017, §3, on which Knossos' `linear` rests),
- * and of those just the ones that no other is better than.
+ * Decides linearizability by carrying all possible configurations from event to event (Lowe,
+ * "Testing for linearizability", 2017, §3, the basis of Knossos' `linear`), except those that
+ * another one dominates.
  *
- * What keeps them few is that nothing is placed before it must be, and that writes need hardly ever
- * be placed:
+ * They stay few because no operation is placed before it must be, and writes hardly ever must:
  *
- * - A write may take effect just before another one, unseen. So a *turn*, a write that takes effect
- *   and may be seen, excuses all writes that are open. Which of them went before it is never
- *   decided: those that are wanted later are put there then, with the reads that saw them. Only
- *   what was open at the turn may be; a set says which operations are still *offered* that. One
- *   turn is enough to remember for this: what is open now and was at an earlier turn was open at
- *   the latest one, too.
- * - A chain before a turn that was broken off may go on from its *tail*, the value that it came to.
- *   So may what was there when the turn came. Of these each turn has its own, because the
- *   operations that led there are used up.
- * - A state is made at an end that forces it: the end of what needs it, or of the write that makes
- *   it, after which it is too late. The latter is a bet that somebody will see it, lost at the next
- *   turn; excused, the write could have been hidden as well.
- * - A compare-and-set is placed in a chain: of a state before a turn, or of the one that holds now.
- * - Of what does the same, the one that ends first goes first.
+ * - A *turn* is a write that takes effect and may be observed. Any other open write may have taken
+ *   effect unobserved just before it, so a turn *excuses* all open writes from being placed. If one
+ *   is needed later, it is placed before the turn then, with the reads that saw it. Only operations
+ *   that were open at the turn are *offered* this. The latest turn is enough to remember, because
+ *   an open operation that was open at an earlier turn was open at the latest.
+ * - A chain of operations before a turn can be extended later from its *tail*, the value that it
+ *   reached. The state that the turn overwrote is a tail too. Each turn has its own tails, because
+ *   the operations that led to them are used up.
+ * - A state is set only when an end forces it: the end of an operation that needs it, or of the
+ *   write that sets it. An excused write could stay hidden instead, so its state must be observed
+ *   before the next turn (`isUnseen`).
+ * - A compare-and-set is placed in a chain, either before a turn or from the current state.
+ * - Among equivalent operations, the one that ends first goes first.
  *
- * Why a dominated configuration may be dropped (`dominates` has the conditions): take any way on
- * from the worse one and let the better one go it step by step. What a step needs is there, for the
- * state is the same, and each write, optional exchange, place before a turn and tail that the worse
- * one has at hand the better one has, or has no more use for: a read that is done already is left
- * out, and leaving out a read changes no state. A write that only the worse one had used is excused
- * in the better one, so its end passes. Exchanges that must happen are done in both or in neither.
- * After the step the conditions hold again. So the better one passes each end that the worse one
- * passes. A bet is worse than no bet, because only it forbids a turn.
+ * A dominated configuration (see `dominates`) may be dropped, because the better one can follow any
+ * continuation of the worse one step by step. The states are equal. The better one has every write,
+ * optional exchange, offer and tail that the worse one has, or no longer needs it: a read that is
+ * already done is skipped, which changes no state. A write that only the worse one has used is
+ * excused in the better one. Mandatory exchanges are done in both or in neither, and `isUnseen`
+ * only forbids turns. After each step the conditions hold again, so the better one passes every end
+ * that the worse one passes.
  *
- * An answer of "impossible" rests on these drops and on the rules above, in a pass that left
- * nothing else out; the tests hold it equal to the search, which shares none of this.
- *
- * Where there are too many, those are kept that have the least to do, and the shortest ways of
- * each. An order found so is an order; where none is left, more are kept in another pass, as long
- * as memory and steps go.
+ * If there are too many configurations, a pass keeps those with the least left to do, and the
+ * shortest ways of each. An order that it finds is valid. If it finds none, a wider pass follows,
+ * as long as memory and steps allow. Only a pass that dropped nothing but dominated configurations
+ * returns `impossible`. The tests compare the results with the independent search.
  */
 export function sweep(table: TransitionTable, limits: CheckLimits): Decision {
   const timeline = timelineOf(table);
@@ -84,8 +79,8 @@ export function sweep(table: TransitionTable, limits: CheckLimits): Decision {
 }
 
 /**
- * What a sweep of a width holds at most: its frontier, the next one, which grows to twice the
- * width, what comes of one configuration, and the sets of the open operations by value.
+ * The peak memory of a pass: its frontier, the next one of up to twice the width, the successors of
+ * one configuration, and the indexes of the open operations.
  */
 function bytesOf(width: number, { stateCount }: TransitionTable, { slotCount }: Timeline): number {
   const configurations = 3 * width + (2 * chainsPerWay + tailsMax + 2) * waysOf(width);
@@ -101,7 +96,7 @@ function waysOf(width: number): number {
 type Outcome =
   | { readonly kind: 'linearizable' }
   | { readonly kind: 'impossible'; readonly blockedRow: number }
-  /** The steps are spent; or orders were left out, and those that were not end nowhere. */
+  /** The steps ran out, or the pass dropped configurations and found no order. */
   | { readonly kind: 'narrowed' };
 
 class Sweep {
@@ -194,8 +189,8 @@ class Sweep {
       for (const way of ways) {
         if (this.#budget.isSpent) break;
         this.#routes.dropTails(way);
-        // It will not be asked for again, and so it does not tell configurations apart. Tails are
-        // shared with those still to be asked.
+        // The ended operation must not distinguish configurations. The tails are cleared later,
+        // because configurations that are still to be processed share them.
         for (const set of [way.done, way.excused, way.offered]) clearBit(set, slot);
         next.add(way);
       }
@@ -205,7 +200,7 @@ class Sweep {
     return passed;
   }
 
-  /** Ways past the end of an operation that is not done. */
+  /** Returns the configurations that get past the end of an operation that is not done. */
   #pass(configuration: Configuration, row: number): Configuration[] {
     switch (this.#open.kindOf(row)) {
       case 'read':
@@ -237,7 +232,7 @@ class Sweep {
       passed.push(after);
     }
     if (isExcused) {
-      // Nobody else can have it any more: whatever it is good for before the turn costs nothing.
+      // The write cannot be used after its end, so placing it before the turn costs nothing.
       if (this.#open.hasSlot(configuration.offered, row)) {
         this.#routes.writeBeforeTurn(configuration, row);
       }

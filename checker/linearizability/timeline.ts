@@ -6,7 +6,7 @@ import { at, type TransitionTable } from './transition-table.ts';
  * time, and "which open operations have taken effect" is that many bits.
  */
 export interface Timeline {
-  /** Row `r` is called: `r`. It ends: `-r - 1`. */
+  /** The call of row `r` is `r`, and its end is `-r - 1`. */
   readonly events: Int32Array;
   readonly slotOf: Int32Array;
   readonly slotCount: number;
@@ -34,15 +34,15 @@ function orderedEvents(table: TransitionTable): Int32Array {
   );
   const events = new Int32Array(count + ends.length);
   let call = 0;
-  for (let place = 0, end = 0; place < events.length; place += 1) {
+  for (let position = 0, end = 0; position < events.length; position += 1) {
     const isCall =
       end === ends.length ||
       (call < count && at(table.callAt, call) <= at(table.endAt, at(ends, end)));
     if (isCall) {
-      events[place] = call;
+      events[position] = call;
       call += 1;
     } else {
-      events[place] = -at(ends, end) - 1;
+      events[position] = -at(ends, end) - 1;
       end += 1;
     }
   }

@@ -1,17 +1,15 @@
-/**
- * As a need: any state will do. As a start: nobody knows the state, and the search may choose one.
- */
+/** In `needs`, any state will do. As `initial`, the state is unknown, and the search may choose. */
 export const anyState = -1;
-/** As a result: the state stays, as after a read. */
+/** In `makes`, the state does not change, as with a read. */
 export const sameState = -2;
 
 /**
- * Operations as an automaton with numbered states sees them, in columns: row i needs the state
- * `needs[i]` and leaves `makes[i]`. Registers, compare-and-set registers and locks all have this
- * form, and so one search serves them all.
+ * Operations as transitions between numbered states: row i needs the state `needs[i]`, and sets
+ * `makes[i]`. Registers, compare-and-set registers and locks all have this form, so one search
+ * serves them all.
  *
  * A row whose `endAt` is Infinity may take effect at any time after its call, or never. Rows are
- * ordered by `callAt`, and no two calls and ends share a place.
+ * ordered by `callAt`, and no two events share a position.
  */
 export interface TransitionTable {
   /** States are 0 to `stateCount - 1`. */
@@ -64,7 +62,7 @@ export function rowAt(table: TransitionTable, row: number): TransitionRow {
   };
 }
 
-/** An element that is known to be there. */
+/** Reads an element whose index is known to be in range. */
 export function at(column: Int32Array | Float64Array | Uint8Array, index: number): number {
   return column[index] ?? 0;
 }

@@ -2,7 +2,7 @@ import { anyState, at, sameState, type TransitionTable } from './transition-tabl
 
 export type UniqueValuesResult =
   | { readonly kind: 'linearizable' }
-  /** Rows that suffice to show it, in an order that tells the story. */
+  /** `rows` are enough to show the fault, and are in the order of the explanation. */
   | {
       readonly kind: 'impossible';
       readonly fault: 'future-read' | 'stale-read';
@@ -138,14 +138,14 @@ function conflict(held: Cluster, other: Cluster): UniqueValuesResult {
   return { kind: 'impossible', fault: 'stale-read', rows };
 }
 
-/** Of zones that are sorted and do not overlap, the last that starts before a place. */
-function lastStartingBefore(zones: readonly Cluster[], place: number): Cluster | undefined {
+/** Returns the last zone that starts before a position. The zones are sorted and disjoint. */
+function lastStartingBefore(zones: readonly Cluster[], position: number): Cluster | undefined {
   let low = 0;
   let high = zones.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     const start = zones[middle]?.firstEndAt ?? Number.POSITIVE_INFINITY;
-    if (start < place) low = middle + 1;
+    if (start < position) low = middle + 1;
     else high = middle;
   }
   return zones[low - 1];

@@ -3,17 +3,13 @@ import { at } from './transition-table.ts';
 const entriesMin = 1 << 10;
 const probes = 4;
 const bytesPerWord = 4;
-/**
- * Words of an entry besides the bits: its hash, its place plus one (0 is an empty entry), its
- * state.
- */
+/** An entry begins with its hash, its position plus one (0 means empty), and its state. */
 const headWords = 3;
 
 /**
- * Where a search has been, and found no way on. An entry is kept in full and compared in full, so a
- * hit is never a mistake. The memory is bounded: when it is full, new entries replace old ones, and
- * a forgotten place is searched again. That costs steps, which are bounded elsewhere, and never a
- * wrong answer.
+ * The configurations that the search has already tried. Entries are compared in full, so there are
+ * no false hits. When the memory is full, new entries replace old ones, which may then be searched
+ * again. That costs steps, but never changes the result.
  */
 export class VisitedCache {
   readonly #wordsPerEntry: number;

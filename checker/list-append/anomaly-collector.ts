@@ -7,14 +7,11 @@ interface Found {
   build: () => Anomaly;
 }
 
-/**
- * Counts anomalies by name and keeps the smallest of each, the earlier of equals. Only what is kept
- * is put into words.
- */
+/** Counts anomalies by name, and keeps the first of the smallest. Only that one is explained. */
 export class AnomalyCollector {
   readonly #found = new Map<AnomalyName, Found>();
 
-  /** `size`: how much one must read to see it. */
+  /** `size` measures how much a person must read to see the anomaly. */
   note(name: AnomalyName, size: number, build: () => Anomaly): void {
     const found = this.#found.get(name);
     if (found === undefined) {

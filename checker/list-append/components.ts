@@ -7,7 +7,7 @@ import { byteAt, IntList, intAt } from './numbers.ts';
  */
 export interface Components {
   readonly count: number;
-  /** By node. */
+  /** By node: its component. */
   readonly of: Int32Array;
   /**
    * By component: how many nodes it has. A component of one node has no cycle, for no node has an
@@ -17,8 +17,8 @@ export interface Components {
 }
 
 /**
- * Looks only at edges of the given kinds. Tarjan 1972, with a stack of its own: a history is deeper
- * than the engine's.
+ * Tarjan's algorithm (1972) over the edges of the given kinds. It has an explicit stack, because a
+ * history would overflow the call stack.
  */
 export function findComponents(graph: Graph, kinds: number): Components {
   const tarjan = new Tarjan(graph, kinds);
@@ -38,7 +38,7 @@ class Tarjan {
   readonly #componentOf: Int32Array;
   /** Nodes found whose component is not complete. */
   readonly #open = new IntList();
-  /** Nodes on the way from the root to where the search stands. */
+  /** The path from the root to the current node. */
   readonly #path = new IntList();
   readonly #sizes = new IntList();
   #foundCount = 0;

@@ -1,6 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 
-/** What a database can promise about transactions, strongest first. */
+/** The isolation levels, strongest first. */
 export const consistencyLevels = [
   'strict-serializable',
   'serializable',
@@ -41,29 +41,26 @@ export const anomalyNames = [
 export type AnomalyName = (typeof anomalyNames)[number];
 
 /**
- * Where the levels differ. What is not named here all of them forbid: reads of what was aborted,
- * intermediate or never written, orders that contradict each other, and cycles of `ww` and `wr`
- * (Adya, *Weak Consistency*, 1999: PL-2).
+ * The rules in which the levels differ. All levels forbid reads of aborted, intermediate or
+ * unwritten values, contradictory version orders, and cycles of `ww` and `wr` (Adya, *Weak
+ * Consistency*, 1999: PL-2).
  */
 export interface ConsistencyRules {
   /**
-   * Cycles with anti-dependencies (`rw`) that are forbidden. `apart`: those in which no two stand
-   * side by side, which is exactly what snapshot isolation excludes (Cerone & Gotsman, *Analysing
+   * Which cycles with anti-dependencies (`rw`) are forbidden. `apart` means those without two
+   * adjacent ones, which is exactly what snapshot isolation excludes (Cerone & Gotsman, *Analysing
    * Snapshot Isolation*, PODC 2016).
    */
   readonly antiDependencies: 'none' | 'apart' | 'any';
-  /**
-   * A key reads the same throughout a transaction, but for its own appends; and of two that update
-   * what both read, one fails.
-   */
+  /** Reads are repeatable, apart from the transaction's own appends, and no update is lost. */
   readonly stableReads: boolean;
   /** A transaction that ended before another began comes before it. */
   readonly realTime: boolean;
 }
 
 /**
- * Adya's PL-2.99 (`repeatable-read`) forgives PL-3 only anti-dependencies of predicates. Lists have
- * no predicates, so `repeatable-read` and `serializable` forbid the same here.
+ * Adya's PL-2.99 (`repeatable-read`) differs from PL-3 only in predicate anti-dependencies. Lists
+ * have no predicates, so `repeatable-read` and `serializable` forbid the same here.
  */
 export function rulesOf(consistency: Consistency): ConsistencyRules {
   switch (consistency) {

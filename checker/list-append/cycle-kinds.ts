@@ -8,7 +8,7 @@ export interface CycleKind {
   readonly way: WayBack;
   /** Kinds of edges it is made of. */
   readonly edges: number;
-  /** No two `rw` edges stand side by side. */
+  /** No two `rw` edges are adjacent. */
   readonly isApart: boolean;
 }
 
@@ -59,7 +59,7 @@ export function cycleKinds(hasRealTime: boolean): readonly CycleKind[] {
     {
       name: 'G2-item',
       firstEdge: rw,
-      // The pair that stands side by side begins the cycle; what follows is free.
+      // The two adjacent `rw` edges begin the cycle, and any edges may follow.
       way: wayBack(
         [
           [-1, -1, 1, -1],
@@ -75,8 +75,8 @@ export function cycleKinds(hasRealTime: boolean): readonly CycleKind[] {
 }
 
 /**
- * States: after an `rw`, after another edge; then the same once a second `rw` was met. It began
- * with an `rw`, so it may not end in one.
+ * State 0 follows an `rw`, and state 1 another edge. States 2 and 3 are the same after a second
+ * `rw`. The cycle begins with an `rw`, so it must not end with one.
  */
 function apartWay(time: (state: number) => number): WayBack {
   return wayBack(
@@ -91,13 +91,13 @@ function apartWay(time: (state: number) => number): WayBack {
   );
 }
 
-/** Any way back at all along the given kinds of edges, to have one cycle to show. */
+/** Accepts any return path along the given kinds of edges. */
 export function anyWay(edges: number): WayBack {
   const allow = (kind: number): number => (((edges >> kind) & 1) === 1 ? 0 : -1);
   return wayBack([[allow(ww), allow(wr), allow(rw), allow(realtime)]], 0, 0b1);
 }
 
-/** Any way back in which no two `rw` stand side by side, counting the edge it begins with. */
+/** Accepts any return path without adjacent `rw` edges, counting the cycle's first edge. */
 export function anyApartWay(edges: number, firstEdge: number): WayBack {
   const allow = (kind: number, state: number): number => (((edges >> kind) & 1) === 1 ? state : -1);
   const others = [allow(ww, 1), allow(wr, 1)] as const;
@@ -110,11 +110,11 @@ export function anyApartWay(edges: number, firstEdge: number): WayBack {
     isAfterRw ? 0 : 1,
     isAfterRw ? 0b10 : 0b11,
   );
-  // It may have to come home by an `rw` and leave again by another edge.
+  // The path may have to reach the start by an `rw`, and leave it again by another edge.
   return { ...way, passesHome: true };
 }
 
-/** What the literature calls a cycle of this shape. */
+/** The name of such a cycle in the literature. */
 export function nameOfCycle(cycle: Cycle): CycleName {
   const kinds = cycle.map(({ kind }) => kind);
   const name = nameOfData(kinds);
@@ -125,6 +125,6 @@ function nameOfData(kinds: readonly number[]): DataCycleName {
   const rwCount = kinds.filter((kind) => kind === rw).length;
   if (rwCount === 0) return kinds.includes(wr) ? 'G1c' : 'G0';
   if (rwCount === 1) return 'G-single';
-  const isAdjacent = kinds.some((kind, place) => kind === rw && kinds.at(place - 1) === rw);
+  const isAdjacent = kinds.some((kind, position) => kind === rw && kinds.at(position - 1) === rw);
   return isAdjacent ? 'G2-item' : 'G-nonadjacent';
 }

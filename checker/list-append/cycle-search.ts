@@ -1,10 +1,7 @@
 import { type Graph, sourceOf, via } from './dependency-graph.ts';
 import { byteAt, IntList, intAt, itemAt } from './numbers.ts';
 
-/**
- * One dependency of a cycle, between transactions: ways through nodes that stand for many edges are
- * shortened.
- */
+/** One dependency between two transactions of a cycle. Auxiliary nodes are left out. */
 export interface CycleStep {
   readonly from: number;
   readonly to: number;
@@ -16,23 +13,22 @@ export interface CycleStep {
 export type Cycle = readonly CycleStep[];
 
 /**
- * Which cycles are searched for: an edge of one kind, and a way back that a small automaton allows.
- * `next[state * 5 + kind]` is the state after an edge of that kind, -1 if the edge is not allowed
- * there.
+ * An automaton that accepts the paths from a cycle's first edge back to its start. `next[state * 5
+ * + kind]` is the state after an edge of that kind, or -1 if it is not allowed.
  */
 export interface WayBack {
   readonly next: Int8Array;
   readonly stateCount: number;
   readonly start: number;
-  /** States, as bits, in which the way back may end. */
+  /** The accepting states, as bits. */
   readonly accepts: number;
-  /** Whether it may come by where it began in a state in which it may not end. */
+  /** Whether the path may pass through its start in a state that is not accepting. */
   readonly passesHome: boolean;
 }
 
 const kindCount = 5;
 
-/** Rows by state, columns `ww wr rw realtime`; a `via` edge is no step and changes nothing. */
+/** Each row is a state, with the columns `ww wr rw realtime`. A `via` edge keeps the state. */
 export function wayBack(
   rows: readonly (readonly [number, number, number, number])[],
   start: number,
@@ -42,7 +38,7 @@ export function wayBack(
   return { next, stateCount: rows.length, start, accepts, passesHome: false };
 }
 
-/** Shortest ways back, by breadth, in a graph of which one knows that it has cycles. */
+/** A breadth-first search for the shortest cycles in a graph that is known to have some. */
 export class CycleSearch {
   readonly #graph: Graph;
   /** By node and state: in which search and how far from its start it was reached, and how. */
@@ -90,18 +86,15 @@ export class CycleSearch {
     return null;
   }
 
-  /**
-   * Follows the edges of all that is this far from the start; returns where the way back ends, or
-   * -1.
-   */
+  /** Expands the nodes at this distance. Returns the node and state that close the cycle, or -1. */
   #explore(
     home: number,
     way: WayBack,
     { distance, mayGoFurther }: { readonly distance: number; readonly mayGoFurther: boolean },
   ): number {
     // Grows while it is read: `via` edges lead to more at the same distance.
-    for (let place = 0; place < this.#here.length && this.#stepsLeft > 0; place += 1) {
-      const reached = this.#here.at(place);
+    for (let position = 0; position < this.#here.length && this.#stepsLeft > 0; position += 1) {
+      const reached = this.#here.at(position);
       if (intAt(this.#distance, reached) !== distance) continue;
       const isHome = Math.floor(reached / way.stateCount) === home;
       if (isHome && mayEnd(way, reached)) return reached;
@@ -186,9 +179,8 @@ export function isSimple(cycle: Cycle): boolean {
 }
 
 /**
- * A part of a closed walk, itself closed, in which no transaction occurs twice. Where one does, the
- * walk is two in one; `isAllowed` must hold for one of any such two if it holds for the whole, and
- * then holds for the result.
+ * Reduces a closed walk to a simple cycle. A repeated transaction splits the walk in two. If
+ * `isAllowed` holds for a walk, it must hold for one such half, and then holds for the result.
  */
 export function simplify(walk: Cycle, isAllowed: (part: Cycle) => boolean): Cycle {
   let whole = walk;
@@ -201,11 +193,11 @@ export function simplify(walk: Cycle, isAllowed: (part: Cycle) => boolean): Cycl
 }
 
 function firstLoop(walk: Cycle): { readonly start: number; readonly end: number } | null {
-  const placeOf = new Map<number, number>();
+  const positionOf = new Map<number, number>();
   for (const [end, { from }] of walk.entries()) {
-    const start = placeOf.get(from);
+    const start = positionOf.get(from);
     if (start !== undefined) return { start, end };
-    placeOf.set(from, end);
+    positionOf.set(from, end);
   }
   return null;
 }

@@ -54,8 +54,7 @@ class CycleFinder {
 
   find(stepsMax: number): number {
     let exhaustedCount = 0;
-    // A component that shows a cycle needs no weaker one, nor one that takes the clock to see: they
-    // come with it.
+    // After one cycle in a component, skip the weaker and real-time cycles that accompany it.
     const appends = new Set<number>();
     const misses = new Set<number>();
     for (const kind of cycleKinds(false)) {
@@ -142,10 +141,7 @@ class CycleFinder {
       .map(([, edges]) => edges);
   }
 
-  /**
-   * Steps ran out before any cycle was found: takes one edge that is on a forbidden cycle for
-   * certain, and follows it home.
-   */
+  /** The fallback when the steps ran out: shows a cycle through an edge that must be on one. */
   #showAny(): void {
     const edges = edgesOf(this.#rules);
     const { graph } = this.#core;

@@ -3,7 +3,7 @@ import { IntList, intAt, itemAt } from './numbers.ts';
 import type { Transactions } from './transactions.ts';
 import { lastVersionOf, unread, type Versions, writerAt } from './versions.ts';
 
-/** Adds the edges that data tells: `ww`, `wr` and `rw`. */
+/** Adds the data dependencies: `ww`, `wr` and `rw`. */
 export function addDependencies(
   transactions: Transactions,
   versions: Versions,
@@ -23,12 +23,9 @@ class DependencyFinder {
   readonly #filledUntil: Int32Array;
   /** By slot: the same, itself or after. */
   readonly #filledFrom: Int32Array;
-  /**
-   * By key with appends that its longest read does not show: who appended them. They come after
-   * everything it shows.
-   */
+  /** By key: the transactions whose appends its longest read lacks, and which so come later. */
   readonly #unseenAppenders = new Map<number, IntList>();
-  /** By such a key: who read its last version, and so did not see them. */
+  /** By such a key: the transactions that read its last version, and so missed those appends. */
   readonly #lastReaders = new Map<number, IntList>();
 
   constructor(transactions: Transactions, versions: Versions, builder: GraphBuilder) {
@@ -46,10 +43,7 @@ class DependencyFinder {
     for (const [key, appenders] of this.#unseenAppenders) this.#linkUnseen(key, appenders);
   }
 
-  /**
-   * Appends next to each other in a version order. What failed, and what nobody appended, has no
-   * place in one.
-   */
+  /** Links adjacent appends in each version order, skipping failed and unwritten elements. */
   #linkSlots(): void {
     const { starts } = this.#versions;
     for (let key = 0; key < this.#transactions.keys.length; key += 1) {
@@ -122,8 +116,8 @@ class DependencyFinder {
   }
 
   /**
-   * A read that contradicts the version order still depends on who appended its last element. What
-   * it did not see, only a version order could tell, and this one it contradicts.
+   * A read that contradicts the version order still depends on the writer of its last element. It
+   * gets no `rw` edges, because those need a version order.
    */
   #linkIncompatibleRead(reader: number, step: number): void {
     const { appends, listOf, keyOf } = this.#transactions;
@@ -170,7 +164,7 @@ class DependencyFinder {
     this.#linkRow(both.toReversed(), key);
   }
 
-  /** Everyone on the left to everyone on the right; nobody is on both sides. */
+  /** Links each transaction in `left` to each in `right`. The two lists are disjoint. */
   #linkThrough(left: readonly number[], right: readonly number[], key: number): void {
     if (left.length === 0 || right.length === 0) return;
     const hub = this.#builder.addNode();
@@ -178,15 +172,14 @@ class DependencyFinder {
     for (const appender of right) this.#builder.addEdge(hub, appender, via, -1 - key);
   }
 
-  /** Everyone in a row to everyone further on in it. */
+  /** Links each transaction in the list to every later one. */
   #linkRow(row: readonly number[], key: number): void {
     let hub = -1;
-    for (const [place, member] of row.entries()) {
-      const before = row[place - 1];
+    for (const [position, member] of row.entries()) {
+      const before = row[position - 1];
       if (before === undefined) continue;
       const next = this.#builder.addNode();
-      // All that came before `before` reach `before` through `hub`, and from here on through it the
-      // rest of the row.
+      // Earlier transactions reach `before` through `hub`, and now also the rest of the list.
       if (hub >= 0) this.#builder.addEdge(hub, next, via, -1 - key);
       this.#builder.addEdge(before, next, rw, -1 - key);
       this.#builder.addEdge(next, member, via, -1 - key);
@@ -207,7 +200,7 @@ function listAt(lists: Map<number, IntList>, key: number): IntList {
   return list;
 }
 
-/** The steps of a transaction come together, so what would be pushed twice stands last. */
+/** The steps of a transaction are consecutive, so a duplicate can only be the last item. */
 function pushOnce(list: IntList, transaction: number): void {
   if (list.length === 0 || list.at(list.length - 1) !== transaction) list.push(transaction);
 }

@@ -30,9 +30,9 @@ export function kindName(kind: number): EdgeKindName {
 }
 
 /**
- * A directed graph in rows: the edges of node n are `starts[n]` up to `starts[n + 1]`. Nodes below
- * `realCount` are transactions; the others stand for "whoever read this" or "all that ended by
- * then", so that n × m edges become n + m.
+ * A directed graph in compressed sparse rows: the edges of node n are `starts[n]` up to `starts[n +
+ * 1]`. Nodes below `realCount` are transactions. The others are auxiliary nodes for groups, such as
+ * all readers of a version, so that n × m edges become n + m.
  */
 export interface Graph {
   readonly nodeCount: number;
@@ -40,10 +40,7 @@ export interface Graph {
   readonly starts: Int32Array;
   readonly targets: Int32Array;
   readonly kinds: Uint8Array;
-  /**
-   * What an explanation needs: the number of an append; or `-1 - key` where the edge leads to a
-   * node that stands for many.
-   */
+  /** For explanations: the number of an append, or `-1 - key` for appends that no read shows. */
   readonly labels: Int32Array;
 }
 
@@ -91,11 +88,11 @@ export class GraphBuilder {
     const labels = new Int32Array(edgeCount);
     for (let edge = 0; edge < edgeCount; edge += 1) {
       const from = this.#from.at(edge);
-      const place = intAt(next, from);
-      next[from] = place + 1;
-      targets[place] = this.#to.at(edge);
-      kinds[place] = this.#kind.at(edge);
-      labels[place] = this.#label.at(edge);
+      const position = intAt(next, from);
+      next[from] = position + 1;
+      targets[position] = this.#to.at(edge);
+      kinds[position] = this.#kind.at(edge);
+      labels[position] = this.#label.at(edge);
     }
     return {
       nodeCount: this.#nodeCount,
@@ -108,7 +105,7 @@ export class GraphBuilder {
   }
 }
 
-/** The node an edge starts at, by halving. */
+/** Finds the source node of an edge by binary search. */
 export function sourceOf(graph: Graph, edge: number): number {
   let low = 0;
   let high = graph.nodeCount;

@@ -15,15 +15,15 @@ export function explainCycle(
   cycle: Cycle,
 ): Anomaly {
   const name = nameOfCycle(cycle);
-  const names = cycle.map((_, place) => `T${place + 1}`);
+  const names = cycle.map((_, position) => `T${position + 1}`);
   return {
     name,
     explanation: `${meanings[name]} ${[...names, 'T1'].join(' → ')}: each comes before the next, so T1 comes before itself.`,
     operations: cycle.map(({ from }) => itemAt(transactions.operations, from)),
-    steps: cycle.map((step, place) =>
+    steps: cycle.map((step, position) =>
       explainStep(
         { transactions, versions, step },
-        { from: itemAt(names, place), to: itemAt(names, (place + 1) % names.length) },
+        { from: itemAt(names, position), to: itemAt(names, (position + 1) % names.length) },
       ),
     ),
   };
@@ -44,7 +44,7 @@ const meanings: Readonly<Record<CycleName, string>> = {
     'Each of these transactions missed what another of them appended (write skew), going by the clock.',
 };
 
-interface Told {
+interface StepContext {
   readonly transactions: Transactions;
   readonly versions: Versions;
   readonly step: CycleStep;
@@ -55,30 +55,30 @@ interface Names {
   readonly to: string;
 }
 
-function explainStep(told: Told, names: Names): string {
-  switch (kindName(told.step.kind)) {
+function explainStep(context: StepContext, names: Names): string {
+  switch (kindName(context.step.kind)) {
     case 'ww':
-      return explainAppends(told, names);
+      return explainAppends(context, names);
     case 'wr':
-      return explainRead(told, names);
+      return explainRead(context, names);
     case 'rw':
-      return explainMissed(told, names);
+      return explainMissed(context, names);
     case 'realtime':
-      return explainTime(told, names);
+      return explainTime(context, names);
     case 'via':
       return `${names.from} comes before ${names.to}`;
   }
 }
 
-function explainAppends(told: Told, { from, to }: Names): string {
-  const { transactions, versions } = told;
-  const append = appendOfStep(told);
+function explainAppends(context: StepContext, { from, to }: Names): string {
+  const { transactions, versions } = context;
+  const append = appendOfStep(context);
   const { key, element } = describe(transactions, append);
   const keyNumber = intAt(transactions.appends.key, append);
   const slot = intAt(versions.slotOf, append);
   const isSeen = slot >= 0;
   const end = isSeen ? slot : intAt(versions.starts, keyNumber + 1);
-  const before = describe(transactions, lastAppendBefore(told, keyNumber, end)).element;
+  const before = describe(transactions, lastAppendBefore(context, keyNumber, end)).element;
   return isSeen
     ? `${from} appended ${before} to ${key}, and ${to} the ${element} that stands next to it`
     : `${from} appended ${before} to ${key}, the last element that any read shows, and ${to} the ${element} that none shows yet`;
@@ -86,7 +86,7 @@ function explainAppends(told: Told, { from, to }: Names): string {
 
 /** The last append of the step's first transaction to a key, before a slot. */
 function lastAppendBefore(
-  { transactions, versions, step }: Told,
+  { transactions, versions, step }: StepContext,
   key: number,
   end: number,
 ): number {
@@ -96,53 +96,51 @@ function lastAppendBefore(
   return -1;
 }
 
-function explainRead(told: Told, { from, to }: Names): string {
-  const { transactions, step } = told;
+function explainRead(context: StepContext, { from, to }: Names): string {
+  const { transactions, step } = context;
   const { key, element } = describe(transactions, step.label);
-  const list = findRead(told, step.to, true);
+  const list = findRead(context, step.to, true);
   return `${to} read ${key} as ${listText(list)}, to which ${from} had appended ${element}`;
 }
 
-function explainMissed(told: Told, { from, to }: Names): string {
-  const { key, element } = describe(told.transactions, appendOfStep(told));
-  const list = findRead(told, told.step.from, false);
+function explainMissed(context: StepContext, { from, to }: Names): string {
+  const { key, element } = describe(context.transactions, appendOfStep(context));
+  const list = findRead(context, context.step.from, false);
   return `${from} read ${key} as ${listText(list)}, without the ${element} that ${to} appended to it`;
 }
 
-function explainTime({ transactions, step }: Told, { from, to }: Names): string {
+function explainTime({ transactions, step }: StepContext, { from, to }: Names): string {
   const ended = itemAt(transactions.operations, step.from).endLine;
   const began = itemAt(transactions.operations, step.to).callLine;
   return `${from} had ended${ended === null ? '' : ` (line ${ended})`} before ${to} began (line ${began})`;
 }
 
-/**
- * The append a step is about; where it stands for several that no read shows, the first of the
- * later transaction.
- */
-function appendOfStep({ transactions, versions, step }: Told): number {
+/** The append that a step is about. For unread appends, it is the later transaction's first. */
+function appendOfStep({ transactions, versions, step }: StepContext): number {
   if (step.label >= 0) return step.label;
   const key = -1 - step.label;
   const { starts, keyOf, appendOf } = transactions;
-  for (let place = intAt(starts, step.to); place < intAt(starts, step.to + 1); place += 1) {
-    const append = intAt(appendOf, place);
-    if (append >= 0 && intAt(keyOf, place) === key && intAt(versions.slotOf, append) < 0) {
+  for (
+    let position = intAt(starts, step.to);
+    position < intAt(starts, step.to + 1);
+    position += 1
+  ) {
+    const append = intAt(appendOf, position);
+    if (append >= 0 && intAt(keyOf, position) === key && intAt(versions.slotOf, append) < 0) {
       return append;
     }
   }
   return -1;
 }
 
-/**
- * What a transaction read of the step's key: the first list with, or without, the element the step
- * is about.
- */
-function findRead(told: Told, reader: number, isWith: boolean): List {
-  const { starts, keyOf, listOf, appends } = told.transactions;
-  const append = appendOfStep(told);
+/** Finds the reader's first list of the step's key with, or without, the step's element. */
+function findRead(context: StepContext, reader: number, isWith: boolean): List {
+  const { starts, keyOf, listOf, appends } = context.transactions;
+  const append = appendOfStep(context);
   const element = itemAt(appends.element, append);
-  for (let place = intAt(starts, reader); place < intAt(starts, reader + 1); place += 1) {
-    const list = itemAt(listOf, place);
-    if (list === null || intAt(keyOf, place) !== intAt(appends.key, append)) continue;
+  for (let position = intAt(starts, reader); position < intAt(starts, reader + 1); position += 1) {
+    const list = itemAt(listOf, position);
+    if (list === null || intAt(keyOf, position) !== intAt(appends.key, append)) continue;
     if (list.some((other) => valuesEqual(other, element)) === isWith) return list;
   }
   return [];

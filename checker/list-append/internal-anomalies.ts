@@ -5,14 +5,14 @@ import { intAt, itemAt } from './numbers.ts';
 import { isOk, type List, type Transactions } from './transactions.ts';
 import { elementText, keyText, listText } from './wording.ts';
 
-/** What a transaction must see of one key, as far as its own earlier steps tell. */
+/** The list that a transaction must read for a key, according to its own earlier steps. */
 interface Expectation {
-  /** The list before `own`; null when nothing tells. */
+  /** The list before `own`; null if it is unknown. */
   base: List | null;
   own: HistoryValue[];
   /** The transaction appended to the key: from there on the state is its own, at every level. */
   hasAppended: boolean;
-  /** A read told the whole state after an append of the transaction itself. */
+  /** The transaction has read the key after appending to it. */
   isSettled: boolean;
 }
 
@@ -61,8 +61,8 @@ function findInternal(options: {
       continue;
     }
     const { base, own } = expectation;
-    const isJudged = hasStableReads || expectation.hasAppended;
-    if (isJudged && !meets(list, expectation)) {
+    const isChecked = hasStableReads || expectation.hasAppended;
+    if (isChecked && !meets(list, expectation)) {
       collector.note('internal', list.length, () => ({
         name: 'internal',
         explanation:
@@ -104,7 +104,7 @@ function meets(list: List, { base, own }: Expectation): boolean {
 }
 
 function sameFrom(list: List, start: number, part: List): boolean {
-  return part.every((element, place) => valuesEqual(element, itemAt(list, start + place)));
+  return part.every((element, position) => valuesEqual(element, itemAt(list, start + position)));
 }
 
 function findFutureReads(

@@ -21,12 +21,12 @@ export interface ListAppendOptions {
 }
 
 /**
- * Judges transactions of `[append key value]` and `[r key list]` by the anomalies that a
+ * Checks transactions of `[append key value]` and `[r key list]` for the anomalies that a
  * consistency level forbids (Adya, *Weak Consistency*, 1999; Kingsbury & Alvaro, *Elle: Inferring
  * Isolation Anomalies from Experimental Observations*, VLDB 2020).
  *
- * What it reports cannot have happened at that level. At the two serializable levels the reverse
- * holds too: what it accepts has a serial order that explains every read.
+ * Every reported anomaly is a real violation of that level. At the two serializable levels the
+ * reverse holds too: an accepted history has a serial order that explains every read.
  */
 export function createListAppendModel(options: ListAppendOptions): Model {
   const rules = rulesOf(options.consistency);

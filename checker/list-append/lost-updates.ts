@@ -5,10 +5,7 @@ import { isOk, type Transactions } from './transactions.ts';
 import type { Versions } from './versions.ts';
 import { elementText, keyText, listText } from './wording.ts';
 
-/**
- * Two transactions that updated the same version: by the steps in which the later one read it and
- * appended to it.
- */
+/** Two transactions that updated the same version, with the read and the append of the later. */
 interface LostUpdate {
   readonly earlier: number;
   readonly later: number;
@@ -33,7 +30,7 @@ export function findLostUpdates(
   const toucherOf = new Int32Array(keys.length).fill(-1);
   const firstStepOf = new Int32Array(keys.length);
 
-  const noteUpdate = (later: number, appendStep: number): void => {
+  const recordUpdate = (later: number, appendStep: number): void => {
     const key = intAt(keyOf, appendStep);
     const readStep = intAt(firstStepOf, key);
     const version = intAt(versions.versionOf, readStep);
@@ -41,9 +38,9 @@ export function findLostUpdates(
     if (version < 0) return;
     // A transaction updates a key once, however often it appends to it.
     firstStepOf[key] = appendStep;
-    const place = intAt(versions.starts, key) + key + version;
-    const earlier = intAt(updaterOf, place);
-    if (earlier < 0) updaterOf[place] = later;
+    const position = intAt(versions.starts, key) + key + version;
+    const earlier = intAt(updaterOf, position);
+    if (earlier < 0) updaterOf[position] = later;
     else {
       const found: LostUpdate = { earlier, later, readStep, appendStep };
       collector.note('lost-update', version, () => lostUpdate(transactions, found));
@@ -56,7 +53,7 @@ export function findLostUpdates(
       const key = intAt(keyOf, step);
       if (intAt(toucherOf, key) !== transaction) firstStepOf[key] = step;
       toucherOf[key] = transaction;
-      if (intAt(appendOf, step) >= 0) noteUpdate(transaction, step);
+      if (intAt(appendOf, step) >= 0) recordUpdate(transaction, step);
     }
   }
 }

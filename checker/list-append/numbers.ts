@@ -1,8 +1,7 @@
 import { AssertionFailure } from '../../base/assert.ts';
 
-// Reads of arrays inside the loops over whole histories. One function per kind of array, because
-// one for all of them would be several times slower: the engine would no longer know what it reads
-// from.
+// Checked array reads for the hot loops. Each kind of array has its own function, because a
+// polymorphic one would be several times slower in V8.
 
 export function intAt(numbers: Int32Array, index: number): number {
   const number = numbers[index];
@@ -22,7 +21,7 @@ export function itemAt<Item>(items: readonly Item[], index: number): Item {
   return item;
 }
 
-/** Whole numbers of 32 bits in a row that grows. */
+/** A growable array of 32-bit integers. */
 export class IntList {
   #numbers = new Int32Array(16);
   #length = 0;

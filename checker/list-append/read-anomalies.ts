@@ -9,9 +9,8 @@ import { incompatible, longestListOf, unread, type Versions } from './versions.t
 import { elementText, keyText, listText } from './wording.ts';
 
 /**
- * What single reads show, whatever else happened: elements nobody appended, appended by a failed
- * transaction, seen twice, seen halfway through a transaction, or in an order that another read
- * contradicts.
+ * Finds the anomalies that need no cycle: elements that were never appended, belong to a failed
+ * transaction or appear twice, intermediate states, and orders that another read contradicts.
  */
 export function findReadAnomalies(
   transactions: Transactions,
@@ -24,7 +23,7 @@ export function findReadAnomalies(
   finder.findReversedAppends();
 }
 
-/** How much of a list one must read to see a fault in it; 0 if it has none. */
+/** For each fault, the length of the shortest prefix that shows it; 0 if the list has none. */
 interface ListFaults {
   readonly garbage: number;
   readonly aborted: number;
@@ -35,10 +34,7 @@ class ReadAnomalyFinder {
   readonly #transactions: Transactions;
   readonly #versions: Versions;
   readonly #collector: AnomalyCollector;
-  /**
-   * Faults of the longest lists, by key: reads that are a beginning of them need not be looked
-   * through again.
-   */
+  /** The faults of each key's longest list, so that its prefixes need not be scanned again. */
   readonly #faultsOfKey: ListFaults[];
 
   constructor(transactions: Transactions, versions: Versions, collector: AnomalyCollector) {
@@ -61,10 +57,7 @@ class ReadAnomalyFinder {
     }
   }
 
-  /**
-   * A committed append on top of an aborted one (Elle: dirty update): what failed lives on in what
-   * did not.
-   */
+  /** Finds committed appends on top of aborted ones, which Elle calls dirty updates. */
   findDirtyUpdates(): void {
     const { keys } = this.#transactions;
     const { starts } = this.#versions;
@@ -147,15 +140,15 @@ class ReadAnomalyFinder {
     const { appends } = this.#transactions;
     const seen = new Set();
     const faults = { garbage: 0, aborted: 0, duplicate: 0 };
-    for (const [place, element] of list.entries()) {
+    for (const [position, element] of list.entries()) {
       const append = appends.find(key, element);
       if (append < 0) {
-        faults.garbage ||= place + 1;
+        faults.garbage ||= position + 1;
       } else if (isFailed(this.#transactions, intAt(appends.transaction, append))) {
-        faults.aborted ||= place + 1;
+        faults.aborted ||= position + 1;
       }
       seen.add(valueKey(element));
-      if (seen.size <= place) faults.duplicate ||= place + 1;
+      if (seen.size <= position) faults.duplicate ||= position + 1;
     }
     return faults;
   }
@@ -248,8 +241,8 @@ class ReadAnomalyFinder {
   #noteDirtyUpdate(key: number, aborted: number, slot: number): void {
     this.#note('dirty-update', slot - aborted, () => {
       const { appends } = this.#transactions;
-      const elementAt = (place: number): string =>
-        elementText(itemAt(appends.element, intAt(this.#versions.appendAt, place)));
+      const elementAt = (position: number): string =>
+        elementText(itemAt(appends.element, intAt(this.#versions.appendAt, position)));
       const reader = this.#transactionOf(intAt(this.#versions.longestOf, key));
       return this.#anomaly({
         name: 'dirty-update',
@@ -293,7 +286,7 @@ class ReadAnomalyFinder {
     return keyText(itemAt(this.#transactions.keys, key));
   }
 
-  /** The transaction a step belongs to, by halving. */
+  /** Finds the transaction of a step by binary search. */
   #transactionOf(step: number): number {
     const { starts } = this.#transactions;
     let low = 0;

@@ -5,13 +5,13 @@ import { isOk, type Transactions } from './transactions.ts';
 import type { Versions } from './versions.ts';
 
 /**
- * Adds an order between transactions of which one ended before the other began. There may be n²
- * such pairs, and even the pairs that no others imply are n times the number of clients. So time
- * itself becomes a row of nodes, one for each stretch in which transactions ended and none began:
- * who ended there leads into it, it leads to the next, and who began next comes out of it.
+ * Orders each transaction after those that ended before it began. There may be n² such pairs, and
+ * even their transitive reduction has n times the number of clients. So time becomes a chain of
+ * auxiliary nodes, one for each interval in which transactions ended and none began. Those that
+ * ended have an edge to the node, and it has edges to the next node and to those that began next.
  *
- * A transaction whose end nobody saw (`info`) may take effect at any later time: it comes out of
- * the row and never leads into it.
+ * A transaction with an unknown outcome (`info`) may take effect at any later time, so it has no
+ * edge into the chain.
  */
 export function addRealTime(
   transactions: Transactions,
@@ -20,8 +20,8 @@ export function addRealTime(
 ): void {
   const { operations } = transactions;
   const ended = endedInOrder(transactions);
-  let place = 0;
-  let moment = -1;
+  let position = 0;
+  let timeNode = -1;
   let lastCallAt = Number.NEGATIVE_INFINITY;
   for (let transaction = 0; transaction < operations.length; transaction += 1) {
     if (versions.happened[transaction] !== 1) continue;
@@ -29,19 +29,19 @@ export function addRealTime(
     assert(callAt >= lastCallAt, 'operations come by call');
     lastCallAt = callAt;
     let isNew = false;
-    while (place < ended.length && endAt(transactions, intAt(ended, place)) < callAt) {
-      if (!isNew) moment = nextMoment(builder, moment);
+    while (position < ended.length && endAt(transactions, intAt(ended, position)) < callAt) {
+      if (!isNew) timeNode = nextTimeNode(builder, timeNode);
       isNew = true;
-      builder.addEdge(intAt(ended, place), moment, realtime, 0);
-      place += 1;
+      builder.addEdge(intAt(ended, position), timeNode, realtime, 0);
+      position += 1;
     }
-    if (moment >= 0) builder.addEdge(moment, transaction, via, 0);
+    if (timeNode >= 0) builder.addEdge(timeNode, transaction, via, 0);
   }
 }
 
-function nextMoment(builder: GraphBuilder, moment: number): number {
+function nextTimeNode(builder: GraphBuilder, timeNode: number): number {
   const next = builder.addNode();
-  if (moment >= 0) builder.addEdge(moment, next, via, 0);
+  if (timeNode >= 0) builder.addEdge(timeNode, next, via, 0);
   return next;
 }
 

@@ -9,10 +9,7 @@ export interface CyclicCore {
   readonly original: Int32Array;
 }
 
-/**
- * Keeps the nodes of components that have cycles, and the edges inside them: in a sound history,
- * nothing.
- */
+/** Keeps only the components that have cycles, with the edges inside them. */
 export function cyclicCore(graph: Graph, components: Components, kinds: number): CyclicCore {
   const original = new IntList();
   const numberOf = new Int32Array(graph.nodeCount).fill(-1);
@@ -41,10 +38,9 @@ export function cyclicCore(graph: Graph, components: Components, kinds: number):
 }
 
 /**
- * The graph whose cycles are the cycles of the given one in which no two `rw` edges stand side by
- * side. Node 2n is node n reached by another edge than `rw`, node 2n + 1 is node n reached by an
- * `rw` edge, which has no `rw` edges out. A `via` edge is no edge of its own: it leads on under the
- * kind by which its node was reached.
+ * Builds a graph whose cycles are those of `graph` without adjacent `rw` edges. Node 2n + 1 is node
+ * n reached by an `rw` edge, and has no outgoing `rw` edges. Node 2n is node n reached in any other
+ * way. A `via` edge preserves that distinction.
  */
 export function apartGraph(graph: Graph, kinds: number): Graph {
   const builder = new GraphBuilder(graph.nodeCount * 2);

@@ -3,10 +3,7 @@ import type { HistoryValue, Operation } from '../history.ts';
 import { formatValue, isArray, type ValueKey, valueKey } from '../values.ts';
 import { byteAt, intAt, itemAt } from './numbers.ts';
 
-/**
- * A history of transactions on lists as rows of numbers. A transaction has the number of its
- * operation's place in the list.
- */
+/** A list-append history in flat arrays. A transaction's number is its index in `operations`. */
 export interface Transactions {
   readonly operations: readonly Operation[];
   /** Keys as the history writes them, by the number used here. */
@@ -42,8 +39,8 @@ export interface Appends {
 }
 
 /**
- * Takes the answer of a transaction that succeeded, else what was asked. Throws
- * `HistoryOperationError` on anything else.
+ * Uses the output of a successful transaction, and the input of any other. Throws
+ * `HistoryOperationError` for an operation that is not a list-append transaction.
  */
 export function readTransactions(operations: readonly Operation[]): Transactions {
   const reader = new TransactionReader(operations);
@@ -51,7 +48,7 @@ export function readTransactions(operations: readonly Operation[]): Transactions
   return reader.finish();
 }
 
-/** How many steps all transactions have, to know the memory it takes before it is taken. */
+/** Counts the steps of all transactions, to estimate the memory before it is allocated. */
 export function countSteps(operations: readonly Operation[]): number {
   return operations.reduce((sum, operation) => sum + stepsOf(operation).length, 0);
 }

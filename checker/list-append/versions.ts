@@ -20,8 +20,8 @@ export interface Versions {
   /** By key: the step that read the longest list, or -1 if no read showed anything. */
   readonly longestOf: Int32Array;
   /**
-   * By step: the version it read; `incompatible` for a read that is no beginning of the longest,
-   * `unread` for all other steps.
+   * By step: the version that it read. It is `incompatible` for a read that is not a prefix of the
+   * longest, and `unread` for a step that read nothing.
    */
   readonly versionOf: Int32Array;
   /**
@@ -61,7 +61,7 @@ export function writerAt(transactions: Transactions, versions: Versions, slot: n
   return versions.happened[transaction] === 1 ? transaction : -1;
 }
 
-/** The earliest of the longest reads: which one it is does not depend on where the others stand. */
+/** Finds the longest read of each key. The earliest wins a tie. */
 function findLongest(transactions: Transactions): Int32Array {
   const { keyOf, listOf } = transactions;
   const longestOf = new Int32Array(transactions.keys.length).fill(-1);
@@ -80,10 +80,7 @@ interface Slots {
   readonly starts: Int32Array;
   readonly appendAt: Int32Array;
   readonly slotOf: Int32Array;
-  /**
-   * For keys whose longest read repeats elements: how many different ones its beginnings have, by
-   * length.
-   */
+  /** For keys whose longest read repeats elements: the result of `countDistinct`. */
   readonly distinct: ReadonlyMap<number, Int32Array>;
 }
 
@@ -96,8 +93,8 @@ function findSlots(transactions: Transactions, longestOf: Int32Array): Slots {
   for (const [key, longest] of longestOf.entries()) {
     const list = longest < 0 ? [] : (itemAt(listOf, longest) ?? []);
     const counts = countDistinct(list);
-    for (const [place, element] of list.entries()) {
-      if (intAt(counts, place + 1) === intAt(counts, place)) continue;
+    for (const [position, element] of list.entries()) {
+      if (intAt(counts, position + 1) === intAt(counts, position)) continue;
       const append = appends.find(key, element);
       if (append >= 0) slotOf[append] = appendAt.length;
       appendAt.push(append);
@@ -108,13 +105,13 @@ function findSlots(transactions: Transactions, longestOf: Int32Array): Slots {
   return { starts, appendAt: appendAt.view(), slotOf, distinct };
 }
 
-/** How many different elements the beginnings of a list have, by their length. */
+/** Counts the distinct elements in each prefix of a list, by the prefix's length. */
 function countDistinct(list: List): Int32Array {
   const counts = new Int32Array(list.length + 1);
   const seen = new Set();
-  for (const [place, element] of list.entries()) {
+  for (const [position, element] of list.entries()) {
     seen.add(valueKey(element));
-    counts[place + 1] = seen.size;
+    counts[position + 1] = seen.size;
   }
   return counts;
 }
@@ -131,7 +128,7 @@ function findReadVersions(
     const key = intAt(keyOf, step);
     const longest = intAt(longestOf, key);
     const longestList = longest < 0 ? [] : (itemAt(listOf, longest) ?? []);
-    if (isBeginning(list, longestList)) {
+    if (isPrefix(list, longestList)) {
       const counts = distinct.get(key);
       versionOf[step] = counts === undefined ? list.length : intAt(counts, list.length);
     } else {
@@ -141,11 +138,11 @@ function findReadVersions(
   return versionOf;
 }
 
-/** The innermost loop of the checker: as long as the history's reads have elements. */
-function isBeginning(list: List, longest: List): boolean {
-  for (let place = 0; place < list.length; place += 1) {
-    const one = list[place];
-    const other = longest[place];
+/** The checker's hottest loop: it runs once for each element of each read. */
+function isPrefix(list: List, longest: List): boolean {
+  for (let position = 0; position < list.length; position += 1) {
+    const one = list[position];
+    const other = longest[position];
     if (one === other) continue;
     if (one === undefined || other === undefined || !valuesEqual(one, other)) return false;
   }

@@ -5,13 +5,13 @@ import type { Model, Verdict } from '../verdict.ts';
 import { AnomalyList, outcomeCounts, requireKnown } from './operations.ts';
 
 export interface BankOptions {
-  /** What all accounts hold together; that of the first read when not given. */
+  /** The sum of all balances. Default: that of the first read. */
   readonly total?: number | bigint;
   /** Whether an account may be overdrawn; false when not given. */
   readonly allowsNegative?: boolean;
 }
 
-const transfersToldMax = 3;
+const transfersShownMax = 3;
 
 interface Balances {
   readonly total: bigint;
@@ -140,7 +140,7 @@ function suspects(
         (operation.outcome === 'info' || operation.endAt > read.callAt) &&
         amountOf(operation.input) === amount,
     )
-    .slice(0, transfersToldMax);
+    .slice(0, transfersShownMax);
 }
 
 function amountOf(input: HistoryValue): bigint | null {

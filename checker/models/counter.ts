@@ -4,7 +4,7 @@ import { formatValue } from '../values.ts';
 import type { Model, Verdict } from '../verdict.ts';
 import { AnomalyList, outcomeCounts, requireKnown } from './operations.ts';
 
-const addsToldMax = 8;
+const addsShownMax = 8;
 
 interface Change {
   readonly place: number;
@@ -13,13 +13,13 @@ interface Change {
 }
 
 /**
- * A counter starts at 0 and is added to, also negative numbers. A read must lie between the least
- * and the most that the adds can come to: those acknowledged before it began count, those that
- * failed do not, and of the others, asked for before it ended, any may or may not.
+ * A counter starts at 0, and takes positive and negative additions. A read must lie between the
+ * lowest and the highest possible sum. Additions acknowledged before it began count, failed ones do
+ * not, and any other that was called before it ended may count.
  *
- * These bounds are what Jepsen's `counter` checks, here with decrements. They are necessary, not
- * sufficient: reads are not held against each other, and a sum within the bounds that no subset of
- * the open adds gives is accepted.
+ * Jepsen's `counter` checks the same bounds, without decrements. They are necessary but not
+ * sufficient: reads are not compared with each other, and a value within the bounds is accepted
+ * even if no subset of the open additions gives it.
  */
 export function createCounter(): Model {
   return {
@@ -48,8 +48,7 @@ function checkCounter(operations: readonly Operation[]): Verdict {
     const seen = numberOf(read, read.output);
     const sure = acknowledged.before(read.callAt);
     const possible = asked.before(read.endAt);
-    // Increments that are sure raise both bounds; decrements that are only possible lower the lower
-    // one; and the reverse.
+    // The minimum has the certain increments and all possible decrements; the maximum the reverse.
     const least = sure.upper + possible.lower;
     const most = possible.upper + sure.lower;
     if (seen >= least && seen <= most) continue;
@@ -69,7 +68,7 @@ function checkCounter(operations: readonly Operation[]): Verdict {
 
 /** The newest adds before the end of a read: those it should have seen, or may have. */
 function openAdds(adds: readonly Operation[], read: Operation): readonly Operation[] {
-  return adds.filter(({ callAt }) => callAt < read.endAt).slice(-addsToldMax);
+  return adds.filter(({ callAt }) => callAt < read.endAt).slice(-addsShownMax);
 }
 
 function split(amount: number): { readonly lower: number; readonly upper: number } {
@@ -88,7 +87,7 @@ function numberOf(operation: Operation, value: HistoryValue): number {
   );
 }
 
-/** Sums of negative and of positive changes up to a place. */
+/** The sums of the negative and of the positive changes before a position. */
 class PrefixSums {
   readonly #changes: readonly Change[];
 

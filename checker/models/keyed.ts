@@ -18,12 +18,10 @@ export interface PartOperation {
 }
 
 /**
- * Histories of many registers carry `[key, value]` (`jepsen.independent`). A history is
- * linearizable exactly when each key's part is (Herlihy and Wing 1990, locality), so each is
- * checked alone.
+ * Splits a history by key. Histories of many registers carry `[key, value]` (`jepsen.independent`),
+ * and are linearizable exactly when each key's part is (Herlihy and Wing 1990, locality).
  *
- * Keyed is a history in which every operation was asked with a pair, and every `cas` with a pair
- * that holds a pair.
+ * A history has keys if every input is a pair, and the value of every `cas` is a pair too.
  */
 export function partsOf(operations: readonly Operation[]): readonly RegisterPart[] {
   if (operations.length === 0) return [];

@@ -77,13 +77,13 @@ function buildGraph({
 }: Transactions): ReturnType<GraphBuilder['build']> {
   const builder = new GraphBuilder(operations.length);
   const seen = new Set(reads.filter(({ value }) => value !== null).map(({ key }) => key));
-  for (const [place, read] of reads.entries()) {
+  for (const [position, read] of reads.entries()) {
     const write = writes.get(read.key);
     if (write === undefined) continue;
     const { outcome } = itemAt(operations, write.operation);
     if (outcome === 'fail' || (outcome === 'info' && !seen.has(read.key))) continue;
-    if (read.value === null) builder.addEdge(read.operation, write.operation, rw, place);
-    else builder.addEdge(write.operation, read.operation, wr, place);
+    if (read.value === null) builder.addEdge(read.operation, write.operation, rw, position);
+    else builder.addEdge(write.operation, read.operation, wr, position);
   }
   return builder.build();
 }
@@ -115,8 +115,8 @@ function explainFork(
   { operations, reads }: Transactions,
   cycle: Cycle,
 ): Omit<Anomaly, 'name' | 'steps'> & { steps: readonly string[] } {
-  const steps = cycle.map(({ kind, label }, place) => {
-    const [from, to] = [`T${place + 1}`, `T${((place + 1) % cycle.length) + 1}`];
+  const steps = cycle.map(({ kind, label }, position) => {
+    const [from, to] = [`T${position + 1}`, `T${((position + 1) % cycle.length) + 1}`];
     const read = itemAt(reads, label);
     const key = `key ${formatValue(read.name, 40)}`;
     return kind === rw

@@ -9,8 +9,7 @@ const free = 0;
 const taken = 1;
 
 /**
- * A lock is taken only while free, and freed only while taken. Who frees it is not judged, as in
- * Knossos.
+ * A lock is taken only while free, and freed only while taken. As in Knossos, anyone may free it.
  */
 export function createMutex(): Model {
   return { name: 'mutex', check };
@@ -18,8 +17,8 @@ export function createMutex(): Model {
 
 function check(operations: readonly Operation[], limits: CheckLimits): Verdict {
   requireKnown(operations, 'mutex', ['acquire', 'release']);
-  const judged = operations.filter(({ outcome }) => outcome !== 'fail');
-  const rows = judged.map(({ f, outcome, callAt, endAt }) => ({
+  const checked = operations.filter(({ outcome }) => outcome !== 'fail');
+  const rows = checked.map(({ f, outcome, callAt, endAt }) => ({
     needs: f === 'acquire' ? free : taken,
     makes: f === 'acquire' ? taken : free,
     callAt,
@@ -31,7 +30,7 @@ function check(operations: readonly Operation[], limits: CheckLimits): Verdict {
   const counts = outcomeCounts(operations);
   if (result.kind === 'linearizable') return { kind: 'valid', counts };
   const { rows: kept, needsInitialState } = shrink(table, result.blockedRow, limits);
-  const shown = kept.flatMap((row) => judged[row] ?? []);
+  const shown = kept.flatMap((row) => checked[row] ?? []);
   const anomaly = anomalyOf(shown, needsInitialState);
   return { kind: 'invalid', anomalies: [anomaly], counts: counts.set(anomaly.name, 1) };
 }

@@ -3,22 +3,22 @@ import type { HistoryValue, Operation, Outcome } from '../history.ts';
 import { formatValue, isArray } from '../values.ts';
 import type { Anomaly } from '../verdict.ts';
 
-/** More of one kind are counted, not told. */
-const anomaliesToldMax = 20;
+/** Further anomalies of one kind are only counted. */
+const anomaliesShownMax = 20;
 
-/** Refuses what a model does not know, rather than to pass over it and call the history valid. */
+/** Refuses operations that a model does not know, instead of calling their history valid. */
 export function requireKnown(
   operations: readonly Operation[],
   model: string,
   known: readonly string[],
 ): void {
-  const stranger = operations.find((operation) => !known.includes(operation.f));
-  if (stranger === undefined) return;
+  const unknown = operations.find((operation) => !known.includes(operation.f));
+  if (unknown === undefined) return;
   const names = known.map((name) => `"${name}"`).join(', ');
-  throw new HistoryOperationError(stranger, `the model ${model} knows ${names} and no other`);
+  throw new HistoryOperationError(unknown, `the model ${model} knows ${names} and no other`);
 }
 
-/** What a read that succeeded saw, which must be a collection. */
+/** Returns the output of a successful read, which must be a collection. */
 export function collectionRead(read: Operation): readonly HistoryValue[] {
   if (isArray(read.output)) return read.output;
   const seen = formatValue(read.output, 60);
@@ -37,19 +37,19 @@ export function outcomeCounts(operations: readonly Operation[]): Map<string, num
   ]);
 }
 
-/** Anomalies by name, all counted and the first of each told. */
+/** Counts anomalies by name, and keeps the first few of each for the report. */
 export class AnomalyList {
-  readonly #told: Anomaly[] = [];
+  readonly #shown: Anomaly[] = [];
   readonly #counts = new Map<string, number>();
 
-  add(name: string, tell: () => Omit<Anomaly, 'name' | 'steps'>): void {
+  add(name: string, explain: () => Omit<Anomaly, 'name' | 'steps'>): void {
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
-    if (count <= anomaliesToldMax) this.#told.push({ name, steps: [], ...tell() });
+    if (count <= anomaliesShownMax) this.#shown.push({ name, steps: [], ...explain() });
   }
 
   get told(): readonly Anomaly[] {
-    return this.#told;
+    return this.#shown;
   }
 
   get counts(): ReadonlyMap<string, number> {
@@ -57,7 +57,7 @@ export class AnomalyList {
   }
 
   get isEmpty(): boolean {
-    return this.#told.length === 0;
+    return this.#shown.length === 0;
   }
 }
 

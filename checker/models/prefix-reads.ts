@@ -2,7 +2,9 @@ import { HistoryOperationError } from '../errors.ts';
 import type { HistoryValue, Operation } from '../history.ts';
 import { formatValue, isArray, type ValueKey, valueKey } from '../values.ts';
 
-/** How far one lane was, as a read saw it, and its newest elements, ascending by position. */
+/**
+ * One lane (an append-only list) as a read saw it: its length, and its newest elements in order.
+ */
 export interface LaneState {
   readonly lane: HistoryValue;
   readonly length: number;
@@ -27,7 +29,7 @@ export interface Append {
   readonly position: number | null;
 }
 
-/** `[[lane length [[position element] …]] …]`. */
+/** Parses the output of a read: `[[lane length [[position element] …]] …]`. */
 export function lanesOf(read: Operation): LanesRead {
   const refuse = (): never => {
     const seen = formatValue(read.output, 80);
@@ -48,7 +50,7 @@ export function lanesOf(read: Operation): LanesRead {
   return { read, lanes };
 }
 
-/** Asked as `[lane element]`, answered as `[lane element position]`. */
+/** Parses an append. Its input is `[lane element]`, and its output `[lane element position]`. */
 export function appendOf(operation: Operation): Append {
   const { input, output, outcome } = operation;
   const refuse = (): never => {

@@ -5,13 +5,12 @@ import { AnomalyList, outcomeCounts, requireKnown } from './operations.ts';
 import { type Append, appendOf, type LaneState, type LanesRead, lanesOf } from './prefix-reads.ts';
 
 /**
- * Stale reads of one order of commits (HAZARDS C7). `append [lane element]` commits an element at
- * the next position of a lane, counted from 1, and is told which. `read` sees the length of every
- * lane and its newest elements, of some state in that order, and never an earlier one than the same
- * process saw before: a process is a connection here. `read-latest` is linearizable besides.
+ * Checks that stale reads see prefixes of one commit order (HAZARDS C7). A lane is an append-only
+ * list. `append [lane element]` returns the element's position, counted from 1. `read` returns the
+ * length and the newest elements of every lane. It never sees an older state than its process,
+ * which is one connection, saw before. `read-latest` must also be linearizable.
  *
- * States of one order can be compared: no read is ahead of another in one lane and behind it in the
- * next.
+ * Prefixes are comparable: no read may be ahead of another in one lane, and behind it in another.
  */
 export function createPrefix(): Model {
   return {
@@ -23,7 +22,7 @@ export function createPrefix(): Model {
   };
 }
 
-/** Who says that an element is at a position, first. */
+/** The first operation that saw an element at a position. */
 interface Witness {
   readonly operation: Operation;
   readonly element: ValueKey;
@@ -43,7 +42,7 @@ class PrefixCheck {
       .map(lanesOf);
     this.#appends = operations.filter(({ f }) => f === 'append').map(appendOf);
     for (const append of this.#appends) {
-      this.#appendOf.set(placeName(valueKey(append.lane), valueKey(append.element)), append);
+      this.#appendOf.set(laneKey(valueKey(append.lane), valueKey(append.element)), append);
     }
   }
 
@@ -51,7 +50,7 @@ class PrefixCheck {
     if (this.#reads.length === 0) {
       return { kind: 'undecided', reason: 'no read of the lanes succeeded, so nothing was seen' };
     }
-    this.#findStrangers();
+    this.#findImpossibleElements();
     this.#findHoles();
     this.#findContradictions();
     this.#findForks();
@@ -66,18 +65,18 @@ class PrefixCheck {
     return { kind: 'invalid', anomalies: this.#anomalies.told, counts };
   }
 
-  #findStrangers(): void {
+  #findImpossibleElements(): void {
     for (const { read, lanes } of this.#reads) {
       for (const [lane, state] of lanes) {
         for (const { element } of state.tail) {
-          const append = this.#appendOf.get(placeName(lane, valueKey(element)));
-          this.#judgeOrigin(read, `${formatValue(element, 60)} in ${laneName(state)}`, append);
+          const append = this.#appendOf.get(laneKey(lane, valueKey(element)));
+          this.#checkOrigin(read, `${formatValue(element, 60)} in ${laneName(state)}`, append);
         }
       }
     }
   }
 
-  #judgeOrigin(read: Operation, what: string, append: Append | undefined): void {
+  #checkOrigin(read: Operation, what: string, append: Append | undefined): void {
     if (append === undefined) {
       this.#anomalies.add('unexpected', () => ({
         explanation: `nobody asked to append ${what}, and a read sees it`,
@@ -96,7 +95,7 @@ class PrefixCheck {
     }
   }
 
-  /** Positions without a gap up to the length: anything else is a state between two commits. */
+  /** The newest elements must reach the length without a gap, or the read saw half a commit. */
   #findHoles(): void {
     for (const { read, lanes } of this.#reads) {
       for (const state of lanes.values()) {
@@ -113,7 +112,7 @@ class PrefixCheck {
     }
   }
 
-  /** An element stays where it is, and is there once. */
+  /** A position has only one element, and an element only one position. */
   #findContradictions(): void {
     const elementAt = new Map<string, Witness>();
     const positionOf = new Map<
@@ -122,7 +121,7 @@ class PrefixCheck {
     >();
     for (const { operation, lane, position, element } of this.#placements()) {
       const key = valueKey(element);
-      const place = placeName(lane, position);
+      const place = laneKey(lane, position);
       const known = elementAt.get(place);
       if (known === undefined) elementAt.set(place, { operation, element: key });
       else if (known.element !== key) {
@@ -131,7 +130,7 @@ class PrefixCheck {
           operations: [known.operation, operation],
         }));
       }
-      const thing = placeName(lane, key);
+      const thing = laneKey(lane, key);
       const earlier = positionOf.get(thing);
       if (earlier === undefined) positionOf.set(thing, { operation, position });
       else if (earlier.position !== position) {
@@ -161,10 +160,7 @@ class PrefixCheck {
     }
   }
 
-  /**
-   * By the sum of all lengths, each read must be at least as far in every lane as the one before
-   * it.
-   */
+  /** Sorted by total length, each read must be at least as far in every lane as the one before. */
   #findForks(): void {
     const byProgress = this.#reads
       .map((one) => ({ ...one, sum: sumOf(one) }))
@@ -194,7 +190,7 @@ class PrefixCheck {
     }
   }
 
-  /** Of two appends to a lane, one after the other, the later has the higher position. */
+  /** An append that began after another in its lane had ended must have a higher position. */
   #findReversals(): void {
     const ended = new EndedAppends(this.#appends);
     for (const append of this.#appends) {
@@ -228,10 +224,7 @@ class PrefixCheck {
 
 type Acknowledged = Append & { readonly position: number };
 
-/**
- * The newest acknowledged append of each lane as of a place in the history; places must be asked
- * for in ascending order.
- */
+/** The newest acknowledged append of each lane at a point in the history. Points must ascend. */
 class EndedAppends {
   readonly #byEnd: readonly Acknowledged[];
   readonly #newest = new Map<ValueKey, Acknowledged>();
@@ -275,6 +268,6 @@ function laneName({ lane }: LaneState): string {
   return `lane ${formatValue(lane, 60)}`;
 }
 
-function placeName(lane: ValueKey, rest: ValueKey): string {
+function laneKey(lane: ValueKey, rest: ValueKey): string {
   return `${typeof lane}${lane} ${typeof rest}${rest}`;
 }

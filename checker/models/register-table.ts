@@ -50,22 +50,19 @@ export function registerTable(part: RegisterPart, initial: HistoryValue): Regist
   };
 }
 
-/**
- * Null for what constrains nothing: operations that failed, and reads of which nobody knows what
- * they saw.
- */
+/** Returns null for operations that constrain nothing: failed ones, and reads without a result. */
 function draftOf(asked: PartOperation, states: StateNumbers): Draft | null {
   const { operation, input, output } = asked;
   const { f, outcome, callAt } = operation;
   if (outcome === 'fail') return null;
   const endAt = outcome === 'ok' ? operation.endAt : Number.POSITIVE_INFINITY;
-  const place = { operation, callAt, endAt };
+  const timing = { operation, callAt, endAt };
   if (f === 'read') {
-    return outcome === 'ok' ? { ...place, needs: states.of(output), makes: sameState } : null;
+    return outcome === 'ok' ? { ...timing, needs: states.of(output), makes: sameState } : null;
   }
-  if (f === 'write') return { ...place, needs: anyState, makes: states.of(input) };
+  if (f === 'write') return { ...timing, needs: anyState, makes: states.of(input) };
   const [expected, replacement] = casPair(asked);
-  return { ...place, needs: states.of(expected), makes: states.of(replacement) };
+  return { ...timing, needs: states.of(expected), makes: states.of(replacement) };
 }
 
 function casPair({ operation, input }: PartOperation): readonly [HistoryValue, HistoryValue] {

@@ -19,10 +19,7 @@ export function createRegister(options: RegisterOptions = {}): Model {
   return registerModel('register', ['read', 'write'], options);
 }
 
-/**
- * The same with `cas [expected new]`. A `cas` that failed did not happen; whether it had to fail is
- * not judged.
- */
+/** A register with `cas [expected new]`. A failed `cas` is ignored, even if it could succeed. */
 export function createCasRegister(options: RegisterOptions = {}): Model {
   return registerModel('cas-register', ['read', 'write', 'cas'], options);
 }

@@ -5,22 +5,20 @@ import { formatValue, isArray } from '../values.ts';
 import type { Model } from '../verdict.ts';
 import { setFullLevels } from './set-full.ts';
 
-/**
- * What a person may say about a model; which model takes which option is told when it does not fit.
- */
+/** The user's options for a model. One that the model does not take is refused. */
 export interface ModelOptions {
   readonly consistency?: string | null;
   /** Value of a register before the first write. */
   readonly initial?: HistoryValue | undefined;
-  /** What all accounts of a bank hold together. */
+  /** The sum of all balances in a bank. */
   readonly total?: number | bigint | undefined;
 }
 
 interface Entry {
-  /** Consistency levels it takes, the strictest first, which is the default. */
+  /** The model's consistency levels. The first is the strictest, and the default. */
   readonly levels?: readonly string[];
   readonly takes?: readonly ('initial' | 'total')[];
-  /** Whether it is for what was done. The first model that fits is the guess. */
+  /** Whether the model fits these operations. The first that fits is the guess. */
   readonly fits: (operations: readonly Operation[]) => boolean;
   readonly load: (options: ModelOptions) => Promise<Model>;
 }
@@ -117,7 +115,7 @@ function levelOf<Level extends string>(
   return levels.find((level) => level === asked) ?? levels[0];
 }
 
-/** The model that fits what was done; an error that says what was done when none does. */
+/** Returns the first model that fits the operations, or throws an error that lists them. */
 export function guessModel(operations: readonly Operation[]): ModelName {
   const [fitting] = entries.find(([, { fits }]) => fits(operations)) ?? [];
   if (fitting !== undefined) return fitting;
@@ -133,13 +131,13 @@ function areAll(operations: readonly Operation[], ...known: readonly string[]): 
   return operations.every(({ f }) => known.includes(f));
 }
 
-/** Reads of a counter; those of a set are collections. */
+/** Reads of a counter return numbers, and those of a set return collections. */
 function readsNumbers(operations: readonly Operation[]): boolean {
   const first = operations.find(isDoneRead);
   return first !== undefined && !isArray(first.output);
 }
 
-/** Then each read is worth judging, not the last ones alone. */
+/** If reads overlap with additions, every read is worth checking, and not only the last. */
 function readsWhileAdding(operations: readonly Operation[]): boolean {
   const first = operations.find(isDoneRead);
   const lastAddAt = operations.findLast(({ f }) => f === 'add')?.callAt ?? 0;
@@ -154,7 +152,7 @@ function isTransactional(operations: readonly Operation[]): boolean {
   return areAll(operations, 'txn', 'read', 'write');
 }
 
-/** The first words of what transactions did, such as `append`, `r` and `w`. */
+/** The kinds of steps in the transactions, such as `append`, `r` and `w`. */
 function stepsOf(operations: readonly Operation[]): ReadonlySet<HistoryValue> {
   const steps = new Set<HistoryValue>();
   for (const { input } of operations) {

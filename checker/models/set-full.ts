@@ -18,18 +18,15 @@ export interface SetFullOptions {
 
 interface Element {
   readonly value: HistoryValue;
-  /**
-   * Where it was first known to be there, and the operation that says so: an acknowledged add, or a
-   * read that saw it.
-   */
+  /** When the element was first known to exist, and the acknowledged add or read that shows it. */
   knownAt: number;
   knownBy: Operation | null;
-  /** Where the last read that saw it was called. */
+  /** The call position of the last read that saw the element. */
   lastSeenAt: number;
   isStale: boolean;
 }
 
-/** Like `set`, with every read judged: what is known to be there stays there. */
+/** Like `set`, but checks every read: an element that is known to exist must not disappear. */
 export function createSetFull(options: SetFullOptions = {}): Model {
   return {
     name: 'set-full',
@@ -86,7 +83,7 @@ class SetFullCheck {
     element.lastSeenAt = Math.max(element.lastSeenAt, read.callAt);
   }
 
-  /** False when it would take too long. */
+  /** Returns false if the steps run out. */
   #findMissing(): boolean {
     const waiting = [...this.#elements]
       .filter(([, { knownBy }]) => knownBy !== null)
@@ -104,7 +101,7 @@ class SetFullCheck {
     return true;
   }
 
-  /** A read that has as many known elements as there are misses none: most take no search. */
+  /** Most reads contain all known elements, which a count shows without a search. */
   #compare(read: Operation, known: Map<ValueKey, Element>): void {
     const present = new Set(collectionRead(read).map(valueKey));
     let found = 0;

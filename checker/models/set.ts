@@ -10,9 +10,8 @@ export interface Adds {
 }
 
 /**
- * Elements are added, and the last read that succeeded must hold all that were acknowledged before
- * it began, none that nobody added or whose add failed, and none twice. Reads before it are not
- * judged: `set-full` does that.
+ * The last successful read must contain every element whose add was acknowledged before it began,
+ * none that was never added or whose add failed, and none twice. `set-full` checks all reads.
  */
 export function createSet(): Model {
   return {
@@ -68,10 +67,7 @@ export function addsByElement(operations: readonly Operation[]): ReadonlyMap<Val
   return adds;
 }
 
-/**
- * Elements of one read that cannot be there: nobody asked for them, only later, or only in vain;
- * and those that are there twice.
- */
+/** Reports duplicates in a read, and elements whose add is missing, began later or failed. */
 export function reportStrangers(
   read: Operation,
   adds: ReadonlyMap<ValueKey, Adds>,
@@ -90,11 +86,11 @@ export function reportStrangers(
     present.add(key);
     const added = adds.get(key)?.operations ?? [];
     if (added.some(({ outcome, callAt }) => outcome !== 'fail' && callAt < read.endAt)) continue;
-    reportStranger(read, added, { text, anomalies });
+    reportImpossibleElement(read, added, { text, anomalies });
   }
 }
 
-function reportStranger(
+function reportImpossibleElement(
   read: Operation,
   added: readonly Operation[],
   report: { readonly text: () => string; readonly anomalies: AnomalyList },

@@ -1,7 +1,7 @@
 import { HistoryMalformedError, HistoryTooLargeError } from '../errors.ts';
 import type { HistoryValue } from '../history.ts';
 
-/** Gives the text of a file piece by piece, and null at its end. */
+/** Returns the next chunk of a file's text, or null at its end. */
 export type TextSource = () => string | null;
 
 export const endOfText = -1;
@@ -11,13 +11,10 @@ const internedLengthMax = 32;
 const internedMax = 1 << 16;
 const charactersPerCall = 4096;
 const zero = 48;
-/** Fewer than a number can have and stay exact. */
+/** An integer with this many digits is always exact as a `number`. */
 const plainDigitsMax = 15;
 
-/**
- * A text as characters (UTF-16 code units), with the place of the next one. Holds one piece of the
- * text at a time.
- */
+/** Reads UTF-16 code units, and tracks line and column. It holds one chunk of text at a time. */
 export class CharReader {
   readonly #source: TextSource;
   readonly #interned = new Map<string, string>();
@@ -41,7 +38,7 @@ export class CharReader {
     return this.#column;
   }
 
-  /** The next character, or `endOfText`; it stays. */
+  /** Returns the next character, or `endOfText`, without consuming it. */
   peek(): number {
     if (this.#at < this.#text.length) return this.#text.charCodeAt(this.#at);
     return this.#refill() ? this.#text.charCodeAt(this.#at) : endOfText;
@@ -61,26 +58,22 @@ export class CharReader {
     return character;
   }
 
-  /**
-   * What comes next, `charactersMin` at least unless the text ends before; for a guess at what it
-   * is.
-   */
+  /** Returns at least `charactersMin` characters, if there are as many, without consuming them. */
   lookAhead(charactersMin: number): string {
     this.#text = this.#text.slice(this.#at);
     this.#at = 0;
     while (!this.#isAtEnd && this.#text.length < charactersMin) {
-      const piece = this.#source();
-      this.#text += piece ?? '';
-      this.#isAtEnd = piece === null;
+      const chunk = this.#source();
+      this.#text += chunk ?? '';
+      this.#isAtEnd = chunk === null;
     }
     return this.#text;
   }
 
   /**
-   * Passes integers that are each followed by a separator, as far as the piece of text in hand
-   * goes, and adds them to `items`. Histories of lists are little else, and one by one they take
-   * several times as long. It stops before whatever is not as plain as that: a long number, the
-   * last one, a comment, the end of the piece.
+   * The fast path for lists of integers, which make up most of a list-append history. Adds integers
+   * to `items` while each is followed by a separator. It stops before anything else: a long number,
+   * the last number, a comment, or the end of the chunk.
    */
   takeIntegers(isSeparator: (character: number) => boolean, items: HistoryValue[]): void {
     const text = this.#text;
@@ -121,9 +114,8 @@ export class CharReader {
   }
 
   /**
-   * What was collected. Made from its characters and not cut from the text, because a cut keeps the
-   * whole piece it was cut from in memory; and short ones are made once, because histories repeat a
-   * few words a million times.
+   * Returns the collected characters. A slice of the text would keep its whole chunk in memory.
+   * Short strings are interned, because histories repeat a few words millions of times.
    */
   taken(): string {
     const made = this.#takenCount > internedLengthMax ? this.#makeLong() : this.#makeShort();
@@ -152,10 +144,7 @@ export class CharReader {
     return made;
   }
 
-  /**
-   * Character by character: for the few of a word that is a fifth of the time a spread takes, and
-   * histories are words.
-   */
+  /** For a short word, concatenation takes a fifth of the time of a spread. */
   #makeShort(): string {
     let made = '';
     for (let at = 0; at < this.#takenCount; at += 1) {
@@ -166,16 +155,16 @@ export class CharReader {
 
   #refill(): boolean {
     while (!this.#isAtEnd && this.#at >= this.#text.length) {
-      const piece = this.#source();
+      const chunk = this.#source();
       this.#at = 0;
-      this.#text = piece ?? '';
-      this.#isAtEnd = piece === null;
+      this.#text = chunk ?? '';
+      this.#isAtEnd = chunk === null;
     }
     return this.#at < this.#text.length;
   }
 }
 
-/** How a character is called in a message. */
+/** Names a character in an error message. */
 export function nameOf(character: number): string {
   if (character === endOfText) return 'the end of the file';
   return JSON.stringify(String.fromCharCode(character));

@@ -36,7 +36,7 @@ const namedCharacters = new Map([
 export class EdnReader implements EventSource {
   readonly #chars: CharReader;
   readonly #limits: ParseLimits;
-  /** Collections of events that are open around the next one: what ends each. */
+  /** The closing brackets of the open collections around the next event. */
   readonly #around: number[] = [];
   /** A `#` was taken that does not begin `#_`. */
   #isAfterHash = false;
@@ -70,7 +70,7 @@ export class EdnReader implements EventSource {
     }
   }
 
-  /** The form that comes next, and nothing after it; for a value by itself. */
+  /** Reads a single value, which must be the whole text. */
   readOnly(): HistoryValue {
     const value = this.#readForm();
     if (this.#skipTrivia() !== endOfText) throw this.#chars.malformed('more than one value');
@@ -278,8 +278,8 @@ export class EdnReader implements EventSource {
   }
 
   /**
-   * Passes blanks, commas, comments and `#_` with what it discards; gives the character after them,
-   * `#` when it is taken.
+   * Skips whitespace, commas, comments and `#_` forms, and returns the next character. That
+   * character is consumed only if it is `#`.
    */
   #skipTrivia(): number {
     assert(!this.#isAfterHash, 'a tag is read before anything after it');
@@ -319,7 +319,7 @@ function wordMeaning(word: string): HistoryValue {
       return true;
     case 'false':
       return false;
-    // What follows ##; a symbol of that name does not occur in histories.
+    // These words follow `##`. Histories have no symbols with such names.
     case 'Inf':
       return Number.POSITIVE_INFINITY;
     case '-Inf':

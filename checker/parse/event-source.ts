@@ -1,9 +1,8 @@
 import type { HistoryValue } from '../history.ts';
 
-/** An event as the file has it, before anybody has looked what it says. */
+/** A parsed event that is not validated yet. */
 export interface RawEvent {
   readonly map: ReadonlyMap<HistoryValue, HistoryValue>;
-  /** Where it begins. */
   readonly line: number;
   readonly column: number;
 }

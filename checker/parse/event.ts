@@ -6,21 +6,19 @@ import type { RawEvent } from './event-source.ts';
 export const eventTypes = ['invoke', 'ok', 'fail', 'info'] as const;
 export type EventType = (typeof eventTypes)[number];
 
-/** A call or an end, as one line of a history tells it. Keys other than these are not looked at. */
+/** The call or the end of an operation. Other keys in the file are ignored. */
 export interface HistoryEvent {
   readonly process: ProcessName;
   readonly type: EventType;
   readonly f: string;
   readonly value: HistoryValue;
   readonly timeNanos: number | null;
-  /** As the file numbers its events, if it does. */
+  /** The event's `:index`, if the file has one. */
   readonly index: number | null;
   readonly line: number;
 }
 
-/**
- * What an event says; an error that names its line where it says nothing that can be understood.
- */
+/** Validates an event. Throws `HistoryMalformedError` with its line. */
 export function eventFrom({ map, line, column }: RawEvent): HistoryEvent {
   const refuse = (reason: string): never => {
     throw new HistoryMalformedError({ line, column }, reason);

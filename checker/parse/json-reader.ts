@@ -215,7 +215,7 @@ function isComma(character: number): boolean {
   return character === comma;
 }
 
-/** What numbers and `true`, `false`, `null` are made of, and what a mistyped one might hold. */
+/** The characters of numbers, `true`, `false` and `null`, and of their misspellings. */
 function isWordCharacter(character: number): boolean {
   return (
     (character >= 48 && character <= 57) ||

@@ -1,12 +1,12 @@
-/** Maxima of what is read; a file past one of them is refused with the line where it passed it. */
+/** The limits of the parser. A file that exceeds one is refused, with the line number. */
 export interface ParseLimits {
-  /** Collections within collections. */
+  /** The nesting depth of collections. */
   readonly depthMax: number;
   readonly stringCharactersMax: number;
   /** Elements of one event, all its collections together. */
   readonly elementsPerEventMax: number;
   readonly eventsMax: number;
-  /** What all operations together take in memory, estimated from above. */
+  /** The memory for all operations, by a conservative estimate. */
   readonly heldBytesMax: number;
 }
 

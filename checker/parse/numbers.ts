@@ -8,9 +8,8 @@ export function integerFrom(digits: string): number | bigint {
 }
 
 /**
- * A number as EDN writes it: integers with N, decimals with M, ratios, infinities. Undefined for
- * what is none. Ratios and decimals become the nearest double, which equals itself and is all that
- * equality needs.
+ * Parses an EDN integer (also with N), decimal (also with M) or ratio; undefined for other text.
+ * Ratios and decimals become the nearest double, which is enough to test for equality.
  */
 export function ednNumber(word: string): number | bigint | undefined {
   if (/^[+-]?(?:0|[1-9]\d*)N?$/.test(word)) {

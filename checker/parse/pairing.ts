@@ -11,25 +11,25 @@ const bytesPerMapEntry = 40;
 const bytesPerNumber = 16;
 
 interface Open {
-  /** Its place in the list that it belongs to. */
+  /** The operation's index in its list. */
   readonly index: number;
   readonly operation: Operation;
 }
 
 /**
- * Calls and ends become operations. A client does one thing at a time: an end needs a call of the
- * same process and `f`, and a second call before it is an error. Events of a process with a name
- * (`nemesis`) are kept apart; they come as `info` twice, begun and done.
+ * Pairs calls and ends into operations. A client does one thing at a time: an end needs a call with
+ * the same process and `f`, and a second call before it is an error. Events of a named process
+ * (`nemesis`) are kept apart; both its calls and its ends have the type `info`.
  *
- * What ended in `info`, or not at all, may have happened at any time since its call. A process that
- * goes on under its name after that, as Jepsen's never do, is accepted.
+ * An operation that ends in `info`, or not at all, may take effect at any time after its call. Its
+ * process may continue afterwards, although Jepsen's never do.
  */
 export class Pairing {
   readonly #limits: ParseLimits;
   readonly #operations: Operation[] = [];
   readonly #nemesis: Operation[] = [];
   readonly #open = new Map<ProcessName, Open>();
-  #place = 0;
+  #position = 0;
   #lastIndex = Number.NEGATIVE_INFINITY;
   #heldBytes = 0;
 
@@ -43,7 +43,7 @@ export class Pairing {
     if (typeof event.process !== 'number') this.#addNemesis(event, open);
     else if (event.type === 'invoke') this.#call(event, open);
     else this.#end(event, open);
-    this.#place += 1;
+    this.#position += 1;
   }
 
   /** All operations; those still open have no end. */
@@ -53,7 +53,7 @@ export class Pairing {
 
   #checkOrder(event: HistoryEvent): void {
     const { index, line } = event;
-    if (this.#place >= this.#limits.eventsMax) {
+    if (this.#position >= this.#limits.eventsMax) {
       throw new HistoryTooLargeError(
         { line, column: null },
         `more than ${this.#limits.eventsMax} events`,
@@ -107,7 +107,7 @@ export class Pairing {
       input: event.value,
       output: null,
       outcome: 'info',
-      callAt: this.#place,
+      callAt: this.#position,
       endAt: Number.POSITIVE_INFINITY,
       callNanos: event.timeNanos,
       endNanos: null,
@@ -128,7 +128,7 @@ export class Pairing {
       ...open.operation,
       output,
       outcome,
-      endAt: this.#place,
+      endAt: this.#position,
       endNanos: event.timeNanos,
       endLine: event.line,
     };
@@ -142,9 +142,7 @@ export class Pairing {
   }
 }
 
-/**
- * What a value takes in memory, from above: strings are counted each time, though most are shared.
- */
+/** An upper bound on a value's memory. Every string is counted, although most are shared. */
 function bytesOf(value: HistoryValue): number {
   if (typeof value === 'string') return bytesPerString + 2 * value.length;
   if (isArray(value)) {

@@ -10,23 +10,17 @@ import { Pairing } from './pairing.ts';
 export const historyFormats = ['edn', 'json', 'jsonl'] as const;
 export type HistoryFormat = (typeof historyFormats)[number];
 
-/** Enough to see what the first event begins with, below a heading of blanks. */
+/** Enough text to find the start of the first event after leading whitespace. */
 const guessCharacters = 1024;
 
 export interface ReadOptions {
-  /**
-   * Guessed where it is null: from the beginning of the text, and where that does not tell, from
-   * the name of the file.
-   */
+  /** If null, it is guessed from the start of the text, or else from the file name. */
   readonly format?: HistoryFormat | null;
   readonly name?: string;
   readonly limits?: ParseLimits;
 }
 
-/**
- * Operations from the text of a history. Holds one piece of the text and one event at a time
- * besides the operations.
- */
+/** Parses a history. Besides the operations, it holds one chunk and one event at a time. */
 export function readHistory(source: TextSource, options: ReadOptions = {}): History {
   const limits = options.limits ?? parseLimits;
   const chars = new CharReader(source);
@@ -40,10 +34,10 @@ export function readHistory(source: TextSource, options: ReadOptions = {}): Hist
   return pairing.history();
 }
 
-/** One value as EDN, such as an option names it. */
+/** Parses one EDN value, such as that of a command-line option. */
 export function readValue(text: string): HistoryValue {
-  const pieces = [text];
-  return new EdnReader(new CharReader(() => pieces.pop() ?? null), parseLimits).readOnly();
+  const chunks = [text];
+  return new EdnReader(new CharReader(() => chunks.pop() ?? null), parseLimits).readOnly();
 }
 
 /**

@@ -3,9 +3,9 @@ import { messageOf } from '../../base/errors.ts';
 import { HistoryFileError } from '../errors.ts';
 import type { TextSource } from './char-reader.ts';
 
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
-/** Calls `use` with the text of a file, UTF-8, read piece by piece as it is asked for. */
+/** Calls `use` with a source that reads a UTF-8 file in chunks. */
 export function withTextFile<Result>(path: string, use: (source: TextSource) => Result): Result {
   const file = attempt(path, () => openSync(path, 'r'));
   try {
@@ -16,20 +16,20 @@ export function withTextFile<Result>(path: string, use: (source: TextSource) => 
 }
 
 function textSource(path: string, file: number): TextSource {
-  const buffer = new Uint8Array(pieceBytes);
+  const buffer = new Uint8Array(chunkBytes);
   const decoder = new TextDecoder('utf-8', { fatal: true });
-  let place = 0;
+  let offset = 0;
   let isAtEnd = false;
   return () => {
     if (isAtEnd) return null;
-    const count = attempt(path, () => readSync(file, buffer, 0, pieceBytes, null));
+    const count = attempt(path, () => readSync(file, buffer, 0, chunkBytes, null));
     isAtEnd = count === 0;
     try {
       const text = decoder.decode(buffer.subarray(0, count), { stream: !isAtEnd });
-      place += count;
+      offset += count;
       return text;
     } catch (cause) {
-      const where = `bytes ${place} to ${place + count}`;
+      const where = `bytes ${offset} to ${offset + count}`;
       throw new HistoryFileError(`${path} is not UTF-8, within ${where}`, cause);
     }
   };

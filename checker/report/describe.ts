@@ -1,10 +1,7 @@
 import type { HistoryValue, Operation } from '../history.ts';
 import { formatValue, isArray } from '../values.ts';
 
-/**
- * What was asked and what was answered, in as few words as tell it: `read → 3`, `write 3`, `txn
- * [[append 1 2]]`.
- */
+/** A short text for an operation: `read → 3`, `write 3`, `txn [[append 1 2]]`. */
 export function describe(operation: Operation, charactersMax: number = 100): string {
   const { f, input, output, outcome } = operation;
   const half = Math.max(10, charactersMax);
@@ -12,12 +9,12 @@ export function describe(operation: Operation, charactersMax: number = 100): str
   if (outcome !== 'ok' || isEmpty(output) || sameText(input, output)) {
     return f === 'read' && outcome === 'ok' ? `${asked} → ${formatValue(output, half)}` : asked;
   }
-  // A transaction's answer repeats what was asked, with the reads filled in.
+  // A transaction's output repeats its input, with the reads filled in.
   const isRepeated = isArray(input) && isArray(output) && input.length === output.length;
   return `${isRepeated ? f : asked} → ${formatValue(output, half)}`;
 }
 
-/** When it was called and ended, by lines of the file. */
+/** The line numbers of an operation's call and end. */
 export function lines({ callLine, endLine }: Operation): string {
   return endLine === null ? `${callLine}–` : `${callLine}–${endLine}`;
 }

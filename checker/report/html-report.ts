@@ -45,9 +45,9 @@ function headerHtml({ file, model, isGuessed, verdict }: Report): string {
 }
 
 function anomalyHtml({ name, explanation, operations, steps }: Anomaly, index: number): string {
-  const items = operations.map((operation, place) => {
+  const items = operations.map((operation, position) => {
     const where = `process ${operation.process}, lines ${lines(operation)}, ${operation.outcome}`;
-    const step = steps[place];
+    const step = steps[position];
     const why = step === undefined ? '' : `<span class="why">↳ ${escaped(step)}</span>`;
     return `<li>${escaped(describe(operation, 300))} <span class="where">${escaped(where)}</span>${why}</li>`;
   });

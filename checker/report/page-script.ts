@@ -1,8 +1,8 @@
 import { geometry } from './timeline-svg.ts';
 
 /**
- * Zoom by wheel, button or key, pan by dragging, one anomaly at a time; names stay in sight. Only
- * numbers are put into it: no text of the history runs.
+ * The script of the HTML report, for zooming, panning and selecting an anomaly. Only numbers are
+ * interpolated into it, so no text from a history can run as code.
  */
 export const pageScript: string = `
 // In a block of its own: a page has globals such as top, which no script may declare again.

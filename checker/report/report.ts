@@ -1,7 +1,7 @@
 import type { History } from '../history.ts';
 import type { Verdict } from '../verdict.ts';
 
-/** All there is to tell of a check. */
+/** The result of a check, as the text, JSON and HTML reports need it. */
 export interface Report {
   readonly file: string;
   readonly model: string;

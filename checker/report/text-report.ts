@@ -5,8 +5,8 @@ import type { Anomaly } from '../verdict.ts';
 import { describe, lines } from './describe.ts';
 import type { Report } from './report.ts';
 
-const operationsToldMax = 40;
-const anomaliesToldMax = 5;
+const operationsShownMax = 40;
+const anomaliesShownMax = 5;
 const outcomeStyle = { ok: 'green', fail: 'red', info: 'yellow' } as const;
 
 /**
@@ -26,12 +26,12 @@ function reportLines(report: Report, paint: Paint): string[] {
   if (verdict.kind === 'valid') {
     return [paint(['bold', 'green'], 'VALID'), about, '', `  ${counts}`];
   }
-  const told = verdict.anomalies.slice(0, anomaliesToldMax);
-  const left = verdict.anomalies.length - told.length;
+  const shown = verdict.anomalies.slice(0, anomaliesShownMax);
+  const left = verdict.anomalies.length - shown.length;
   return [
     paint(['bold', 'red'], 'NOT VALID'),
     about,
-    ...told.flatMap((anomaly) => ['', ...anomalyLines(anomaly, paint)]),
+    ...shown.flatMap((anomaly) => ['', ...anomalyLines(anomaly, paint)]),
     ...(left > 0 ? ['', `  and ${left} more: --json and --html tell them`] : []),
     '',
     `  ${counts}`,
@@ -39,7 +39,7 @@ function reportLines(report: Report, paint: Paint): string[] {
 }
 
 function anomalyLines(anomaly: Anomaly, paint: Paint): string[] {
-  const shown = anomaly.operations.slice(0, operationsToldMax);
+  const shown = anomaly.operations.slice(0, operationsShownMax);
   const left = anomaly.operations.length - shown.length;
   const isNumbered = /\bT1\b/.test(anomaly.explanation) || anomaly.steps.length > 0;
   const table = tableLines(shown, isNumbered, paint);
@@ -55,7 +55,7 @@ function anomalyLines(anomaly: Anomaly, paint: Paint): string[] {
   ];
 }
 
-/** What explanations call it, lines of the file, process, how it ended, what it did: in columns. */
+/** One row for each operation: its label, line numbers, process, outcome and description. */
 function tableLines(operations: readonly Operation[], isNumbered: boolean, paint: Paint): string[] {
   const cells = operations.map((operation, index) => ({
     operation,

@@ -1,10 +1,7 @@
 import type { History, Operation, ProcessName } from '../history.ts';
 import type { Anomaly } from '../verdict.ts';
 
-/**
- * More would make a page that no browser is quick with; a longer history is shown around what is
- * wrong with it.
- */
+/** More bars would slow the browser. A longer history is shown only around its anomalies. */
 const barsMax = 1500;
 const nemesisMax = 200;
 
@@ -22,7 +19,7 @@ export interface Bar {
 export interface TimelineLayout {
   readonly bars: readonly Bar[];
   readonly nemesis: readonly Bar[];
-  /** Who acts in each lane. */
+  /** The process of each lane. */
   readonly lanes: readonly ProcessName[];
   readonly columns: number;
   /** How many operations there are, shown or not. */
@@ -42,7 +39,7 @@ export function layOutTimeline(history: History, anomalies: readonly Anomaly[]):
   const columns = columnOf.size + 1;
   const barOf = (operation: Operation): Bar => {
     const from = columnOf.get(operation.callAt) ?? 0;
-    // What has no end goes on to the edge.
+    // An operation without an end extends to the edge.
     const to = columnOf.get(operation.endAt) ?? columns;
     return { operation, lane: lanes.indexOf(operation.process), from, to };
   };
@@ -60,9 +57,10 @@ function chosen(
   anomalies: readonly Anomaly[],
 ): readonly Operation[] {
   if (operations.length <= barsMax) return operations;
-  const told = anomalies.flatMap((anomaly) => anomaly.operations).slice(0, barsMax / 2);
-  const kept = new Set<Operation>(told);
-  const centres = told.length === 0 ? [operations.length - 1] : told.map(({ index }) => index);
+  const involved = anomalies.flatMap((anomaly) => anomaly.operations).slice(0, barsMax / 2);
+  const kept = new Set<Operation>(involved);
+  const centres =
+    involved.length === 0 ? [operations.length - 1] : involved.map(({ index }) => index);
   for (let distance = 0; kept.size < barsMax && distance < barsMax; distance += 1) {
     for (const index of centres.flatMap((centre) => [centre - distance, centre + distance])) {
       const operation = operations[index];
@@ -72,15 +70,15 @@ function chosen(
   return [...kept].sort((one, other) => one.callAt - other.callAt);
 }
 
-/** A column for each call and end that is shown, in order: what nobody sees takes no room. */
+/** Assigns a column to each call and end that is shown. Hidden events take no space. */
 function columnsOf(operations: readonly Operation[]): ReadonlyMap<number, number> {
-  const places = new Set<number>();
+  const positions = new Set<number>();
   for (const { callAt, endAt } of operations) {
-    places.add(callAt);
-    if (endAt !== Number.POSITIVE_INFINITY) places.add(endAt);
+    positions.add(callAt);
+    if (endAt !== Number.POSITIVE_INFINITY) positions.add(endAt);
   }
-  const sorted = [...places].sort((one, other) => one - other);
-  return new Map(sorted.map((place, column) => [place, column]));
+  const sorted = [...positions].sort((one, other) => one - other);
+  return new Map(sorted.map((position, column) => [position, column]));
 }
 
 /** Names first, then clients by number. */

@@ -4,7 +4,7 @@ import type { Anomaly } from '../verdict.ts';
 import { describe, lines } from './describe.ts';
 import type { Bar, TimelineLayout } from './timeline-layout.ts';
 
-/** The script of the page lays out anew with these when it zooms. */
+/** The page's script also uses these sizes when it zooms. */
 export const geometry = {
   left: 96,
   top: 28,
@@ -22,10 +22,7 @@ export function escaped(text: string): string {
     .replaceAll('"', '&quot;');
 }
 
-/**
- * A lane per process, time to the right, and over it for each anomaly the arrows that tell its
- * story; the first is shown.
- */
+/** Draws a lane for each process, and the arrows of each anomaly. The first one is visible. */
 export function timelineSvg(layout: TimelineLayout, anomalies: readonly Anomaly[]): string {
   const { left, top, laneHeight, columnWidth } = geometry;
   const width = left + layout.columns * columnWidth + 20;
@@ -62,7 +59,7 @@ function laneSvg(lane: number, width: number): string {
   return `<rect class="lane${lane % 2 === 0 ? ' even' : ''}" x="0" y="${y}" width="${width}" height="${laneHeight}"/>`;
 }
 
-/** Over everything else, because bars pass under it when the page scrolls. */
+/** The lane names are drawn last, because bars pass under them when the page scrolls. */
 function namesSvg({ lanes }: TimelineLayout, height: number): string {
   const { left, top, laneHeight } = geometry;
   const names = lanes.map((process, lane) => {
@@ -113,10 +110,7 @@ function hoverText(operation: Operation): string {
   ].join('\n');
 }
 
-/**
- * Numbers on the operations of an anomaly, in the order of its story, and arrows from each to the
- * next; of a cycle back to the first.
- */
+/** Numbers the operations of an anomaly, and draws an arrow from each to the next. */
 function storySvg(
   anomaly: Anomaly,
   anomalyIndex: number,
@@ -126,13 +120,13 @@ function storySvg(
   const found = operations.map((operation) => barOf.get(operation));
   const isCycle = steps.length > 0;
   const parts: string[] = [];
-  for (const [place, from] of found.entries()) {
-    const isLast = place === found.length - 1;
-    const to = isLast ? (isCycle ? found[0] : undefined) : found[place + 1];
+  for (const [position, from] of found.entries()) {
+    const isLast = position === found.length - 1;
+    const to = isLast ? (isCycle ? found[0] : undefined) : found[position + 1];
     if (from === undefined) continue;
-    const badge = `<g class="badge" data-bar="${from.index}" transform="${badgeTransform(from.bar)}"><circle r="8"/><text y="3.5">${place + 1}</text></g>`;
+    const badge = `<g class="badge" data-bar="${from.index}" transform="${badgeTransform(from.bar)}"><circle r="8"/><text y="3.5">${position + 1}</text></g>`;
     if (to !== undefined && to !== from) {
-      const why = steps[place] ?? orderText(from.bar.operation, to.bar.operation);
+      const why = steps[position] ?? orderText(from.bar.operation, to.bar.operation);
       parts.push(
         `<path class="arrow" data-from="${from.index}" data-to="${to.index}" d="${arrowPath(from.bar, to.bar)}" marker-end="url(#tip)"><title>${escaped(why)}</title></path>`,
       );

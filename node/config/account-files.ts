@@ -5,7 +5,7 @@ import type { World } from '../world.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { exactPassword } from './secret-files.ts';
 
-const lookMs = 2000;
+const pollMs = 2000;
 
 type Purpose = 'app' | 'administrator' | 'binlog';
 type NamedFile = NodeConfig['accounts']['others'][number];
@@ -55,7 +55,7 @@ export class AccountFiles {
   /** Reloads the files until the returned function is called. */
   keepFresh(onChanged: (accounts: NamedAccounts) => void): () => void {
     if (this.#accounts.size === 0) return () => undefined;
-    return this.#options.world.clock.every(lookMs, () => {
+    return this.#options.world.clock.every(pollMs, () => {
       const changed = [...this.#accounts.keys()].filter((named) => this.#reload(named));
       if (changed.length > 0) onChanged(this.current);
     });

@@ -8,9 +8,8 @@ import { isNodeId } from '../../raft/core/types.ts';
 import { membersMax } from './member-issues.ts';
 
 /**
- * How many threads carry client traffic unless the settings say it: mysqld and the node's main
- * thread need processors, too, and one thread with more sessions makes fewer system calls than two
- * with half of them.
+ * The default number of proxy threads. mysqld and the node's main thread need processors too, and
+ * one thread with many sessions makes fewer system calls than two with half as many.
  */
 export function proxyWorkersOf(processors: number): number {
   return Math.min(4, Math.max(1, Math.floor(processors / 2)));
@@ -29,15 +28,15 @@ const userName = z.string().min(1).max(32);
 
 export const memberSchema = z
   .strictObject({
-    /** Names the node for ever. */
+    /** The node's permanent name. */
     id: nodeIdText,
-    /** Where the other nodes reach it. */
+    /** The address at which the other nodes reach it. */
     host,
     raftPort: port,
     adminPort: port,
-    /** Where other nodes send the sessions of their read-write port, while this one leads. */
+    /** Receives the read-write sessions that other nodes forward while this one leads. */
     forwardReadWritePort: port,
-    /** Where other nodes send the sessions of their read-only port, while this one follows. */
+    /** Receives the read-only sessions that other nodes forward while this one follows. */
     forwardReadOnlyPort: port,
   })
   .readonly();
@@ -70,13 +69,12 @@ const accountSchema = z
   .strictObject({ user: userName, passwordFile: z.string().min(1) })
   .readonly();
 
-/** An account by name, its password in a file of mode 600. */
+/** A user name, and the file with its password, which should have mode 600. */
 export type AccountConfig = z.output<typeof accountSchema>;
 
 export const nodeSchema = z
   .strictObject({
-    // Equal on all nodes; a fingerprint of these four is compared at every connection between
-    // nodes.
+    // These settings must be equal on all nodes. Every connection between nodes compares them.
     clusterId: z.string().regex(/^[A-Za-z0-9-]{8,64}$/, '8 to 64 letters, digits and dashes'),
     members: z.array(memberSchema).min(1).max(membersMax).readonly(),
     timings: timingsSchema.prefault({}),
@@ -94,14 +92,14 @@ export const nodeSchema = z
     /** Members that vote and keep the log, and run no MySQL. */
     witnesses: z.array(nodeIdText).max(membersMax).readonly().default([]),
 
-    // This node's own.
-    /** It is none of those that the cluster began with, and waits until it is added. */
+    // The remaining settings may differ between nodes.
+    /** This node is not an initial member, and waits until it is added. */
     newcomer: z.boolean().default(false),
     node: z.string('the name of this node is needed, here or in BINRAFT_NODE').pipe(nodeIdText),
     dataDirectory: z.string().min(1),
     /** Of two equally healthy nodes, the one with the higher priority leads. */
     priority: z.int().min(0).max(100).default(defaultPriority),
-    /** What fails together with this node: its rack, site or availability zone. */
+    /** The failure domain of this node: its rack, site or availability zone. */
     zone: z
       .string()
       .regex(
@@ -112,7 +110,7 @@ export const nodeSchema = z
       .default(null),
     listen: z
       .strictObject({
-        /** Address of all listeners. Loopback unless you mean otherwise: nodes talk without TLS. */
+        /** The address that all ports listen on. */
         host: host.default('127.0.0.1'),
         readWritePort: port,
         readOnlyPort: port,
@@ -128,7 +126,7 @@ export const nodeSchema = z
         /** Loopback only. */
         port,
         adminPort: port,
-        /** A primary without names of time zones takes them from its machine, for all nodes. */
+        /** A primary with empty time zone tables loads them from its machine, for all nodes. */
         timeZones: z.boolean().default(false),
         /** The server keeps all statistics that MySQL keeps by default. */
         statistics: z.boolean().default(false),
@@ -142,10 +140,10 @@ export const nodeSchema = z
           .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))
           .readonly()
           .default({}),
-        /** A mysqld that does not answer `SELECT 1` for this long is given up. */
+        /** A mysqld that does not answer `SELECT 1` for this long counts as failed. */
         probeTimeoutMs: z.int().min(200).max(60_000).default(scaledDeadline(3000)),
         diskTimeoutMs: z.int().min(1000).max(600_000).default(scaledDeadline(5000)),
-        /** For so long a session on a replica may keep it from applying the log. */
+        /** How long a session on a replica may block replication. */
         readerHoldMs: z.int().min(0).max(86_400_000).default(30_000),
       })
       .readonly(),
@@ -161,10 +159,7 @@ export const nodeSchema = z
          * administrative ones.
          */
         app: accountSchema.nullable().default(null),
-        /**
-         * Created like it, for people: accounts and grants too, and nothing that the cluster lives
-         * by.
-         */
+        /** The account for operators. It manages accounts and data, but not replication. */
         administrator: accountSchema.nullable().default(null),
         /** May read the binlog port: for stock replicas and mysqlbinlog. */
         binlog: accountSchema.nullable().default(null),
@@ -174,12 +169,12 @@ export const nodeSchema = z
       .readonly(),
     admin: z
       .strictObject({
-        /** Who may read without a password: everybody, or who is on this machine. */
+        /** The addresses from which the admin port may be read without a password. */
         openReads: z.enum(['everywhere', 'loopback']).default('everywhere'),
       })
       .readonly()
       .prefault({}),
-    /** The certificate that clients see, in place of one of the cluster's own authority. */
+    /** A certificate for clients, instead of one from the cluster's own authority. */
     tls: z
       .strictObject({
         /** PEM, followed by the certificates that lead to its authority. */
@@ -192,9 +187,9 @@ export const nodeSchema = z
       .default(null),
     /** Further names in the certificate that clients see, such as that of a load balancer. */
     certificateNames: z.array(host).max(100).readonly().default([]),
-    /** PEM: who has signed the certificates of clients. They are asked for none without it. */
+    /** The CAs for client certificates, in PEM. Without it, clients are not asked for one. */
     clientAuthorityFile: z.string().min(1).nullable().default(null),
-    /** Who says for whom it connects, by the PROXY protocol: load balancers. */
+    /** The load balancers that may report their clients' addresses by the PROXY protocol. */
     proxyProtocol: z
       .strictObject({
         networks: z
@@ -254,27 +249,27 @@ export const nodeSchema = z
       })
       .readonly()
       .prefault({}),
-    /** Comparing all nodes by itself, while this one is the primary. */
+    /** The background consistency check, which runs while this node is the primary. */
     check: z
       .strictObject({
-        /** Part of the time that it may take; 0 turns it off. */
+        /** The share of the time that the check may run; 0 turns it off. */
         percent: z.number().min(0).max(100).default(2),
-        /** From the end of one pass to the next. */
+        /** The pause between two passes. */
         pauseMinutes: z.number().min(0.1).max(100_000).default(60),
         /** The work that is allowed on one day in UTC; null: `percent` of the day. */
         minutesPerDay: z.number().min(0.01).max(1440).nullable().default(null),
       })
       .readonly()
       .prefault({}),
-    /** Copies of this node's MySQL, each at a place of the log. */
+    /** Snapshots of this node's MySQL, and the compaction of its Raft log. */
     snapshots: z
       .strictObject({
-        /** The log is compacted when it has grown by so much; 0: it stays whole. */
+        /** The log is compacted when it has grown by this much; 0 turns compaction off. */
         everyLogMiB: z.int().min(0).max(1_073_741_824).default(1024),
         /** If this or `kept` is set, the node keeps standing snapshots, at most this old. */
         everyHours: z.number().min(0.001).max(100_000).nullable().default(null),
         kept: z.int().min(1).max(100).nullable().default(null),
-        /** So much of the log is kept for a member, a backup or a replica that is away. */
+        /** The most log that is kept for a member, a backup or a replica that is down. */
         heldLogMiB: z.int().min(0).max(1_073_741_824).default(10_240),
         /** Where snapshots are written; null: in the data directory. */
         directory: z.string().regex(/^\//, 'an absolute path').nullable().default(null),

@@ -11,7 +11,7 @@ import { memberIssues } from './member-issues.ts';
 import { withCurrentMembers } from './members-file.ts';
 import { readPassword } from './secret-files.ts';
 
-// The only reader of configuration files.
+// Reads and validates `node.yaml`.
 
 /** One thing wrong with a configuration. */
 export interface ConfigFault {
@@ -20,7 +20,7 @@ export interface ConfigFault {
   readonly allowed: string;
 }
 
-/** All faults at once, or the configuration. Pure. */
+/** Returns the configuration, or all its faults. Pure. */
 export function parseNodeConfig(input: unknown): NodeConfig | readonly ConfigFault[] {
   const parsed = nodeSchema.safeParse(input, { reportInput: true });
   const issues = [...(parsed.error?.issues ?? []), ...memberIssues(input)];
@@ -32,7 +32,7 @@ export function parseNodeConfig(input: unknown): NodeConfig | readonly ConfigFau
   }));
 }
 
-/** What a `node.yaml` says, and each fault of its fields as a line. */
+/** The content of a `node.yaml`, with one line of text for each invalid field. */
 export interface JudgedConfig {
   readonly input: unknown;
   /** Null when there are faults. */
@@ -40,20 +40,20 @@ export interface JudgedConfig {
   readonly faults: readonly string[];
 }
 
-/** FatalError CONFIG_INVALID when the file cannot be read, or is no YAML. */
+/** Throws FatalError CONFIG_INVALID only if the file cannot be read, or is not YAML. */
 export function judgeNodeConfig(path: string): JudgedConfig {
   const { node, zone } = environment;
-  const judged = judgeSettings(
+  const validated = validateSettings(
     withDefaults(readYaml(path), { ...(node && { node }), ...(zone && { zone }) }),
     path,
   );
-  if (judged.config?.membership !== 'declared') return judged;
+  if (validated.config?.membership !== 'declared') return validated;
   // Members that are no longer declared must run, and be reached, until they are removed.
-  const config = withCurrentMembers(judged.config);
+  const config = withCurrentMembers(validated.config);
   const ids = config.members.map(({ id }) => id);
-  if (ids.includes(config.node)) return { ...judged, config };
+  if (ids.includes(config.node)) return { ...validated, config };
   const fault = `node: is "${config.node}"; must be one of the members: ${ids.join(', ')}`;
-  return { ...judged, config: null, faults: [fault] };
+  return { ...validated, config: null, faults: [fault] };
 }
 
 /**
@@ -75,14 +75,14 @@ function withDefaults(input: unknown, defaults: object): unknown {
     : input;
 }
 
-/** Of a `node.yaml` that is about to be written there. FatalError CONFIG_INVALID. */
+/** Validates settings as if they were read from `path`. Throws FatalError CONFIG_INVALID. */
 export function configOf(input: unknown, path: string): NodeConfig {
-  const { config, faults } = judgeSettings(input, path);
+  const { config, faults } = validateSettings(input, path);
   if (config === null) throw configRefusal(path, faults);
   return config;
 }
 
-function judgeSettings(input: unknown, path: string): JudgedConfig {
+function validateSettings(input: unknown, path: string): JudgedConfig {
   const config = parseNodeConfig(input);
   if (!isFaults(config)) return { input, config: withAbsolutePaths(config, path), faults: [] };
   const faults = config.map((fault) => `${fault.path}: is ${fault.was}; ${fault.allowed}`);
@@ -99,7 +99,7 @@ export function readNodeConfig(path: string): NodeConfig {
   return config;
 }
 
-/** All that is wrong with a `node.yaml` or with the files that it names, a line each. */
+/** The error that lists the faults of a `node.yaml` and of the files that it names. */
 export function configRefusal(path: string, faults: readonly string[]): FatalError {
   const count = `${faults.length} fault${faults.length === 1 ? '' : 's'}`;
   const lines = faults.map((fault) => `  ${fault}`);
@@ -107,20 +107,20 @@ export function configRefusal(path: string, faults: readonly string[]): FatalErr
 }
 
 function withAbsolutePaths(config: NodeConfig, path: string): NodeConfig {
-  const folder = dirname(resolve(path));
+  const directory = dirname(resolve(path));
   return Object.freeze({
     ...config,
-    dataDirectory: absolute(folder, config.dataDirectory),
+    dataDirectory: absolute(directory, config.dataDirectory),
     accounts: {
-      clusterSecretFile: absolute(folder, config.accounts.clusterSecretFile),
-      app: withAbsoluteFile(folder, config.accounts.app),
-      administrator: withAbsoluteFile(folder, config.accounts.administrator),
-      binlog: withAbsoluteFile(folder, config.accounts.binlog),
-      others: config.accounts.others.flatMap((other) => withAbsoluteFile(folder, other) ?? []),
+      clusterSecretFile: absolute(directory, config.accounts.clusterSecretFile),
+      app: withAbsoluteFile(directory, config.accounts.app),
+      administrator: withAbsoluteFile(directory, config.accounts.administrator),
+      binlog: withAbsoluteFile(directory, config.accounts.binlog),
+      others: config.accounts.others.flatMap((other) => withAbsoluteFile(directory, other) ?? []),
     },
     tls: config.tls && {
-      certificateFile: absolute(folder, config.tls.certificateFile),
-      keyFile: absolute(folder, config.tls.keyFile),
+      certificateFile: absolute(directory, config.tls.certificateFile),
+      keyFile: absolute(directory, config.tls.keyFile),
     },
     backup: config.backup && {
       ...config.backup,
@@ -128,36 +128,32 @@ function withAbsolutePaths(config: NodeConfig, path: string): NodeConfig {
       target: config.backup.target.startsWith('/')
         ? resolve(config.backup.target)
         : config.backup.target,
-      keyFile: config.backup.keyFile && absolute(folder, config.backup.keyFile),
-      proveIn: config.backup.proveIn && absolute(folder, config.backup.proveIn),
+      keyFile: config.backup.keyFile && absolute(directory, config.backup.keyFile),
+      proveIn: config.backup.proveIn && absolute(directory, config.backup.proveIn),
     },
-    clientAuthorityFile: config.clientAuthorityFile && absolute(folder, config.clientAuthorityFile),
+    clientAuthorityFile:
+      config.clientAuthorityFile && absolute(directory, config.clientAuthorityFile),
   });
 }
 
-/**
- * Names the part of the configuration that must be equal on all nodes; compared at every handshake.
- */
+/** A hash of the settings that must be equal on all nodes. Every handshake compares it. */
 export function clusterFingerprint(config: NodeConfig): string {
   const { clusterId, timings, reads } = config;
   return digest([clusterId, timings, reads]);
 }
 
-/**
- * Of the members a cluster begins with: nodes that disagree on them must not elect anybody
- * together.
- */
+/** A hash of the initial members. Nodes that disagree on them must not elect a leader together. */
 export function initialMembersFingerprint(config: NodeConfig): string {
   if (config.newcomer) return '';
-  const places = config.members.map(({ id, host: at, raftPort }) => [id, at, raftPort]);
-  return digest([...places, ...config.witnesses.toSorted()]);
+  const addresses = config.members.map(({ id, host: at, raftPort }) => [id, at, raftPort]);
+  return digest([...addresses, ...config.witnesses.toSorted()]);
 }
 
 function digest(values: readonly unknown[]): string {
   return createHash('sha256').update(JSON.stringify(values)).digest('hex').slice(0, 32);
 }
 
-/** The account for applications as its file has it, and since when. */
+/** Reads an account's password, and the time at which its file was written. */
 export function readAppAccount({
   user,
   passwordFile,
@@ -187,16 +183,16 @@ function isFaults(value: NodeConfig | readonly ConfigFault[]): value is readonly
   return Array.isArray(value);
 }
 
-function absolute(folder: string, path: string): string {
-  return isAbsolute(path) ? path : resolve(folder, path);
+function absolute(directory: string, path: string): string {
+  return isAbsolute(path) ? path : resolve(directory, path);
 }
 
 function withAbsoluteFile<Account extends { readonly passwordFile: string }>(
-  folder: string,
+  directory: string,
   account: Account | null,
 ): Account | null {
   if (account === null) return null;
-  return { ...account, passwordFile: absolute(folder, account.passwordFile) };
+  return { ...account, passwordFile: absolute(directory, account.passwordFile) };
 }
 
 function valueAt(input: unknown, path: readonly PropertyKey[]): unknown {

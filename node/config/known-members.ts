@@ -7,10 +7,10 @@ import type { LogStoreState } from '../../raft/log-store.ts';
 import type { NodeConfig } from './config-schema.ts';
 
 /**
- * Who belongs to the cluster is in its log; `node.yaml` says where they are reached. FatalError
- * CONFIG_INVALID when the two name different nodes, with both lists: somebody means to change the
- * members by the file, which changes nothing but what this node believes. A file may still name who
- * was removed, and need not name who was added. `listedBefore`: whom it named at the last start.
+ * Throws FatalError CONFIG_INVALID if `node.yaml` and the Raft log list different members. The log
+ * defines the membership and the file only gives addresses, so a difference means that somebody has
+ * tried to change the members by editing the file. The file may still list a removed member, and
+ * need not list an added one. `listedBefore` is its list at the last start.
  */
 export function checkMembers(
   log: Pick<LogStoreState, 'membershipEntries' | 'snapshot'>,

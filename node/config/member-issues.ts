@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { addressText, plainHost } from '../../base/host.ts';
 
-/** What is wrong with a field of `node.yaml`. */
+/** A fault in a field of `node.yaml`. */
 export interface FieldIssue {
   readonly path: readonly (string | number)[];
-  /** What it must be. */
+  /** The rule that the field breaks. */
   readonly message: string;
 }
 
@@ -12,21 +12,21 @@ export interface FieldIssue {
 interface NamedPort {
   readonly path: readonly (string | number)[];
   readonly port: number;
-  /** Where it is used: a node listens on one address, and others may know it by another. */
+  /** A node listens on one address, and others may reach it by another. */
   readonly hosts: readonly string[];
 }
 
 export const membersMax = 7;
 const loopback = '127.0.0.1';
-/** Who listens on one of them has the port on every address of the machine. */
+/** A listener on one of these takes the port on every address of the machine. */
 const anyAddress: readonly string[] = ['0.0.0.0', '::'];
 
 const text = z.string().catch('');
 const port = z.number().catch(0);
 
 /**
- * Of `node.yaml`, what has to do with other fields. What is wrong by itself is left out, so that
- * the rest is judged all the same.
+ * The fields of `node.yaml` that are checked against each other. An invalid field gets a
+ * placeholder, so that the others are still checked.
  */
 const relatedFields = z.object({
   node: text,
@@ -57,7 +57,7 @@ const relatedFields = z.object({
 });
 type RelatedFields = z.infer<typeof relatedFields>;
 
-/** What the members of a `node.yaml` have to do with each other and with the node. Pure. */
+/** Finds the conflicts between fields of a `node.yaml`, such as duplicate ids or ports. Pure. */
 export function memberIssues(input: unknown): readonly FieldIssue[] {
   const { data } = relatedFields.safeParse(input);
   return data === undefined
@@ -115,7 +115,7 @@ function addressIssues(config: RelatedFields): readonly FieldIssue[] {
   const addresses = config.members.map(({ id: _, host, ...others }) =>
     JSON.stringify([plainHost(host), others]),
   );
-  // A line that was copied is told once, not for each of its ports.
+  // A duplicated member is reported once, and not for each of its ports.
   const copies = [...addresses.keys()].filter(
     (at) => config.members[at]?.host !== '' && addresses.indexOf(addresses[at] ?? '') < at,
   );
@@ -167,7 +167,7 @@ function sharedHost(own: NamedPort, other: NamedPort): string | undefined {
   );
 }
 
-/** Whether who listens on `host` has the port on `other`, too. */
+/** Whether a listener on `host` also takes the port on `other`. */
 function covers(host: string, other: string): boolean {
   const [left, right] = [plainHost(host), plainHost(other)];
   return (

@@ -7,14 +7,14 @@ import { secretFileFaults } from './secret-files.ts';
 /** Why files that `node.yaml` names cannot be used, and what to do. */
 export interface FileFaults {
   readonly refused: readonly string[];
-  /** A node that has data goes on with these files as they are. */
+  /** Faults that do not stop a node that already has data. */
   readonly tolerated: readonly string[];
 }
 
 const file = z.string().min(1).nullable().catch(null);
 const account = z.object({ passwordFile: file }).nullable().catch(null);
 
-/** What is no name of a file is left out: other faults of `node.yaml` are told by others. */
+/** The fields that name files. Invalid ones are ignored, because the schema reports them. */
 const fileFields = z.object({
   dataDirectory: file,
   accounts: z.object({
@@ -28,7 +28,7 @@ const fileFields = z.object({
   clientAuthorityFile: file,
 });
 
-/** Judges the secrets and certificates that a `node.yaml` in this folder names: all at once. */
+/** Checks all secret and certificate files that a `node.yaml` in this directory names. */
 export function fileFaults(
   input: unknown,
   options: { readonly folder: string; readonly hasData: (directory: string) => boolean },
@@ -43,7 +43,7 @@ export function fileFaults(
   const passwords = [app, administrator, binlog, ...others].flatMap((one) =>
     absolute(one?.passwordFile),
   );
-  const judges = [
+  const checks = [
     ...secrets.map((path) => () => secretFileFaults(path, 'secret')),
     ...[...new Set(passwords)]
       .filter((path) => !secrets.includes(path))
@@ -58,9 +58,9 @@ export function fileFaults(
   const isNew = directory !== undefined && !hasData(directory);
   const refused: string[] = [];
   const tolerated: string[] = [];
-  for (const judge of judges) {
+  for (const check of checks) {
     try {
-      (isNew ? refused : tolerated).push(...judge());
+      (isNew ? refused : tolerated).push(...check());
     } catch (thrown) {
       refused.push(messageOf(thrown));
     }

@@ -11,15 +11,15 @@ import type { NodeConfig } from './config-schema.ts';
 import { environment } from './environment.ts';
 import { readSecrets } from './secret-files.ts';
 
-/** Where a host keeps the files of its node, unless they are in the current folder. */
+/** The default directory of a host's node. */
 export const hostFolder = '/var/lib/binraft';
-/** Where a command looks for the node of its host, in this order. */
+/** The paths at which a command searches for its host's `node.yaml`, in order. */
 export const usualConfigFiles: readonly string[] =
   environment.configFile === undefined
     ? ['node.yaml', `${hostFolder}/node.yaml`]
     : [environment.configFile];
 
-/** The `node.yaml` of this host; null when there is none, or this user may not look. */
+/** The `node.yaml` of this host; null if there is none, or this user may not access it. */
 export function findConfigFile(): string | null {
   return usualConfigFiles.map((path) => resolve(path)).find(existsSync) ?? null;
 }
@@ -32,12 +32,12 @@ export function ownAdminAddress(): { readonly host: string; readonly port: numbe
     const { config } = judgeNodeConfig(file);
     return config && adminAddressOf(config);
   } catch {
-    // Not to be read by this user: who asks is told that no node answers at the default port.
+    // This user cannot read the file, so the caller tries the default port.
     return null;
   }
 }
 
-/** As a program on the node's own machine reaches it. */
+/** The address of the admin port for a program on the node's own machine. */
 export function adminAddressOf(config: NodeConfig): {
   readonly host: string;
   readonly port: number;
@@ -45,18 +45,18 @@ export function adminAddressOf(config: NodeConfig): {
   return { host: ownAddress(config.listen.host), port: ownMember(config).adminPort };
 }
 
-/** How this host asks nodes as one of them. Rejects when it cannot read the cluster secret. */
+/** The credentials with which a command acts as this node. Rejects without the cluster secret. */
 export async function accessOfHost(config: NodeConfig): Promise<PeerAccess> {
   const secrets = readSecrets(config.accounts.clusterSecretFile);
   const credentials = await makeNodeCredentials({ ...config, ...secrets });
   return peerAccess(config, { ...secrets, identity: null, credentials });
 }
 
-/** Wrong usage when none is named and none is where it usually is. */
+/** Returns the given or the default `node.yaml`. It is a usage error if there is neither. */
 export function configFileOf(named: string | undefined, command: Command): string {
   const file = named === undefined ? findConfigFile() : resolve(named);
   if (file !== null) return file;
-  const places = usualConfigFiles.join(', and no ');
+  const paths = usualConfigFiles.join(', and no ');
   const ways = '`binraft init` and `binraft join` create one; for another path, give --config';
-  return command.error(`error: there is no ${places}: ${ways}`);
+  return command.error(`error: there is no ${paths}: ${ways}`);
 }

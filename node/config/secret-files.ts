@@ -3,14 +3,14 @@ import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 
 /**
- * The secret of the cluster: the first line of its file, byte for byte. Passwords of servers that
- * exist are derived from it, so it is never corrected.
+ * Reads the cluster secret: the first line of its file, byte for byte. It is never normalized,
+ * because the passwords of existing servers are derived from it.
  */
 export function readSecret(path: string): string {
   return firstLine(readBytes(path).toString('utf8'), path);
 }
 
-/** The cluster secret that holds, and the one before while `FILE.old` has it. */
+/** The current cluster secret, and the previous one while `FILE.old` has it. */
 export interface ClusterSecrets {
   readonly secret: string;
   readonly oldSecret: string | null;
@@ -23,15 +23,15 @@ export function readSecrets(path: string): ClusterSecrets {
   return { secret, oldSecret: old === secret ? null : old };
 }
 
-/** A password from its file: the first line, in whatever encoding the file says that it has. */
+/** Reads the first line of a password file. A byte order mark selects its encoding. */
 export function readPassword(path: string): string {
   return firstLine(textOf(readBytes(path)), path);
 }
 
 /**
- * What editors add to a secret that nobody sees, by file. A node that has no data yet refuses it;
- * one that has goes on with what its server knows. FatalError CONFIG_INVALID for a file that cannot
- * be read.
+ * Finds invisible characters that an editor may have added to a secret. A node without data refuses
+ * them, and a node with data continues, because its MySQL has the secret in that form. Throws
+ * FatalError CONFIG_INVALID if the file cannot be read.
  */
 export function secretFileFaults(path: string, use: 'secret' | 'password'): readonly string[] {
   const encoding = use === 'secret' ? encodingOf(readBytes(path)) : null;
@@ -45,7 +45,7 @@ export function readExactPassword(path: string): string {
   return exactPassword(readPassword(path), path);
 }
 
-/** FatalError CONFIG_INVALID for a password, of that file, that begins or ends with a blank. */
+/** Throws FatalError CONFIG_INVALID if the password begins or ends with whitespace. */
 export function exactPassword(password: string, path: string): string {
   if (hasBlankEnd(password)) throw new FatalError('CONFIG_INVALID', blankText(path));
   return password;

@@ -1,9 +1,8 @@
 import { initialOptionNames } from '../../mysql-bridge/replication/server/initial-options.ts';
 
 /**
- * Options of `mysql.options` by which each server executes DDL, or reads what others wrote: nodes
- * that have them otherwise come to differ. Sizes, threads, time-outs and logs are each node's own
- * matter.
+ * The `mysql.options` that affect how a server executes DDL or interprets replicated data. Nodes
+ * with different values would diverge. Sizes, threads, timeouts and logs may differ.
  */
 const shared = [
   // A server starts from another server's snapshot only if these are equal.
@@ -24,7 +23,7 @@ const shared = [
   'plugin_load_add',
 ];
 const sharedPrefixes = ['ft_', 'innodb_ft_'];
-/** Of those, memory, threads and diagnosis. */
+/** The full-text options that affect only memory, threads or diagnostics. */
 const own: ReadonlySet<string> = new Set([
   'innodb_ft_aux_table',
   'innodb_ft_cache_size',
@@ -35,7 +34,7 @@ const own: ReadonlySet<string> = new Set([
   'innodb_ft_total_cache_size',
 ]);
 
-/** Those of a node that must be equal on all, by MySQL's own names. Pure. */
+/** Returns the options that must be equal on all nodes, under their canonical names. Pure. */
 export function sharedOptions(
   options: Readonly<Record<string, string | number | boolean>>,
 ): Readonly<Record<string, string>> {
@@ -45,7 +44,7 @@ export function sharedOptions(
   return Object.fromEntries(named.filter(([name]) => isShared(name)).toSorted());
 }
 
-/** As option files take it: any case, dashes for underscores, `loose_` in front. */
+/** Normalizes a name. Option files accept any case, dashes, and the prefix `loose_`. */
 function nameOf(text: string): string {
   return text
     .toLowerCase()

@@ -18,12 +18,12 @@ const deleted = [
 ] as const;
 
 /**
- * Deletes the Raft log, MySQL's data and all that describes them, and then runs `refill`. A mark
- * covers both steps. After a crash or an error, `isDiscardUnfinished` keeps the remains from use.
+ * Deletes the Raft log, MySQL's data and their state files, and then runs `refill`. A flag file
+ * exists during both steps, so that `isDiscardUnfinished` detects a crash or an error.
  */
 export async function discardData(directory: string, refill?: () => Promise<void>): Promise<void> {
-  const mark = openMarkFile(directory, 'discarding');
-  await mark.write(true);
+  const flag = openMarkFile(directory, 'discarding');
+  await flag.write(true);
   for (const path of emptied.map((entry) => dataPath(directory, entry)).filter(existsSync)) {
     for (const name of await readdir(path))
       if (name !== 'lost+found') await rm(join(path, name), { recursive: true, force: true });
@@ -33,7 +33,7 @@ export async function discardData(directory: string, refill?: () => Promise<void
     await rm(dataPath(directory, entry), { recursive: true, force: true });
   await syncFolder(directory);
   await refill?.();
-  await mark.write(false);
+  await flag.write(false);
 }
 
 export function isDiscardUnfinished(directory: string): boolean {

@@ -5,9 +5,8 @@ import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 
 /**
- * One process per folder and purpose: a listener on an abstract socket named after the folder,
- * which the kernel removes with the process however it ends (unix(7)). Rejects with DATA_IN_USE and
- * this message.
+ * Locks a directory for one purpose. The lock is a listener on an abstract socket, which the kernel
+ * removes however the process ends (unix(7)). Rejects with DATA_IN_USE and this message.
  */
 export function lockFolder(directory: string, purpose: string, message: string): Promise<Server> {
   const name = createHash('sha256').update(realpathSync(directory)).digest('hex').slice(0, 32);

@@ -34,7 +34,7 @@ export interface AroundAdmin {
   readonly hasLeft?: (id: string) => boolean;
 }
 
-/** Who may use the admin port of this node. */
+/** The access rules of this node's admin port. */
 export function adminAccess(
   config: Pick<NodeConfig, 'accounts' | 'admin' | 'dataDirectory' | 'members'>,
   shown: AdminCredentials,
@@ -79,8 +79,8 @@ export function peerAccess(
 }
 
 /**
- * A cluster created by version 0.1.0a accepts a transfer from anyone, until it has an administrator
- * account or requires TLS.
+ * Version 0.1.0a accepted a transfer from anyone. A cluster that it created still does, until it
+ * has an administrator account or requires TLS.
  */
 function areTransfersGuarded({
   accounts,

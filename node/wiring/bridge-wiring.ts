@@ -22,10 +22,7 @@ import type { Raft } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 
-/**
- * The dump of the present life of the server; its format description is what the source server
- * sends first.
- */
+/** The binlog reader of the running mysqld. The binlog port sends its format description. */
 export interface IntakeHolder {
   current: BinlogIntake | null;
 }
@@ -45,14 +42,14 @@ export interface BridgeWiring {
   >;
   readonly logger: Logger;
   readonly intake: IntakeHolder;
-  /** Who listens to what the intake does, if anybody. */
+  /** The optional observers of the binlog reader. */
   readonly listeners: Pick<
     BinlogIntakeOptions,
     'timings' | 'commitRounds' | 'flow' | 'onTransaction'
   >;
-  /** The user's own options of the server. */
+  /** The user's `mysql.options`. */
   readonly extraOptions?: Readonly<Record<string, string>>;
-  /** The node's own. */
+  /** The node's data directory, and not MySQL's. */
   readonly dataDirectory: string;
   readonly otherServers: BridgeParts['otherServers'];
   readonly records?: RepairRecords | null;
@@ -62,7 +59,7 @@ export interface BridgeWiring {
   readonly dumpUuid: string;
 }
 
-/** Gives the bridge its real parts. */
+/** Builds the components that the bridge between Raft and MySQL works with. */
 export function bridgeParts(wiring: BridgeWiring): BridgeParts {
   const { raft, ledger, server, account, world, logger, intake } = wiring;
   const { clock, openSession, openDump, files, sizes, createEventKeeper } = world;

@@ -53,10 +53,10 @@ export interface CompareWiring {
   readonly intake: { readonly current: BinlogIntake | null };
   /** A new connection to this node's server. */
   readonly connect: () => SqlConnection;
-  /** Null in a world in which statements are not verified. */
+  /** Returns null in simulations that do not verify statements. */
   readonly verification: () => Verification | null;
   readonly cluster: () => Promise<ClusterStatus>;
-  /** To the admin ports of the others. */
+  /** The credentials for the admin ports of other nodes. */
   readonly access: PeerAccess;
   readonly copies: CopySource | undefined;
   readonly rebuilds: RebuildNote | undefined;
@@ -64,14 +64,14 @@ export interface CompareWiring {
 
 const minutesOfDay = 24 * 60;
 
-/** This node's part in comparisons, and comparisons that begin here. */
+/** Runs the consistency checks that begin on this node, and takes part in those of others. */
 export class NodeComparison implements CheckHost {
   readonly rowRepairs: RepairTarget;
   readonly #wiring: CompareWiring;
   readonly #comparer: Comparer;
   readonly #background: BackgroundCheck;
   readonly #ages: TablespaceAges;
-  /** How far each comparison is that a person has started here. */
+  /** The progress of each check that an operator has started here. */
   readonly #running = new Map<object, CheckProgress>();
   #last: CheckSummary | null = null;
   #ended: Promise<void> = Promise.resolve();
@@ -96,8 +96,8 @@ export class NodeComparison implements CheckHost {
       repairProgress: () => this.rowRepairs.progress,
       onEnd: () => void this.rowRepairs.stop(),
       onOutvoted: (names) => bridge.repairs.outvoted(names),
-      onVerified: (order) => wiring.verification()?.verified(order),
-      onReseed: (order) => bridge.repairs.overruled(order),
+      onVerified: (request) => wiring.verification()?.verified(request),
+      onReseed: (request) => bridge.repairs.overruled(request),
     });
     const { percent, pauseMinutes, minutesPerDay } = config.check;
     this.#background = new BackgroundCheck({
@@ -107,7 +107,7 @@ export class NodeComparison implements CheckHost {
       pauseMs: pauseMinutes * 60_000,
       share: percent / 100,
       dailyMs: (minutesPerDay ?? (minutesOfDay * percent) / 100) * 60_000,
-      // Alone, there is nobody to compare with.
+      // A single server has nothing to compare with.
       isPrimary: () => bridge.state.kind === 'primary' && this.#serverIds.length > 1,
       nodes: (signal) => this.nodes(signal),
       onFindings: (summary) => {
@@ -118,7 +118,7 @@ export class NodeComparison implements CheckHost {
     if (world.stateFile !== undefined && world.comparedNode === undefined) this.#watchStarts();
   }
 
-  /** Begins to compare by itself, unless that is turned off. */
+  /** Starts the background check, unless it is turned off. */
   open(): void {
     this.#ended = this.#background.run();
   }
@@ -134,23 +134,23 @@ export class NodeComparison implements CheckHost {
     return this.#comparer.reply(request);
   }
 
-  async check(order: Parameters<CheckHost['check']>[0]): Promise<CheckReport> {
+  async check(request: Parameters<CheckHost['check']>[0]): Promise<CheckReport> {
     const { clock } = this.#wiring.world;
-    const nodes = this.nodes(order.signal);
-    return await this.#run(order, (onProgress) =>
-      runCheck({ ...order, nodes, clock, onProgress, isBackground: false }),
+    const nodes = this.nodes(request.signal);
+    return await this.#run(request, (onProgress) =>
+      runCheck({ ...request, nodes, clock, onProgress, isBackground: false }),
     );
   }
 
-  async keep(order: Parameters<CheckHost['keep']>[0]): Promise<CheckReport> {
+  async keep(request: Parameters<CheckHost['keep']>[0]): Promise<CheckReport> {
     const { cluster, world, copies, verification } = this.#wiring;
-    const plan = keepPlan(await cluster(), order.primary);
+    const plan = keepPlan(await cluster(), request.primary);
     if (!plan.isPrimary) {
-      throw new OperationalError('ADMIN_REFUSED', `${order.primary} must be the primary first`);
+      throw new OperationalError('ADMIN_REFUSED', `${request.primary} must be the primary first`);
     }
-    const nodes = this.nodes(order.signal);
-    const report = await this.#run({ ...order, wanted: [] }, (onProgress) =>
-      keepPrimary({ ...order, ...plan, nodes, copies, clock: world.clock, onProgress }),
+    const nodes = this.nodes(request.signal);
+    const report = await this.#run({ ...request, wanted: [] }, (onProgress) =>
+      keepPrimary({ ...request, ...plan, nodes, copies, clock: world.clock, onProgress }),
     );
     verification()?.recheck();
     return report;
@@ -173,22 +173,22 @@ export class NodeComparison implements CheckHost {
     });
   }
 
-  /** A comparison that a person has asked for. */
+  /** Runs a check that an operator has requested. */
   async #run(
-    order: Parameters<CheckHost['check']>[0],
+    request: Parameters<CheckHost['check']>[0],
     compare: (onProgress: (progress: CheckProgress) => void) => Promise<CheckReport>,
   ): Promise<CheckReport> {
     try {
       const report = await compare((progress) => {
-        this.#running.set(order, progress);
-        order.onProgress(progress);
+        this.#running.set(request, progress);
+        request.onProgress(progress);
       });
-      if (order.wanted.length > 0) return report;
+      if (request.wanted.length > 0) return report;
       this.#last = summaryOf(report);
       await this.#background.compared(this.#last);
       return report;
     } finally {
-      this.#running.delete(order);
+      this.#running.delete(request);
     }
   }
 
@@ -196,12 +196,12 @@ export class NodeComparison implements CheckHost {
     const { config, raft } = this.#wiring;
     const { incoming } = raft.status.membership;
     const logged = incoming.filter((member) => !isWithoutState(member)).map(({ id }) => id);
-    // A node that waits to be added knows of nobody.
+    // A node that waits to be added has no members in its log yet.
     return incoming.length === 0 ? config.members.map(({ id }) => id) : logged;
   }
 
   /**
-   * All members that have a server: who they are is in the log, and where they are in the settings.
+   * All members with a MySQL. Their ids come from the log, and their addresses from the settings.
    */
   nodes(signal: AbortSignal): readonly ComparedNode[] {
     const { config, access, world } = this.#wiring;

@@ -50,7 +50,7 @@ function forwardingPortFor(
   };
 }
 
-/** What the admin port does for consumers. */
+/** The admin port's operations on binlog and gRPC consumers: checking access, ending sessions. */
 export function buildConsumerHost(parts: {
   readonly shell: NodeShell;
   readonly raft: NodeRaft;

@@ -21,7 +21,7 @@ interface ServerState {
 export class NodeFlow {
   readonly backlog: Backlog;
   readonly control: CommitFlowControl;
-  /** The members that were not to lead when they last answered a poll. */
+  /** The members that were unfit to lead when they last answered a poll. */
   readonly #unfit = new Set<string>();
 
   constructor(
@@ -56,7 +56,10 @@ function roleOf({ state, isGateOpen }: ServerState): 'primary' | 'leaving' | 'ot
   return state.kind === 'primary' ? 'primary' : 'leaving';
 }
 
-/** A poll is seconds old, so only lasting states count. Flow control sees a standstill itself. */
+/**
+ * A poll is seconds old, so only lasting states count. Flow control itself detects stopped
+ * replication.
+ */
 function mayLead(status: NodeStatus): boolean {
   const { mysql, verification } = status;
   const isFlawed = Boolean(verification?.reseed) || Boolean(mysql.repair?.damage);

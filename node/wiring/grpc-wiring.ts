@@ -21,7 +21,7 @@ interface GrpcParts {
   readonly control: ControlPlane;
   readonly raft: NodeRaft;
   readonly logins: ConsumerLogins;
-  /** Opens this node's binlog port, and no other. */
+  /** This password is valid only at this node's binlog port. */
   readonly replicaPassword: string;
 }
 

@@ -7,7 +7,7 @@ import { sharedOptions } from '../config/shared-options.ts';
 export const internalUser = 'binraft';
 export const replicaUser = 'binraft-replica';
 
-/** What the settings say about the client ports of a node. */
+/** The options of the proxy, from `node.yaml`. */
 export function proxyOptions(
   { accounts, listen, mysql, proxy, proxyProtocol, reads }: NodeConfig,
   self: MemberConfig,
@@ -60,7 +60,7 @@ function changesIsolation(options: NodeConfig['mysql']['options']): boolean {
     .some((option) => /isolation/i.test(option) && !/=repeatable-read$/i.test(option));
 }
 
-/** By user, of the accounts for applications and people. */
+/** The passwords of the application and administrator accounts, by user name. */
 export function knownPasswords({
   administrator,
   app,

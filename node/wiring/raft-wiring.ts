@@ -176,7 +176,7 @@ export async function requireTls(transport: NodeTransport): Promise<RequireTlsRe
 }
 
 /**
- * A log written before TLS existed belongs to a cluster that may still have nodes without TLS. A
+ * Version 0.1.0a had no TLS, so the cluster of a log that it wrote may still have nodes without. A
  * new log belongs to a new cluster, or to a node whose directory was emptied.
  */
 function plainLinksOf({ disk }: NodeLogStore, { config, logger }: RaftWiring): PlainLinks {

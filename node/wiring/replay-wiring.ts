@@ -16,7 +16,10 @@ export interface NodeReplay {
   readonly decider: Decider;
 }
 
-/** What prepares the log for this node's server, and what takes an operator's decisions. */
+/**
+ * Builds the feed that rewrites logged transactions for this node's MySQL, and the handler for an
+ * operator's decisions about transactions that cannot be applied.
+ */
 export function buildReplay(wiring: {
   readonly world: World;
   readonly logger: Logger;

@@ -12,7 +12,7 @@ import { internalUser } from './proxy-options.ts';
 /** A start fails after this long without progress. */
 const startTimeoutMs = 10 * 60 * 1000;
 
-/** How the MySQL of a node runs, as its settings say. */
+/** The options of the node's mysqld, from `node.yaml`. */
 export function serverOptions(
   config: NodeConfig,
   around: {
@@ -54,7 +54,7 @@ export function serverOptions(
   };
 }
 
-/** `mysql.options` as a server takes them. */
+/** Returns `mysql.options` with all values as strings. */
 export function extraOptions({
   mysql,
 }: Pick<NodeConfig, 'mysql'>): Readonly<Record<string, string>> {

@@ -42,15 +42,15 @@ const rolesWithoutData: readonly string[] = ['condemning', 'rebuilding'];
 
 /**
  * The snapshots of a node. Raft, the ledger, the bridge and the admin port need the snapshot
- * keeper, which itself needs all of them. So the keeper is built last, and they reach it through
- * this class.
+ * manager, which itself needs all of them. So it is built last, and they reach it through this
+ * class.
  */
 export class NodeSnapshots {
   readonly shelf: SnapshotShelf;
   readonly #options: Pick<NodeOptions, 'config' | 'logger' | 'world'>;
-  #keeper: SnapshotKeeper | null = null;
+  #manager: SnapshotKeeper | null = null;
 
-  /** Undefined in a world without snapshots. */
+  /** Undefined in a simulation without snapshots. */
   static open(
     options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
   ): Promise<NodeSnapshots> | undefined {
@@ -68,8 +68,8 @@ export class NodeSnapshots {
   }
 
   get keeper(): SnapshotKeeper {
-    assert(this.#keeper !== null, 'nobody asks for snapshots before the node is built');
-    return this.#keeper;
+    assert(this.#manager !== null, 'nobody asks for snapshots before the node is built');
+    return this.#manager;
   }
 
   get forRaft(): SnapshotStore {
@@ -109,7 +109,7 @@ export class NodeSnapshots {
       distrustAfter: (index) => source().distrustAfter(index),
       forbidReplay: (barrier) => source().forbidReplay(barrier),
       isLogWhole: () => source().isLogWhole(),
-      wantSeed: (wish) => source().wantSeed(wish),
+      wantSeed: (request) => source().wantSeed(request),
       hasSeed: () => source().hasSeed(),
       isVerified: (copy) => source().isVerified(copy),
       inPlaceOf: (condemned) => source().inPlaceOf(condemned),
@@ -140,7 +140,7 @@ export class NodeSnapshots {
     const limits = { ...snapshotLimits(config), ...world.sizes?.snapshots };
     const polls = new EventEmitter();
     parts.watch.subscribeEvery(limits.lookMs, (cluster) => polls.emit('status', cluster));
-    this.#keeper = new SnapshotKeeper({
+    this.#manager = new SnapshotKeeper({
       raft,
       ledger,
       bridge,
@@ -209,7 +209,7 @@ export function snapshotLimits({ snapshots }: NodeConfig): SnapshotLimits {
  * node that is being seeded does not know the members yet.
  */
 export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly SnapshotPeer[] {
-  const there = nodes.flatMap((member) => {
+  const reached = nodes.flatMap((member) => {
     if (member.kind !== 'reached' || member.id === raft.id || member.status.node !== member.id)
       return [];
     const { raft: theirs, mysql, snapshots } = member.status;
@@ -234,6 +234,6 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
     };
     return [{ id: member.id, told }];
   });
-  const away = raft.peers.filter(({ id }) => there.every((peer) => peer.id !== id));
-  return [...there, ...away.map(({ id }) => ({ id, told: null }))];
+  const unreached = raft.peers.filter(({ id }) => reached.every((peer) => peer.id !== id));
+  return [...reached, ...unreached.map(({ id }) => ({ id, told: null }))];
 }

@@ -20,7 +20,7 @@ export interface RepairNotes {
   readonly rebuilds: RebuildNote;
 }
 
-/** Null in a world in which statements are not verified. */
+/** Null in simulations that do not verify statements. */
 export function repairNotes({ stateFile }: World, dataDirectory: string): RepairNotes | null {
   if (stateFile === undefined) return null;
   return {
@@ -43,18 +43,18 @@ function verifiedPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly Ver
     const member = nodes.find((node) => node.id === id);
     // A node in degraded mode answers, but has no MySQL and so no version of it.
     const hasServer = member?.kind === 'reached' && member.status.mysql.version !== '';
-    return { id, told: hasServer ? toldOf(member.status) : null };
+    return { id, told: hasServer ? reportOf(member.status) : null };
   });
 }
 
-function toldOf({ mysql, verification }: NodeStatus): VerifiedPeer['told'] {
+function reportOf({ mysql, verification }: NodeStatus): VerifiedPeer['told'] {
   const { role, appliedIndex, standstill, takeOverSeconds = 0 } = mysql;
-  const isSound = !standstill && !mysql.repair?.damage;
+  const isHealthy = !standstill && !mysql.repair?.damage;
   return {
     role,
     appliedIndex,
     verification,
     mysqlVersion: mysql.version,
-    isCurrent: role === 'replica' && isSound && takeOverSeconds <= behindSecondsMax,
+    isCurrent: role === 'replica' && isHealthy && takeOverSeconds <= behindSecondsMax,
   };
 }
