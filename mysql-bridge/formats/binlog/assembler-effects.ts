@@ -3,7 +3,7 @@ import type { EntryPayload } from './entry-payload.ts';
 import type { Gtid } from './gtid.ts';
 import type { BinlogPosition } from './position.ts';
 
-/** Orders of the transaction assembler to its shell, in the order to carry them out. */
+/** The effects of the transaction assembler. Its shell must run them in order. */
 export type AssemblerEffect =
   | PayloadEffect
   | TransactionReceivedEffect
@@ -16,7 +16,7 @@ export type AssemblerEffect =
       readonly position: BinlogPosition;
     }
   | {
-      /** The event whole, as sent: what follows is to be read by it. */
+      /** The whole FORMAT_DESCRIPTION event, which says how to read the following events. */
       readonly kind: 'format-description';
       readonly event: Uint8Array;
     }
@@ -35,7 +35,10 @@ export type AssemblerEffect =
       readonly reason: string;
     };
 
-/** To propose. A final one comes only when the whole transaction was received and checked. */
+/**
+ * A payload to propose. A final one comes only after the whole transaction was received and
+ * checked.
+ */
 export interface PayloadEffect {
   readonly kind: 'payload';
   readonly payload: EntryPayload;
@@ -50,7 +53,7 @@ export interface TransactionReceivedEffect {
   readonly transactionBytes: bigint;
   /** How many payloads it took. */
   readonly fragments: number;
-  /** The position right behind the transaction: what a semisync ack for it must name. */
+  /** The position just after the transaction, which its semisync ack must name. */
   readonly end: BinlogPosition;
   readonly needsAck: boolean;
   /** When the server wrote it into its binlog, by its wall clock. */

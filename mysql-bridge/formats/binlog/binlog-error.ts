@@ -1,10 +1,7 @@
 import { BytesError } from '../../../base/bytes.ts';
 import { messageOf, OperationalError } from '../../../base/errors.ts';
 
-/**
- * Codes of what can be wrong with bytes or text that came from a MySQL server, its files, or the
- * Raft log.
- */
+/** The error codes for invalid input from a MySQL server, its files, or the Raft log. */
 export type BinlogErrorCode =
   | 'MYSQL_BINLOG_CHECKSUM'
   | 'MYSQL_BINLOG_INCIDENT'
@@ -13,7 +10,7 @@ export type BinlogErrorCode =
   | 'MYSQL_ENTRY_PAYLOAD_MALFORMED'
   | 'MYSQL_GTID_SET_MALFORMED';
 
-/** Input that a decoder of this folder refuses. Machines catch it and answer with a fault. */
+/** A decoder has refused its input. State machines catch this, and return a fault. */
 export class BinlogError extends OperationalError {
   override readonly name = 'BinlogError';
   override readonly code: BinlogErrorCode;

@@ -13,7 +13,7 @@ import { headBytesOf, TransactionBoundaries } from './transaction-boundary.ts';
  * header").
  */
 export const binlogMagic: Uint8Array = Uint8Array.of(0xfe, 0x62, 0x69, 0x6e);
-/** The same of an encrypted one. */
+/** The magic bytes of an encrypted binlog file. */
 const encryptedMagic = Uint8Array.of(0xfd, 0x62, 0x69, 0x6e);
 
 /** A whole transaction of the file, from its GTID event to the end of its last event. */
@@ -25,11 +25,10 @@ export interface ScannedTransaction {
 
 /** How the file ends. */
 export interface BinlogFileEnd {
-  /** The end of the last whole transaction, or of a control event behind it. */
+  /** The end of the last whole transaction, or of a control event after it. */
   readonly end: bigint;
   /**
-   * What stands at `end`, when it is not the end of the file: half a transaction, or bytes that are
-   * no event.
+   * Describes what follows `end`: an incomplete transaction or invalid bytes; null if nothing does.
    */
   readonly damage: string | null;
   /** The server closed the file: it was not killed while it wrote it. */
@@ -37,9 +36,8 @@ export interface BinlogFileEnd {
 }
 
 /**
- * Reads a binlog file from its first byte, in chunks, and tells its transactions; holds no event
- * whole. A file that was being written when its server was killed may end in the middle of
- * anything: the scan stops there and says so.
+ * Reads a binlog file in chunks and reports its transactions, without buffering whole events. The
+ * file of a killed server may end anywhere. The scan then stops there, and reports the damage.
  */
 export class BinlogFileScan {
   readonly #onTransaction: (transaction: ScannedTransaction) => void;
@@ -47,7 +45,7 @@ export class BinlogFileScan {
   readonly #boundaries = new TransactionBoundaries();
   readonly #magic = new Uint8Array(binlogMagic.length);
   #magicHeld = 0;
-  /** Behind the bytes of all complete events. */
+  /** The end of the last complete event. */
   #offset = 0n;
   #safeEnd = 0n;
   #open: { readonly gtid: Gtid; readonly start: bigint; readonly end: bigint } | null = null;
@@ -64,14 +62,14 @@ export class BinlogFileScan {
     });
   }
 
-  /** Nothing behind it is read; `finish` may be called. */
+  /** Whether the scan has stopped at damage. `finish` may then be called. */
   get isDamaged(): boolean {
     return this.#damage !== null;
   }
 
   /**
-   * Takes the next bytes of the file. Throws `BinlogError` on a file that cannot be judged at all:
-   * encrypted, none of MySQL's, without checksums or GTIDs, or with an incident.
+   * Takes the next bytes of the file. Throws `BinlogError` if the file is encrypted, is not a
+   * binlog, lacks checksums or GTIDs, or has an incident event.
    */
   push(chunk: Uint8Array): void {
     let rest = chunk.subarray(this.#takeMagic(chunk));
@@ -85,7 +83,9 @@ export class BinlogFileScan {
     }
   }
 
-  /** After the last byte. Throws `BinlogError` when not even the head of the file was readable. */
+  /**
+   * Call this after the last byte. Throws `BinlogError` if not even the file's header was readable.
+   */
   finish(): BinlogFileEnd {
     if (!this.#hasFormat) {
       const reason = this.#damage ?? 'it ends there';
@@ -154,7 +154,7 @@ export class BinlogFileScan {
   }
 }
 
-/** What a crash can leave at the end of a file, as opposed to a file that must not be judged. */
+/** Whether a crash can explain this error, as opposed to an unsupported file. */
 function isDamage(thrown: unknown): thrown is BinlogError {
   if (!(thrown instanceof BinlogError)) return false;
   return thrown.code === 'MYSQL_BINLOG_MALFORMED' || thrown.code === 'MYSQL_BINLOG_CHECKSUM';

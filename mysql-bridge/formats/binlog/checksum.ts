@@ -18,7 +18,7 @@ export const ChecksumAlgorithm = { off: 0, crc32: 1 } as const;
 const typeOffset = 4;
 const flagsOffset = 17;
 
-/** The checksum that belongs behind an event whose last four bytes are room for it. */
+/** Computes the checksum of an event whose last four bytes are reserved for it. */
 export function eventChecksum(event: Uint8Array): number {
   const covered = event.subarray(0, event.length - eventChecksumBytes);
   if (event[typeOffset] !== EventType.formatDescription) return crc32(covered);
@@ -29,7 +29,7 @@ export function eventChecksum(event: Uint8Array): number {
   return crc32(covered.subarray(flagsOffset + 1), withFlags);
 }
 
-/** The four bytes behind an event, as a number. */
+/** Reads the checksum from the last four bytes of an event. */
 export function storedChecksum(event: Uint8Array): number {
   const at = event.length - eventChecksumBytes;
   return new DataView(event.buffer, event.byteOffset, event.byteLength).getUint32(at, true);

@@ -19,7 +19,7 @@ import type { BinlogPosition } from './position.ts';
 // Events that speak of files and of the stream, not of transactions
 // (MySQL source documentation, "Control Events" of the binlog event classes).
 
-/** The first event of a file: how to read the others. */
+/** The first event of a file, which says how to read the others. */
 export interface FormatDescription {
   readonly kind: 'format-description';
   readonly binlogVersion: number;
@@ -34,7 +34,7 @@ export interface FormatDescription {
   readonly checksumAlgorithm: number;
 }
 
-/** The stream goes on there. */
+/** Names the position at which the stream continues. */
 export interface Rotate {
   readonly kind: 'rotate';
   readonly next: BinlogPosition;
@@ -46,7 +46,7 @@ export interface PreviousGtids {
   readonly encoded: Uint8Array;
 }
 
-/** Sent while nothing else is to be sent, and behind transactions that were left out. */
+/** Sent while the dump is idle, and after skipped transactions. */
 export interface Heartbeat {
   readonly kind: 'heartbeat';
   readonly version: 1 | 2;
@@ -109,7 +109,7 @@ export function readHeartbeat(reader: ByteReader, logPos: number): Heartbeat {
 
 const heartbeatField = { end: 0n, fileName: 1n, offset: 2n } as const;
 
-/** Version 2: fields behind a type and a length, ended by type 0. */
+/** Version 2 has type-length-value fields, ended by type 0. */
 export function readHeartbeatV2(reader: ByteReader): Heartbeat {
   let file = '';
   let offset: bigint | null = null;
@@ -166,9 +166,8 @@ export function buildHeartbeat(
 }
 
 /**
- * A FORMAT_DESCRIPTION event as a source sends it when it does not stand at the head of the
- * stream's first file: without `created`, or the receiver would think the server restarted, and
- * without a place in a file.
+ * Clears `created` and the position of a FORMAT_DESCRIPTION event, as a source does when it sends
+ * one out of place. Otherwise the receiver would assume that the server has restarted.
  */
 export function patchFormatDescription(event: Uint8Array): Uint8Array {
   const patched = event.slice();
@@ -189,8 +188,7 @@ function readFileName(bytes: Uint8Array): string {
     throw new BytesError(`a file name of ${bytes.length} bytes`);
   }
   const name = fromUtf8(bytes);
-  // Acks carry the name back: one that is written otherwise would be for no file, and perhaps
-  // longer than a name may be.
+  // Acks repeat the name, so it must survive decoding unchanged.
   if (!bytesEqual(utf8(name), bytes)) throw new BytesError('a file name that is not UTF-8');
   return name;
 }

@@ -13,8 +13,8 @@ export interface CutPlan {
 }
 
 /**
- * Finds, transaction by transaction in file order, the first that is not committed in the Raft log.
- * The binlog and the log have one order (HAZARDS G6), so nothing committed may stand behind it.
+ * Finds the first transaction of a binlog file that is not committed in the Raft log. The binlog
+ * and the log have the same order (G6), so no committed transaction may follow it.
  */
 export class CutPlanner {
   readonly #isCommitted: (gtid: Gtid) => boolean;
@@ -27,7 +27,7 @@ export class CutPlanner {
     this.#isCommitted = isCommitted;
   }
 
-  /** Why no cut is right; null when there is no such reason. */
+  /** Why the file contradicts the log, so that no cut is correct; null if it does not. */
   get contradiction(): string | null {
     return this.#contradiction;
   }

@@ -45,7 +45,7 @@ export interface EntryPayload extends EntryPayloadHeader {
 //  18   n  transaction number
 //       n  transaction bytes
 //       n  fragment
-//       n  tag behind its length, only when tagged
+//       n  tag after its length, only when tagged
 //          events, to the end
 //
 // There is no checksum: the Raft log and the transport have one, and so has every event.
@@ -56,7 +56,7 @@ const flagsKnown = flag.final | flag.tagged;
 /** No header is longer: 18 fixed bytes, three integers of at most 9, a tag of at most 32. */
 export const entryPayloadHeaderBytesMax: number = 18 + 3 * 9 + 1 + 32;
 
-/** The bytes in front of the events, for one who writes the events behind it in place. */
+/** Encodes only the header, for a caller that appends the events in place. */
 export function encodeEntryPayloadHeader(header: EntryPayloadHeader): Uint8Array {
   return writeHeader(new ByteWriter(entryPayloadHeaderBytesMax), header).finish();
 }
@@ -82,10 +82,7 @@ export function decodeEntryPayload(bytes: Uint8Array): EntryPayload {
   return { ...header, events };
 }
 
-/**
- * As `decodeEntryPayload`, without a look at the events: cheap, for one who only asks which
- * transaction it is.
- */
+/** Decodes only the header, which is cheaper than `decodeEntryPayload`. */
 export function decodeEntryPayloadHeader(bytes: Uint8Array): EntryPayloadHeader {
   return readHeader(bytes).header;
 }

@@ -21,7 +21,7 @@ export const eventBytesMax: number = 1024 * 1024 * 1024;
 export const EventFlag = {
   /** The file of this FORMAT_DESCRIPTION event was not closed properly, or is being written. */
   binlogInUse: 0x1,
-  /** Made for the receiver; stands in no file. */
+  /** The event was generated for the receiver, and is not in any file. */
   artificial: 0x20,
   /** A reader that does not know the type may skip the event. */
   ignorable: 0x80,

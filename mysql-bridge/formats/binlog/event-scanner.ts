@@ -13,7 +13,7 @@ import { EventType, eventTypeName } from './event-types.ts';
 
 /** Takes events while their bytes still arrive. What it throws ends the scan. */
 export interface EventSink {
-  /** A header was read. Answers how many of the event's first bytes `onEventEnd` shall be given. */
+  /** A header was read. Returns how many of the event's first bytes `onEventEnd` should get. */
   onEventStart(header: EventHeader): number;
   /**
    * The event's bytes in order, header and checksum included; a view that is valid during the call.
@@ -57,7 +57,9 @@ export class EventScanner {
     return this.#current === null && this.#headerHeld === 0;
   }
 
-  /** Takes bytes up to the end of the current event; answers how many. Throws `BinlogError`. */
+  /**
+   * Takes bytes up to the end of the current event, and returns their count. Throws `BinlogError`.
+   */
   push(bytes: Uint8Array): number {
     if (this.isBetweenEvents && bytes.length >= eventHeaderBytes) {
       const header = readHeader(bytes);
@@ -104,7 +106,7 @@ export class EventScanner {
   }
 
   #takeBody(current: Current, bytes: Uint8Array): void {
-    // The checksum is not covered by itself; it may be cut in the middle, as everything.
+    // The checksum does not cover itself, and may also be split across chunks.
     const covered = Math.max(0, Math.min(bytes.length, current.left - eventChecksumBytes));
     if (covered > 0) current.crc = crc32(bytes.subarray(0, covered), current.crc);
     if (covered < bytes.length) {

@@ -4,8 +4,8 @@ import { encodeEntryPayloadHeader } from './entry-payload.ts';
 import type { Gtid } from './gtid.ts';
 
 /**
- * Cuts one transaction into entry payloads of at most so many event bytes. Bytes are copied once,
- * from where they arrived to behind the header of the entry that holds them.
+ * Splits one transaction into entry payloads of at most `fragmentBytesMax` event bytes. Each byte
+ * is copied once, directly into its entry.
  */
 export class FragmentWriter {
   readonly #gtid: Gtid;

@@ -11,9 +11,9 @@ interface Source {
 }
 
 /**
- * A set of transactions, kept as intervals per server and tag: its size follows the number of gaps,
- * not of transactions. `add` and `addAll` change the set; `union`, `subtract` and `intersect`
- * answer with a new one.
+ * A set of transactions, kept as intervals per server and tag, so that its size depends on the
+ * number of gaps. `add` and `addAll` change the set; `union`, `subtract` and `intersect` return a
+ * new one.
  */
 export class GtidSet {
   /** By UUID and tag; no value is empty. */
@@ -50,7 +50,7 @@ export class GtidSet {
     return this.#sources.size === 0;
   }
 
-  /** How many transactions. */
+  /** The number of transactions. */
   get count(): bigint {
     let sum = 0n;
     for (const { intervals } of this.#sources.values()) sum += intervals.count;
@@ -95,7 +95,7 @@ export class GtidSet {
     return result;
   }
 
-  /** What is here and not in `other`. */
+  /** Returns the GTIDs of this set that are not in `other`. */
   subtract(other: GtidSet): GtidSet {
     const result = new GtidSet();
     for (const [key, source] of this.#sources) {

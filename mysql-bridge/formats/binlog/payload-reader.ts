@@ -67,7 +67,7 @@ export class PayloadReader {
     this.#close(payload, transaction);
   }
 
-  /** Completes a header that the end of the last fragment cut; answers the bytes behind it. */
+  /** Completes a header that was split between two fragments, and returns the bytes after it. */
   #finishCutHeader(bytes: Uint8Array): Uint8Array {
     if (this.#heldHeader.length === 0) return bytes;
     const missing = bytes.subarray(0, eventHeaderBytes - this.#heldHeader.length);

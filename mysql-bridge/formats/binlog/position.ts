@@ -1,12 +1,12 @@
-/** A place in one server's binlog; means nothing on another server. */
+/** A position in one server's binlog. It has no meaning on another server. */
 export interface BinlogPosition {
   readonly file: string;
   readonly offset: bigint;
 }
 
 /**
- * Negative when `left` is in front of `right`, 0 when they are the same. Files are told by the
- * numbers that their names end with.
+ * Negative if `left` is before `right`, and 0 if they are equal. Files are ordered by their
+ * numbers.
  */
 export function comparePositions(left: BinlogPosition, right: BinlogPosition): number {
   const files = fileNumber(left) - fileNumber(right);

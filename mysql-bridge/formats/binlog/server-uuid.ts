@@ -22,7 +22,7 @@ export function encodeServerUuid(uuid: string): Uint8Array {
   return bytes;
 }
 
-/** The last answer: the transactions of a log come from one server for as long as it leads. */
+/** Caches the last result, because consecutive transactions nearly always have the same UUID. */
 let newest = {
   bytes: new Uint8Array(serverUuidBytes),
   text: textOf(new Uint8Array(serverUuidBytes)),
@@ -45,7 +45,10 @@ function textOf(bytes: Uint8Array): string {
 
 const charCode = { zero: 0x30, nine: 0x39, a: 0x61 } as const;
 
-/** Of a digit that is known to be one, in lower case: every transaction passes here. */
+/**
+ * The value of a valid lower-case hex digit. It is unchecked, because every transaction passes
+ * here.
+ */
 function hexDigit(code: number): number {
   return code <= charCode.nine ? code - charCode.zero : code - charCode.a + 10;
 }

@@ -34,7 +34,7 @@ export interface TransactionPayloadEvent {
   /** 0 is zstd, 255 none. */
   readonly compression: number;
   readonly uncompressedBytes: bigint | null;
-  /** The fields as they stood in front of the payload. */
+  /** The raw fields before the payload. */
   readonly fields: Uint8Array;
   readonly payload: Uint8Array;
 }
@@ -48,7 +48,7 @@ export interface TransactionPayloadEvent {
 //  11  2  length of the status variables
 //  13     status variables, schema name, a zero byte, statement to the end
 
-/** Bytes of a QUERY event's body in front of the statement: at most this many. */
+/** The maximum size of a QUERY event's body before the statement. */
 export const queryHeadBytesMax: number = 13 + 0xffff + 0xff + 1;
 
 export function readQueryEvent(reader: ByteReader): QueryEvent {
@@ -123,7 +123,7 @@ export function writeXaPrepareEvent(writer: ByteWriter, event: XaPrepareEvent): 
 
 const payloadField = { end: 0n, payloadBytes: 1n, compression: 2n, uncompressedBytes: 3n } as const;
 
-/** Fields behind a type and a length, ended by type 0; then the payload. */
+/** The event has type-length-value fields, ended by type 0, and then the payload. */
 export function readTransactionPayloadEvent(reader: ByteReader): TransactionPayloadEvent {
   const found = new Map<bigint, bigint>();
   const whole = reader.rest();

@@ -42,16 +42,14 @@ interface Transaction {
 }
 
 /**
- * Makes entry payloads of a binlog dump, one transaction per GTID, while its packets still arrive:
- * it holds about one fragment of the transaction, however large that is or its events are. One
- * assembler per dump connection.
+ * Turns a binlog dump into entry payloads while its packets arrive. It buffers about one fragment,
+ * however large a transaction or its events are. Each dump connection has its own assembler.
  *
- * A transaction's length stands in its GTID event, and its last event shows by its kind that it is
- * the last: both must agree. Every checksum is verified before the final payload leaves; a fragment
- * before it may turn out to belong to a damaged transaction, and is then abandoned like that of a
- * lost connection (`EntryPayload`, HAZARDS G9).
+ * A transaction must end both at the length in its GTID event and with a closing event. Every
+ * checksum is verified before the final payload is emitted. Earlier fragments of a damaged
+ * transaction are abandoned, like those of a lost connection (`EntryPayload`, G9).
  *
- * ERR and EOF packets end a dump and are not for the assembler.
+ * ERR and EOF packets end a dump, and must not be passed in.
  */
 export class TransactionAssembler {
   readonly #hasSemisyncHeader: boolean;
@@ -79,7 +77,7 @@ export class TransactionAssembler {
     });
   }
 
-  /** Takes the next piece of the dump. After a fault it answers nothing. */
+  /** Takes the next piece of the dump. After a fault it returns no more effects. */
   step(piece: PacketPiece): readonly AssemblerEffect[] {
     if (this.#isFaulty) return [];
     this.#effects = [];
@@ -109,10 +107,7 @@ export class TransactionAssembler {
     this.#packet = null;
   }
 
-  /**
-   * Status byte and, in a semisynchronous dump, magic and flag; answers how many bytes of them
-   * these were.
-   */
+  /** Consumes the status byte and any semisync header, and returns the number of bytes taken. */
   #takePrefix(bytes: Uint8Array): number {
     const packet = this.#packet;
     assert(packet !== null, 'a prefix belongs to a packet');
@@ -157,8 +152,8 @@ export class TransactionAssembler {
   }
 
   /**
-   * Of the first statement, which is BEGIN or stands alone. Its head was read, so it is long
-   * enough.
+   * Reads the connection id from the transaction's first QUERY event, whose head was already
+   * validated.
    */
   #takeConnection(head: Uint8Array): void {
     const transaction = this.#transaction;
@@ -216,8 +211,7 @@ export class TransactionAssembler {
       case EventType.rotate: {
         const { next } = readRotate(reader);
         this.#tracker.rotate(next);
-        // A file ends with a ROTATE of its own; the artificial one in front of the next file says
-        // the same.
+        // A file ends with its own ROTATE, which the artificial one before the next file repeats.
         if (isArtificial(header)) this.#effects.push({ kind: 'rotate', position: next });
         break;
       }

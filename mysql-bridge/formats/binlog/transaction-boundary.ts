@@ -10,7 +10,7 @@ import { EventType, eventTypeName } from './event-types.ts';
 import { type GtidEvent, readGtidEvent, readGtidTaggedEvent } from './gtid-event.ts';
 import { queryHeadBytesMax, readQueryEvent } from './statement-events.ts';
 
-/** What an event is to its transaction. */
+/** The position of an event relative to its transaction. */
 export type Boundary =
   | { readonly kind: 'begin'; readonly event: GtidEvent }
   | { readonly kind: 'inside' }
@@ -19,7 +19,7 @@ export type Boundary =
 
 /** Control events are read whole and are short: names are at most 512 bytes. */
 export const controlEventBytesMax = 1024;
-/** Of a statement only its first words are looked at. */
+/** Only the first words of a statement are needed. */
 const statementBytesMax = 32;
 
 const wholeTypes: ReadonlySet<number> = new Set([
@@ -31,7 +31,7 @@ const wholeTypes: ReadonlySet<number> = new Set([
   EventType.rotate,
 ]);
 
-/** Events of a file or of the stream; none may stand inside a transaction. */
+/** Control events, which never occur inside a transaction. */
 const outsideTypes: ReadonlySet<number> = new Set([
   EventType.formatDescription,
   EventType.heartbeat,

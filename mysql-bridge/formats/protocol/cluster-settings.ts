@@ -11,12 +11,12 @@ export interface SettingsAttribute {
   /** Null removes a setting, because MySQL merges an attribute as a JSON merge patch. */
   readonly settings: Readonly<Record<string, string | null>>;
   readonly revisions: Readonly<Record<string, string>>;
-  /** The orders that wait for the primary's node, by ticket. */
+  /** The REVOKE requests that wait for the primary's node, by ticket. */
   readonly revokes: Readonly<Record<string, RevokeOrder | null>>;
 }
 
 export interface SettingType {
-  /** The allowed values, in words. */
+  /** A description of the allowed values. */
   readonly allowed: string;
   /** The value as it is stored, which has no quote or backslash; null if it is not allowed. */
   readonly parse: (text: string) => string | null;

@@ -19,7 +19,7 @@ export interface ColumnDefinition {
 const fixedFieldsBytes = 12;
 const integerDigitsMax = 21;
 
-/** A column of text, of an expression and no table. */
+/** A text column that belongs to no table. */
 export function textColumn(name: string): ColumnDefinition {
   return {
     schema: '',
@@ -35,7 +35,7 @@ export function textColumn(name: string): ColumnDefinition {
   };
 }
 
-/** Of a whole number that is never negative. */
+/** A column of non-negative integers. */
 export function integerColumn(name: string): ColumnDefinition {
   return { ...textColumn(name), type: ColumnType.longlong, lengthMax: integerDigitsMax };
 }

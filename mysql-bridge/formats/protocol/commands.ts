@@ -41,7 +41,7 @@ export interface BinlogDumpGtid {
   readonly exclude: Uint8Array;
 }
 
-/** What a client asks. Commands that nobody here looks into stay `other`. */
+/** A client's command. Those that are not decoded here are `other`. */
 export type Command =
   | { readonly kind: 'quit' }
   | { readonly kind: 'ping' }
@@ -66,19 +66,19 @@ export const BinlogDumpFlag = {
 } as const;
 
 /**
- * It ends at the end of the log: `mysqlbinlog` says so by a flag, older clients by having no server
- * id.
+ * Whether the dump ends at the end of the log. `mysqlbinlog` sets a flag for that, and older
+ * clients send server id 0.
  */
 export function isOneShot({ flags, serverId }: BinlogDump | BinlogDumpGtid): boolean {
   return (flags & BinlogDumpFlag.nonBlock) !== 0 || serverId === 0;
 }
 
-/** It stops where a file of another name begins. */
+/** Recognizes `mysqlbinlog`, which stops where a file with another name begins. */
 export function isMysqlbinlog({ flags, serverId }: BinlogDump | BinlogDumpGtid): boolean {
   return (flags & BinlogDumpFlag.nonBlock) !== 0 && serverId === 0;
 }
 
-/** Positions in a binlog file begin behind its magic number. */
+/** The first event of a binlog file follows the four bytes of its magic number. */
 export const firstBinlogOffset = 4;
 
 /** `capabilities`: those in force on the connection. Throws MalformedPacketError. */

@@ -105,8 +105,8 @@ export const ResponseHeader = {
   /** The server asks for the contents of a file of the client (LOAD DATA LOCAL). */
   localInfile: 0xfb,
   /**
-   * EOF, or an OK that ends a result set, or an authentication switch: told apart by place and
-   * length.
+   * EOF, an OK that ends a result set, or an authentication switch. Context and length tell them
+   * apart.
    */
   eof: 0xfe,
   err: 0xff,

@@ -32,8 +32,8 @@ export function readErr(payload: Uint8Array): ErrPacket {
 }
 
 /**
- * In place of a greeting: both sides do not know yet whether the other understands an SQLSTATE, so
- * there is none.
+ * Writes an ERR in place of a greeting. It has no SQLSTATE, because capabilities are not negotiated
+ * yet.
  */
 export function writeEarlyErr({ number, message }: Omit<ErrPacket, 'sqlState'>): Uint8Array {
   return new ByteWriter().u8(ResponseHeader.err).u16(number).bytes(utf8(message)).finish();

@@ -1,10 +1,7 @@
 import { BytesError } from '../../../base/bytes.ts';
 import { OperationalError } from '../../../base/errors.ts';
 
-/**
- * What arrived cannot be a packet of the protocol. The connection it came from is of no further
- * use.
- */
+/** The peer has violated the protocol. Its connection must be closed. */
 export class MalformedPacketError extends OperationalError {
   override readonly name = 'MalformedPacketError';
 

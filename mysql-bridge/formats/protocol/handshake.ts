@@ -7,15 +7,9 @@ const protocolVersion = 10;
 /** The nonce is sent in two parts, of 8 bytes and of 12 (and a zero byte). */
 const nonceFirstBytes = 8;
 export const nonceBytes = 20;
-/**
- * A handshake response that ends here and has the SSL flag is no response but a request to start
- * TLS.
- */
+/** A handshake response of this length with the SSL flag is a request to start TLS. */
 export const tlsRequestBytes = 32;
-/**
- * The server caps the sum of the attributes at 64 KiB; more pairs than this fit only when they say
- * nothing.
- */
+/** The server limits the attributes to 64 KiB in total, so more pairs would have to be tiny. */
 const connectAttributesMax = 1024;
 
 /**

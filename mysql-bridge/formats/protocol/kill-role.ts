@@ -1,7 +1,7 @@
 /**
  * The role by which the administrator has CONNECTION_ADMIN, and so may end other sessions. MySQL
  * exempts a connection from the limit on the size of a row if it has that privilege at its login.
- * So the role is no default role, and the proxy activates it right after the login.
+ * So this is not a default role, and the proxy activates it right after the login.
  */
 export const killRole = 'binraft-kill';
 

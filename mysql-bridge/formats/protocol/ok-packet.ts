@@ -10,11 +10,11 @@ export interface OkPacket {
   readonly status: number;
   readonly warnings: number;
   readonly message: string;
-  /** What changed in the session, undecoded; null when nothing is told. */
+  /** The undecoded session state changes; null if the packet has none. */
   readonly sessionChanges: Uint8Array | null;
 }
 
-/** Nothing but "done", in autocommit mode. */
+/** An OK packet with no details, in autocommit mode. */
 export const plainOk: OkPacket = {
   affectedRows: 0n,
   lastInsertId: 0n,
@@ -58,8 +58,8 @@ export function writeOk(
   options: { readonly endsResultSet?: boolean } = {},
 ): Uint8Array {
   const tracksSession = hasCapability(capabilities, Capability.sessionTrack);
-  const tells = tracksSession && ok.sessionChanges !== null;
-  const status = tells
+  const hasChanges = tracksSession && ok.sessionChanges !== null;
+  const status = hasChanges
     ? ok.status | ServerStatus.sessionStateChanged
     : ok.status & ~ServerStatus.sessionStateChanged;
   const writer = new ByteWriter()
@@ -69,8 +69,8 @@ export function writeOk(
     .u16(status)
     .u16(ok.warnings);
   if (!tracksSession) return writer.bytes(utf8(ok.message)).finish();
-  if (ok.message !== '' || tells) writer.lengthEncodedText(ok.message);
-  if (tells && ok.sessionChanges !== null) writer.lengthEncodedBytes(ok.sessionChanges);
+  if (ok.message !== '' || hasChanges) writer.lengthEncodedText(ok.message);
+  if (hasChanges && ok.sessionChanges !== null) writer.lengthEncodedBytes(ok.sessionChanges);
   return writer.finish();
 }
 
@@ -82,10 +82,10 @@ function readTail(
   if (!hasCapability(capabilities, Capability.sessionTrack)) {
     return { message: fromUtf8(reader.rest()), sessionChanges: null };
   }
-  // The server leaves out a message that is empty when nothing comes behind it.
+  // The server omits an empty message if nothing follows it.
   const message = reader.left === 0 ? '' : fromUtf8(reader.lengthEncodedBytes());
-  const tells = (status & ServerStatus.sessionStateChanged) !== 0 && reader.left > 0;
-  return { message, sessionChanges: tells ? reader.lengthEncodedBytes() : null };
+  const hasChanges = (status & ServerStatus.sessionStateChanged) !== 0 && reader.left > 0;
+  return { message, sessionChanges: hasChanges ? reader.lengthEncodedBytes() : null };
 }
 
 function notNull(value: bigint | null): bigint {

@@ -19,7 +19,7 @@ export class PacketFramer {
   /** Payload bytes of the current wire packet that have not arrived. */
   #wireLeft = 0;
   #isWireOpen = false;
-  /** The current wire packet is full, so its packet goes on behind it. */
+  /** The current wire packet is full, so the logical packet continues in the next one. */
   #isContinued = false;
   #isPacketStart = true;
   #packetBytes = 0;
@@ -106,7 +106,7 @@ export interface Packet {
 /** Joins pieces into whole packets, for places where packets are small and must be seen whole. */
 export class PacketCollector {
   readonly #payloadBytesMax: number;
-  /** Copies, as a view of a few bytes would keep a whole socket chunk alive. */
+  /** Holds a copy, because a view of a few bytes would keep a whole socket chunk alive. */
   #partial: ByteWriter | null = null;
 
   constructor(options: { readonly payloadBytesMax: number }) {

@@ -17,7 +17,7 @@ export class PacketWriter {
   #sequence: number;
   /** Payload bytes announced by `begin` that were not given to `part` yet. */
   #payloadLeft = 0;
-  /** Of those, how many belong to the open wire packet. */
+  /** How many of those bytes belong to the open wire packet. */
   #wireLeft = 0;
   /** The open wire packet carries all it can, so another one follows it. */
   #isWireFullSize = false;
@@ -98,7 +98,7 @@ export function encodePacket(payload: Uint8Array, sequence: number): Uint8Array 
   return concatBytes(new PacketWriter(sequence).packet(payload));
 }
 
-/** Into the first bytes of `packet`. */
+/** Writes the header into the first four bytes of `packet`. */
 function writeWireHeader(packet: Uint8Array, length: number, sequence: number): void {
   packet[0] = length & 0xff;
   packet[1] = (length >>> 8) & 0xff;

@@ -17,13 +17,13 @@ export function asksForTls(bytes: Uint8Array): boolean | null {
   return (reader.u32() & Capability.ssl) !== 0;
 }
 
-/** What a client says ahead of this answer to a greeting, to begin TLS. Both are wire packets. */
+/** Builds the TLS request that precedes this handshake response. Both are wire packets. */
 export function tlsRequestFor(answer: Uint8Array): Uint8Array {
   const payload = withTls(answer).subarray(wireHeaderBytes, tlsRequestWireBytes);
   return encodePacket(payload, answer[3] ?? 0);
 }
 
-/** An answer to a greeting as it is given over TLS. */
+/** Returns a copy of a handshake response with the SSL capability set. */
 export function withTls(answer: Uint8Array): Uint8Array {
   const copy = new Uint8Array(answer);
   const view = new DataView(copy.buffer, wireHeaderBytes);

@@ -2,7 +2,7 @@ import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { closingQuoteAt } from '../../../base/quoted-text.ts';
 import { type DoubleByteSet, SecondByteMask } from './double-byte-sets.ts';
 
-/** A piece of a statement. */
+/** One token of a statement. */
 export interface SqlToken {
   /**
    * `word`: a keyword, a bare name or a number. `name`: in backticks. `text`: in single quotes.
@@ -11,8 +11,7 @@ export interface SqlToken {
    */
   readonly kind: 'word' | 'name' | 'text' | 'either' | 'mark';
   /**
-   * One character for each byte. Words and names are in lower case; what was quoted has its escapes
-   * still.
+   * One character for each byte. Words and names are in lower case; quoted text keeps its escapes.
    */
   readonly text: string;
 }
@@ -39,18 +38,18 @@ export const usualDialect: SqlDialect = {
   serverVersion: 99_998,
 };
 
-/** Where the lexer stands between two bytes. */
-type Place =
+/** The lexer's state between two bytes. */
+type State =
   | 'code'
   | 'word'
   | 'quoted'
-  /** Behind a backslash within quotes. */
+  /** After a backslash within quotes. */
   | 'escaped'
-  /** Behind a quote that ends the text, unless another one follows. */
+  /** After a quote that ends the text, unless another one follows. */
   | 'closing'
   | 'slash'
   | 'star'
-  /** Behind the opening of a comment, which may be one that the server carries out. */
+  /** After the opening of a comment, which may be a versioned one. */
   | 'opened'
   | 'version'
   | 'comment'
@@ -61,7 +60,7 @@ type Place =
 
 /** Versions are written with five or six digits. */
 const versionDigitsMax = 6;
-/** What is kept of one token. */
+/** A longer token is truncated. */
 const tokenBytesMax = 64 * 1024;
 
 const byte = (character: string): number => character.charCodeAt(0);
@@ -79,16 +78,16 @@ const classes = Uint8Array.from({ length: 256 }, (_, code) => {
 });
 
 const blanks = classes.map((kind) => Number(kind === 2));
-/** 1: it neither ends a statement, nor begins or ends what is quoted or commented out. */
+/** Has 1 for the bytes that neither end a statement, nor delimit quoted text or a comment. */
 const inert = classes.map((_, code) => Number(!`;/*-#'"\``.includes(String.fromCharCode(code))));
 
 /**
- * Cuts SQL into tokens as MySQL does (`sql/sql_lex.cc`), however the bytes are cut: nothing but the
- * token at hand is kept. Comments are left out, and those that the server carries out are not
- * comments.
+ * Splits SQL into tokens as MySQL does (`sql/sql_lex.cc`). The input may arrive in chunks of any
+ * size, and only the current token is buffered. Comments are skipped, except for the versioned ones
+ * that the server executes.
  */
 export class SqlLexer {
-  /** Tokens are not told, but the ends of statements are. */
+  /** While this is set, only the ends of statements are reported. */
   isSkipping = false;
   /** May change between two statements of one text. */
   dialect: SqlDialect = usualDialect;
@@ -103,11 +102,11 @@ export class SqlLexer {
   #start = 0;
   /** The text of the optimizer hint that is being read; null outside of one. */
   #hint: string | null = null;
-  #place: Place = 'code';
+  #state: State = 'code';
   #quote = 0;
   #text = '';
   #digits = '';
-  /** Within a comment that the server carries out. */
+  /** Inside a versioned comment that the server executes. */
   #isInVersion = false;
 
   /** `onHint` gets the text of each optimizer hint, also while tokens are skipped. */
@@ -126,7 +125,7 @@ export class SqlLexer {
 
   /** False while the next byte would be part of quoted text or of a comment. */
   get isInCode(): boolean {
-    return !/^(?:quoted|escaped|opened|comment|comment-star|line-comment)$/.test(this.#place);
+    return !/^(?:quoted|escaped|opened|comment|comment-star|line-comment)$/.test(this.#state);
   }
 
   push(piece: Uint8Array): void {
@@ -141,17 +140,17 @@ export class SqlLexer {
     this.#offset += piece.length;
   }
 
-  /** The text is over: a last word or mark is told. */
+  /** Ends the text, and reports its last token. */
   end(): void {
-    if (this.#place === 'word') this.#emit('word', 0);
-    else if (this.#place === 'closing') this.#endQuoted(0);
-    else if (this.#place === 'star') this.#mark('*');
-    this.#place = 'code';
+    if (this.#state === 'word') this.#emit('word', 0);
+    else if (this.#state === 'closing') this.#endQuoted(0);
+    else if (this.#state === 'star') this.#mark('*');
+    this.#state = 'code';
   }
 
   /** Prepares the lexer for another text. */
   reset(): void {
-    this.#place = 'code';
+    this.#state = 'code';
     this.#text = '';
     this.#offset = 0;
     this.#hint = null;
@@ -160,9 +159,9 @@ export class SqlLexer {
     this.isSkipping = false;
   }
 
-  /** Answers where to go on. */
+  /** Returns the offset at which to continue. */
   #step(bytes: Uint8Array, at: number): number {
-    switch (this.#place) {
+    switch (this.#state) {
       case 'code':
         return this.#code(bytes, at);
       case 'word':
@@ -170,7 +169,7 @@ export class SqlLexer {
       case 'quoted':
         return this.#quoted(bytes, at);
       case 'escaped':
-        this.#place = 'quoted';
+        this.#state = 'quoted';
         return this.#keep(at, at + 1);
       case 'closing':
         return this.#closing(bytes, at);
@@ -192,16 +191,16 @@ export class SqlLexer {
     this.#start = this.#offset + at;
     const code = bytes[at] ?? 0;
     if (classes[code] === 1) {
-      this.#place = 'word';
+      this.#state = 'word';
       return at;
     }
     if (quoteKinds.has(code)) {
-      this.#place = 'quoted';
+      this.#state = 'quoted';
       this.#quote = code;
-    } else if (code === byte('/')) this.#place = 'slash';
-    else if (code === byte('*')) this.#place = 'star';
-    else if (code === byte('-')) this.#place = 'dash';
-    else if (code === byte('#')) this.#place = 'line-comment';
+    } else if (code === byte('/')) this.#state = 'slash';
+    else if (code === byte('*')) this.#state = 'star';
+    else if (code === byte('-')) this.#state = 'dash';
+    else if (code === byte('#')) this.#state = 'line-comment';
     else this.#mark(String.fromCharCode(code));
     return at + 1;
   }
@@ -220,7 +219,7 @@ export class SqlLexer {
     const isName = quote === byte('`') || (hasAnsiQuotes && quote === byte('"'));
     const at = closingQuoteAt(bytes, from, { quote, hasEscapes: hasEscapes && !isName });
     this.#keep(from, Math.min(at, bytes.length));
-    if (at !== bytes.length) this.#place = at < bytes.length ? 'closing' : 'escaped';
+    if (at !== bytes.length) this.#state = at < bytes.length ? 'closing' : 'escaped';
     return at + 1;
   }
 
@@ -229,7 +228,7 @@ export class SqlLexer {
       this.#endQuoted(at);
       return at;
     }
-    this.#place = 'quoted';
+    this.#state = 'quoted';
     return this.#keep(at, at + 1);
   }
 
@@ -247,41 +246,41 @@ export class SqlLexer {
   #endComment(): void {
     if (this.#hint !== null) this.#onHint?.(this.#hint);
     this.#hint = null;
-    this.#place = 'code';
+    this.#state = 'code';
   }
 
-  /** Places that one more byte decides. */
+  /** Handles the states that one more byte decides. */
   #lookAhead(code: number, at: number): number {
-    switch (this.#place) {
+    switch (this.#state) {
       case 'slash':
         return this.#decide(code === byte('*'), { place: 'opened', mark: '/', at });
       case 'dash':
         return this.#decide(code === byte('-'), { place: 'dashes', mark: '-', at });
       case 'dashes':
-        return this.#behindDashes(code, at);
+        return this.#afterDashes(code, at);
       case 'star':
         return this.#behindStar(code, at);
       case 'opened':
-        this.#place = code === byte('!') ? 'version' : 'comment';
+        this.#state = code === byte('!') ? 'version' : 'comment';
         this.#digits = '';
         this.#hint = code === byte('+') ? '' : null;
-        return this.#place === 'version' ? at + 1 : at;
+        return this.#state === 'version' ? at + 1 : at;
       case 'version':
         return this.#version(code, at);
       case 'comment-star':
         if (code === byte('/')) this.#endComment();
-        else if (code !== byte('*')) this.#place = 'comment';
+        else if (code !== byte('*')) this.#state = 'comment';
         return at + 1;
       default:
-        this.#place = 'code';
+        this.#state = 'code';
         return at;
     }
   }
 
-  /** Two of them are a comment only in front of a blank; else they are two signs. */
-  #behindDashes(code: number, at: number): number {
+  /** Two dashes begin a comment only before white space. Otherwise they are two minus signs. */
+  #afterDashes(code: number, at: number): number {
     const isComment = classes[code] === 2 || code < 0x20;
-    this.#place = isComment ? 'line-comment' : 'code';
+    this.#state = isComment ? 'line-comment' : 'code';
     if (!isComment) {
       this.#mark('-');
       this.#mark('-');
@@ -291,7 +290,7 @@ export class SqlLexer {
 
   #behindStar(code: number, at: number): number {
     const endsVersion = code === byte('/') && this.#isInVersion;
-    this.#place = 'code';
+    this.#state = 'code';
     if (!endsVersion) {
       this.#mark('*');
       return at;
@@ -302,9 +301,9 @@ export class SqlLexer {
 
   #decide(
     isFound: boolean,
-    then: { readonly place: Place; readonly mark: string; readonly at: number },
+    then: { readonly place: State; readonly mark: string; readonly at: number },
   ): number {
-    this.#place = isFound ? then.place : 'code';
+    this.#state = isFound ? then.place : 'code';
     if (!isFound) this.#mark(then.mark);
     return isFound ? then.at + 1 : then.at;
   }
@@ -317,18 +316,18 @@ export class SqlLexer {
     }
     const isLater = Number(this.#digits) > this.dialect.serverVersion;
     this.#isInVersion = !isLater;
-    this.#place = isLater ? 'comment' : 'code';
+    this.#state = isLater ? 'comment' : 'code';
     return at;
   }
 
   #goBehind(
     bytes: Uint8Array,
     from: number,
-    then: { readonly mark: string; readonly place: Place },
+    then: { readonly mark: string; readonly place: State },
   ): number {
     const found = bytes.indexOf(byte(then.mark), from);
     if (found === -1) return bytes.length;
-    this.#place = then.place;
+    this.#state = then.place;
     return found + 1;
   }
 
@@ -343,7 +342,7 @@ export class SqlLexer {
   #emit(kind: SqlToken['kind'], end: number): void {
     const text = this.#text;
     this.#text = '';
-    this.#place = 'code';
+    this.#state = 'code';
     if (this.isSkipping) return;
     const isFolded = kind === 'word' || kind === 'name';
     this.#onToken(
@@ -380,7 +379,7 @@ export function tokensOf(
   return tokens;
 }
 
-/** What a quoted token stands for. Control characters part words as blanks do. */
+/** The value of a quoted token. Control characters separate words as spaces do. */
 export function unquoted(token: SqlToken): string {
   const quote = token.kind === 'either' ? '""' : "''";
   return token.text

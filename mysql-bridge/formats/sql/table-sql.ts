@@ -1,22 +1,22 @@
 import { utf8 } from '../../../base/bytes.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 
-// What a table is asked, so that equal rows give equal answers on every server: bytes are compared,
-// not what a collation or a session's settings take for equal. Ranges follow a unique key, in the
+// Builds the SQL that checksums a table, so that equal rows give equal results on every server. It
+// compares bytes, regardless of collations and session settings. Ranges follow a unique key, in the
 // order of its index.
 
-/** A column, as `information_schema` tells it; invisible ones too. */
+/** A column from `information_schema`, visible or not. */
 export interface Column {
   readonly name: string;
   /** `DATA_TYPE`, in lower case. */
   readonly type: string;
-  /** Of text; null for everything else. */
+  /** Null unless the column holds text. */
   readonly charset: string | null;
   readonly collation: string | null;
   readonly isNullable: boolean;
 }
 
-/** A column of an index, in its place. */
+/** One key part of an index. */
 export interface IndexPart {
   /** Null for an expression. */
   readonly column: string | null;
@@ -52,7 +52,7 @@ export interface KeyPart {
 }
 export type Key = readonly KeyPart[];
 
-/** Rows behind one key, up to and with another; null is the end of the table on that side. */
+/** The rows after one key, up to and including another. Null leaves that side unbounded. */
 export interface RowRange {
   readonly after: Key | null;
   readonly upTo: Key | null;
@@ -62,7 +62,7 @@ export interface TablePlan extends TableName {
   readonly rowSql: string;
   /** Only these partitions are read; absent: all. */
   readonly partitions?: readonly string[] | undefined;
-  /** Of the index that ranges follow; null when the table can only be read whole. */
+  /** The name of the index that ranges follow; null if the table can only be read whole. */
   readonly index: string | null;
   readonly keyColumns: readonly KeyColumn[];
 }
@@ -94,8 +94,8 @@ function kindOf(kind: KeyKind, types: string): readonly (readonly [string, KeyKi
 const stringTypes: ReadonlySet<string> = new Set('char varchar binary varbinary enum'.split(' '));
 
 /**
- * Of any length: a hash of the value stands for it, or a row could become longer than a server's
- * longest string.
+ * Types of unbounded length. Each value is hashed first, or a row could exceed MySQL's longest
+ * string.
  */
 const longTypes: ReadonlySet<string> = new Set(
   [
@@ -104,7 +104,7 @@ const longTypes: ReadonlySet<string> = new Set(
   ].flatMap((names) => names.split(' ')),
 );
 
-/** How to ask a table for its rows. Throws UnknownTypeError. */
+/** Chooses the row expression and the index for reading a table. Throws UnknownTypeError. */
 export function planTable(shape: TableShape): TablePlan {
   const { schema, name, columns, uniqueIndexes } = shape;
   const byName = new Map(columns.map((column) => [column.name.toLowerCase(), column]));
@@ -131,8 +131,8 @@ export function planTable(shape: TableShape): TablePlan {
 }
 
 /**
- * One text for all values of a row. CONCAT_WS leaves NULLs out, so it is told where they are, and
- * where strings end.
+ * Concatenates all values of a row. It adds the NULL flags, because CONCAT_WS skips NULLs, and the
+ * lengths of strings.
  */
 function rowSql(columns: readonly Column[]): string {
   if (columns.length === 0) return "''";
@@ -218,12 +218,12 @@ function whereSql(plan: TablePlan, { after, upTo }: RowRange): string {
  * ends before.
  */
 export function nextKeySql(plan: TablePlan, after: Key | null, rows: number): string {
-  const columns = plan.keyColumns.map(({ column, kind }, place) => {
+  const columns = plan.keyColumns.map(({ column, kind }, at) => {
     const name = quoteName(column.name);
     const isString = kind === 'text' || kind === 'bytes';
     const raw = isString ? `HEX(CAST(${name} AS BINARY))` : `CAST(${name} AS CHAR)`;
     const shown = kind === 'text' ? `CONVERT(${name} USING utf8mb4)` : raw;
-    return `${raw} AS k${place}, ${shown} AS s${place}`;
+    return `${raw} AS k${at}, ${shown} AS s${at}`;
   });
   const from = rangeSql(plan, { after, upTo: null });
   return `SELECT ${columns.join(', ')} FROM ${from} ORDER BY ${orderSql(plan)} LIMIT 1 OFFSET ${Math.max(0, Math.floor(rows) - 1)}`;
@@ -240,7 +240,7 @@ function fromSql(plan: TablePlan): string {
 }
 
 /**
- * `(a, b) > (x, y)` in a form that the optimiser follows an index for. Up to a key means with it.
+ * `(a, b) > (x, y)` in a form for which the optimizer uses an index. An upper bound is inclusive.
  */
 function sideSql(columns: readonly KeyColumn[], key: Key, sign: '>' | '<'): string {
   const [first, ...rest] = columns;

@@ -65,7 +65,7 @@ const sufficientPrivileges: Readonly<Record<ConsumerPort, readonly string[]>> = 
   grpc: ['REPLICATION CLIENT', 'REPLICATION SLAVE'],
 };
 
-/** `before`: the access with which the consumer has been reading, if it is not logging in. */
+/** Decides whether a consumer may read. `before` is its access so far, and is absent at a login. */
 export function judgeAccess(
   consumer: {
     readonly port: ConsumerPort;

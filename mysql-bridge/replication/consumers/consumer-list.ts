@@ -106,7 +106,9 @@ export class ConsumerList {
     }
   }
 
-  /** Asks about each MySQL account once. The answers count only for who is connected now. */
+  /**
+   * Checks each MySQL account once. The results apply only to the consumers that are connected now.
+   */
   async review(
     ask: (identities: readonly ConsumerIdentity[]) => Promise<readonly ConsumerAccess[]>,
   ): Promise<void> {

@@ -21,7 +21,7 @@ export interface ConsumerLoginsOptions {
   readonly primaryFor: (caller: ConsumerCaller) => MySqlEndpoint;
   /** Asks the primary. */
   readonly readAccess: (identity: ConsumerIdentity) => Promise<ConsumerAccess>;
-  /** They never get in, whatever their host. */
+  /** These users are always refused, whatever their host. */
   readonly reservedUsers: readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
@@ -98,7 +98,7 @@ export class ConsumerLogins {
   }
 }
 
-/** It does not say whether the account exists, as MySQL does not. */
+/** Like MySQL's error, this does not reveal whether the account exists. */
 export const wrongPassword: ConsumerRefusal = {
   kind: 'wrong-password',
   reason: "the user or the password is wrong, or the account's host or REQUIRE clause does not fit",

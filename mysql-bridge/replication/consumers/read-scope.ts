@@ -4,7 +4,7 @@ export interface ReadScope {
   readonly isGlobal: boolean;
   /** The schemas that a partial revoke takes out of the global privilege. */
   readonly revokedSchemas: readonly string[];
-  /** With `partial_revokes`, which every node sets, `%` and `_` in a name are no wildcards. */
+  /** With `partial_revokes`, which every node sets, `%` and `_` in a name are not wildcards. */
   readonly schemas: readonly string[];
   readonly tables: readonly (readonly [schema: string, table: string])[];
 }

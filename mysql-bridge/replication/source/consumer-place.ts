@@ -9,8 +9,9 @@ export function isConsumerName(text: string): boolean {
 }
 
 /**
- * Where a consumer of changes may resume. It confirms nothing, and may crash with everything that
- * is on its way to it. So its place is the cursor that it came with, until much more was sent.
+ * Estimates the log index at which a consumer may resume. It confirms nothing, and may crash and
+ * lose everything in flight. So the index stays at the consumer's initial cursor until much more
+ * was sent.
  */
 export class ConsumerPlace {
   /** Beginnings of transactions, oldest first, each with the bytes that were sent before it. */

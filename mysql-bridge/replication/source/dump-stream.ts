@@ -35,7 +35,7 @@ export interface DumpLedger {
 
 /** The connection that the dump goes to. */
 export interface DumpSink {
-  /** Settles when there is room for more; rejects when the connection is gone. */
+  /** Resolves when the socket accepts more, and rejects when the connection is gone. */
   write(bytes: Uint8Array): Promise<void>;
 }
 
@@ -44,7 +44,7 @@ export interface DumpStreamOptions {
   readonly ledger: DumpLedger;
   readonly timeline: DumpTimeline;
   readonly request: DumpRequest;
-  /** What this client gets in place of a payload of the log. */
+  /** Returns the payload that this client gets in place of the logged one. */
   readonly adapt: (payload: EntryPayload) => EntryPayload;
   /** Prepares events for an applier. Without it, the events of `adapt` are sent as they are. */
   readonly openFeed?: OpenFeed | undefined;
@@ -58,13 +58,13 @@ export interface DumpStreamOptions {
   readonly signal: AbortSignal;
 }
 
-/** How a dump ended by itself. `sequence`: of the packet that says so. */
+/** How a dump ended by itself. `sequence` is the sequence id for its final packet. */
 export type DumpEnd =
   /** Everything committed was sent, and the client did not want to wait for more. */
   | { readonly kind: 'end-of-log'; readonly sequence: number }
   | { readonly kind: 'refused'; readonly err: ErrPacket; readonly sequence: number };
 
-/** What becomes of fragments: the index of the final one, if they get that far. */
+/** The outcome of a fragmented transaction: the index of its final fragment, if it has one. */
 type Fate = LogIndex | 'abandoned' | 'unfinished';
 
 /** Wire bytes are gathered up to this size, so that many small events are one write. */
@@ -78,10 +78,9 @@ const consumerWaitMsMax = scaledDeadline(2000);
 const consumerGapMs = 3;
 
 /**
- * The committed transactions that a replica does not have, in the order of the log, each once and
- * each whole (HAZARDS C7, G6, G9); then those that commit from now on. One per session. Holds one
- * batch of entries and one write, whatever the size of a transaction; a client that does not read
- * stops it.
+ * Streams to one replica the committed transactions that it lacks, and then each new one. They come
+ * in log order, each once and whole (C7, G6, G9). It buffers one batch of entries and one write,
+ * whatever the size of a transaction, and pauses while the client does not read.
  */
 export class DumpStream {
   readonly #options: DumpStreamOptions;
@@ -97,7 +96,7 @@ export class DumpStream {
   /** The final fragment of the transaction that is being sent. */
   #sendingUntil: LogIndex | null = null;
   #ending: ErrPacket | null = null;
-  #place: ConsumerPlace | null = null;
+  #position: ConsumerPlace | null = null;
   #feed: EventFeed | null = null;
   #leaderSeenMs: number;
 
@@ -111,17 +110,17 @@ export class DumpStream {
     this.#leaderSeenMs = this.#lastWriteMs;
   }
 
-  /** The first entry not looked at yet. */
+  /** The next log index to read. */
   get nextIndex(): LogIndex {
     return this.#nextIndex;
   }
 
   /** The first entry that a consumer may ask for again; null for other clients, and at first. */
   get resumeIndex(): LogIndex | null {
-    return this.#place?.resumeIndex ?? null;
+    return this.#position?.resumeIndex ?? null;
   }
 
-  /** Makes it end with this error as soon as no transaction is being sent. */
+  /** Ends the dump with this error at the next transaction boundary. */
   end(err: ErrPacket): void {
     this.#ending = err;
     this.#wake?.resolve();
@@ -157,9 +156,9 @@ export class DumpStream {
     const refusal =
       place === null
         ? ((await this.#refusalOf(executed)) ?? (await this.#seek(executed)))
-        : await this.#seekPlace(place);
+        : await this.#seekPosition(place);
     if (refusal !== null) return this.#refused(refusal);
-    if (this.#isConsumer) this.#place = new ConsumerPlace(this.#nextIndex);
+    if (this.#isConsumer) this.#position = new ConsumerPlace(this.#nextIndex);
     this.#feed = this.#options.openFeed?.(this.#feedOutput, executed, this.#options.signal) ?? null;
     for (;;) {
       await this.#sendCommitted(executed);
@@ -187,7 +186,7 @@ export class DumpStream {
     ledger.caughtUpTo(commitIndex, { signal }).catch(() => undefined);
   }
 
-  /** It was told to end, and may. */
+  /** `end` was called, and no transaction is being sent. */
   get #isOver(): boolean {
     return this.#ending !== null && this.#sendingUntil === null;
   }
@@ -201,8 +200,7 @@ export class DumpStream {
   }
 
   /**
-   * A replica with transactions that the log does not have must not be served: it is another
-   * history (HAZARDS G5).
+   * Refuses a replica with transactions that the log lacks, because its history has diverged (G5).
    */
   async #refusalOf(executed: GtidSet): Promise<ErrPacket | null> {
     const { ledger, log, clock, unknownGtidWaitMs } = this.#options;
@@ -210,7 +208,7 @@ export class DumpStream {
       clock.monotonicMs() + (this.#isConsumer ? consumerWaitMsMax : unknownGtidWaitMs);
     const timer = clock.every(Math.max(unknownGtidWaitMs / 10, 1), () => this.#wake?.resolve());
     try {
-      // It may have come from a node that knew of a commit earlier than this one.
+      // The replica may have come from a node that learned of a commit earlier than this one.
       while (!ledger.errantOf(executed).isEmpty && clock.monotonicMs() < deadlineMs) {
         const { leaderReadyIndex, commitIndex } = log.status;
         if (leaderReadyIndex !== null && ledger.ledgerIndex >= commitIndex) break;
@@ -237,7 +235,7 @@ export class DumpStream {
   /** Finds the first entry to send. */
   async #seek(executed: GtidSet): Promise<ErrPacket | null> {
     const { ledger, log, signal } = this.#options;
-    // It ends where the ledger does, which may pause a little behind the commits.
+    // A one-shot dump ends where the ledger does, and the ledger may lag a little.
     if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
     try {
       this.#nextIndex = await ledger.firstIndexToSend(executed);
@@ -252,26 +250,28 @@ export class DumpStream {
     return this.#nextIndex < firstIndex ? purged(firstIndex) : null;
   }
 
-  /** As `#seek`, for a client that knows no GTIDs. */
-  async #seekPlace(asked: LogPlace): Promise<ErrPacket | null> {
+  /** Like `#seek`, for a client that uses file and position instead of GTIDs. */
+  async #seekPosition(asked: LogPlace): Promise<ErrPacket | null> {
     const { ledger, log, signal } = this.#options;
     if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
     const { firstIndex } = log.status;
-    const place = asked === startOfLog ? { ...asked, index: firstIndex } : asked;
-    if (place.index < firstIndex) return purged(firstIndex);
+    const position = asked === startOfLog ? { ...asked, index: firstIndex } : asked;
+    if (position.index < firstIndex) return purged(firstIndex);
     const known = ledger.ledgerIndex;
-    const index = place.index > known + 1 ? null : await indexBehind(place, log, known);
+    const index = position.index > known + 1 ? null : await indexBehind(position, log, known);
     if (index !== null) {
       this.#nextIndex = index;
       return null;
     }
-    // The client may have heard of it from a node that is ahead.
+    // The client may have got the position from a node that is ahead.
     return retryableDumpError(
-      `This node does not know ${fileAt(place.index)} up to position ${place.offset}; try again`,
+      `This node does not know ${fileAt(position.index)} up to position ${position.offset}; try again`,
     );
   }
 
-  /** Everything committed; a one-shot dump leaves out a transaction that is not complete yet. */
+  /**
+   * Sends everything committed. A one-shot dump leaves out a transaction that is not complete yet.
+   */
   async #sendCommitted(executed: GtidSet): Promise<void> {
     const { log, ledger, signal } = this.#options;
     while (this.#nextIndex <= ledger.ledgerIndex) {
@@ -301,7 +301,7 @@ export class DumpStream {
       const clock = readLogicalClock(logged);
       for (const event of this.#options.timeline.before(entry.index, clock)) this.#add(event);
       this.#sendingUntil = finalIndex;
-      this.#place?.begin(entry.index);
+      this.#position?.begin(entry.index);
     }
     await this.#sendEvents(payload, entry.index);
     if (entry.index === this.#sendingUntil) {
@@ -338,15 +338,15 @@ export class DumpStream {
   async #sendEvents(payload: EntryPayload, index: LogIndex): Promise<void> {
     if (this.#feed !== null) return await this.#feed.send(payload, index);
     this.#options.timeline.sent(payload.events.length);
-    this.#place?.sent(payload.events.length);
+    this.#position?.sent(payload.events.length);
     this.#keep(this.#events.payload(payload));
     if (this.#partsBytes >= writeBytesMax) await this.#flush();
   }
 
   /**
-   * What becomes of the fragments that begin here. Nothing of them is sent before the final one is
-   * committed: a replica would wait in the middle of a transaction that may never end (HAZARDS G9).
-   * Reads ahead, as fragments may have been abandoned although they are committed.
+   * Reads ahead to the final fragment of the transaction that begins here, because committed
+   * fragments can still be abandoned. Nothing is sent before that fragment is committed, or a
+   * replica could wait inside a transaction that never ends (G9).
    */
   async #finalIndexOf(firstIndex: LogIndex): Promise<Fate> {
     const { log, ledger } = this.#options;
@@ -386,7 +386,9 @@ export class DumpStream {
       this.#ending ??= retryableDumpError('This node knows no leader; try another node');
   }
 
-  /** A replica hears that it is served, though nothing is there to be sent. */
+  /**
+   * Sends the first file's opening events, which a replica expects even if there is nothing else.
+   */
   #begin(): void {
     const { timeline } = this.#options;
     if (timeline.isBegun) return;
@@ -442,7 +444,7 @@ export class DumpStream {
   }
 }
 
-/** How the fragments from `firstIndex` on go on in these entries. */
+/** The outcome, within these entries, of the transaction that begins at `firstIndex`. */
 function fateIn(entries: readonly Entry[], scan: TransactionScan, firstIndex: LogIndex): Fate {
   for (const entry of entries) {
     const transaction = scan.take(entry);

@@ -18,23 +18,21 @@ import { firstBinlogOffset } from '../../formats/protocol/commands.ts';
 import { fileAt } from './log-place.ts';
 
 /**
- * What decides whether a transaction may follow the one before it in one file, and how old a file
- * is that it begins.
+ * The fields of a GTID event that decide whether a transaction may follow another in one file, and
+ * that date a new file.
  */
 export interface LogicalClock {
-  /** Of the server that wrote the transaction. */
+  /** The id of the server that wrote the transaction. */
   readonly serverId: number;
   readonly sequenceNumber: bigint;
   /** Seconds since 1970. */
   readonly timestamp: number;
-  /** Where it stands in that server's binlog file. */
+  /** Where the transaction begins and ends in that server's binlog file. */
   readonly offset: number;
   readonly end: number;
 }
 
-/**
- * From the GTID event that every transaction begins with. Throws `BinlogError` when there is none.
- */
+/** Reads the GTID event at the start of a transaction. Throws `BinlogError` if there is none. */
 export function readLogicalClock({
   events,
   transactionBytes,
@@ -57,7 +55,7 @@ export function readLogicalClock({
   }
 }
 
-/** Whether a transaction stands right behind another one in the binlog file of their server. */
+/** Whether a transaction directly follows another in the binlog file of their server. */
 export function isNextInFile(clock: LogicalClock, before: LogicalClock): boolean {
   return isLater(clock, before) && clock.offset === before.end;
 }
@@ -69,43 +67,45 @@ function isLater(clock: LogicalClock, before: LogicalClock): boolean {
 export interface DumpTimelineOptions {
   readonly serverId: number;
   readonly formatDescription: Uint8Array;
-  /** Name of the one file that the whole log is. */
+  /** If set, the whole log is presented as one file with this name. */
   readonly onlyFile?: string | null;
-  /** False: the client does not expect a checksum before a FORMAT_DESCRIPTION has spoken of one. */
+  /** False if the client expects no checksum before the first FORMAT_DESCRIPTION. */
   readonly isFirstRotateChecked?: boolean;
-  /** The client remembers the places that events name (`log-place.ts`), and counts none itself. */
+  /**
+   * The client resumes by the positions in the events (see `LogFilePosition`), and counts none
+   * itself.
+   */
   readonly isByPlace?: boolean;
 }
 
 const eventSizeOffset = 9;
 
 /**
- * A heartbeat of version 1 holds 32 bits of the position; no file but that of one huge transaction
- * gets near it.
+ * A version 1 heartbeat has 32 bits for the position. Only one huge transaction can exceed that.
  */
 export const fileBytesMax: number = 1024 * 1024 * 1024;
 
 /**
- * The pseudo files of one dump. A replica's parallel applier takes the logical clock
- * (`last_committed`, `sequence_number`) as ascending within a file, and as that of one server;
- * across the log it is neither, as leaders change and servers rotate their files. So each time it
- * would break, the stream goes on in a file of another name, begun as a source begins one: ROTATE,
- * FORMAT_DESCRIPTION. At a ROTATE the applier waits for its workers and starts its clock anew
- * (MySQL source, `rpl_mta_submode.cc`, `Mts_submode_logical_clock::schedule_next_event`).
+ * Divides a dump into virtual binlog files. A replica's parallel applier assumes that the logical
+ * clock (`last_committed`, `sequence_number`) ascends within a file, and comes from one server. In
+ * the log it restarts whenever the leader changes or a server rotates its binlog. At each such
+ * point the dump begins a new file, with ROTATE and FORMAT_DESCRIPTION. The applier then waits for
+ * its workers and resets its clock (`rpl_mta_submode.cc`,
+ * `Mts_submode_logical_clock::schedule_next_event`).
  *
- * Positions are those a replica counts for itself: 4 after a ROTATE, then the size of each event. A
- * heartbeat that names less is an error to it, one that names more makes it write a filler to its
- * relay log.
+ * Positions match those that a replica counts itself: 4 after a ROTATE, plus the size of each
+ * event. A heartbeat with a lower position is an error, and a higher one makes the replica write a
+ * filler to its relay log.
  *
- * `mysqlbinlog` is asked for one file and stops, or overwrites what it has, where another begins.
- * It applies nothing, so to it the whole log is that file.
+ * `mysqlbinlog` asks for one file, and stops or overwrites its output where another begins. It
+ * applies nothing, so it gets the whole log as that one file.
  */
 export class DumpTimeline {
   readonly #serverId: number;
   readonly #formatDescription: Uint8Array;
   readonly #onlyFile: string | null;
   readonly #isFirstRotateChecked: boolean;
-  readonly #isByPlace: boolean;
+  readonly #isByPosition: boolean;
   #file = '';
   #offset = 0n;
   #clock: LogicalClock | null = null;
@@ -115,10 +115,10 @@ export class DumpTimeline {
     this.#formatDescription = patchFormatDescription(options.formatDescription);
     this.#onlyFile = options.onlyFile ?? null;
     this.#isFirstRotateChecked = options.isFirstRotateChecked ?? true;
-    this.#isByPlace = options.isByPlace ?? false;
+    this.#isByPosition = options.isByPlace ?? false;
   }
 
-  /** Its first file has begun: a replica waits for that, whatever comes then. */
+  /** Whether the first file has begun. A replica waits for that, even if nothing follows. */
   get isBegun(): boolean {
     return this.#file !== '';
   }
@@ -128,18 +128,18 @@ export class DumpTimeline {
   }
 
   /**
-   * The events that begin a file named after the log index of what comes first in it, and as old as
-   * that if it is known.
+   * Returns the events that begin a file. The file is named after its first log index, and dated by
+   * its first transaction if that is known.
    */
   beginFile(index: number, first: LogicalClock | null = null): readonly Uint8Array[] {
     const isChecked = this.isBegun || this.#isFirstRotateChecked;
     this.#file = this.#onlyFile ?? fileAt(index);
-    this.#offset = BigInt((this.#isByPlace ? first?.offset : undefined) ?? firstBinlogOffset);
+    this.#offset = BigInt((this.#isByPosition ? first?.offset : undefined) ?? firstBinlogOffset);
     this.#clock = null;
     const rotate = buildArtificialRotate(this.position, this.#serverId);
     const formatDescription = atHeadOfFile(this.#formatDescription, {
       timestamp: first?.timestamp ?? null,
-      isPlaced: !this.#isByPlace,
+      isPlaced: !this.#isByPosition,
     });
     this.sent(formatDescription.length);
     return [isChecked ? rotate : withoutChecksum(rotate), formatDescription];
@@ -150,45 +150,42 @@ export class DumpTimeline {
    * same file.
    */
   before(index: number, clock: LogicalClock): readonly Uint8Array[] {
-    const isContinued = this.#isByPlace
+    const isContinued = this.#isByPosition
       ? this.#clock !== null && isNextInFile(clock, this.#clock)
       : this.#clock === null || isLater(clock, this.#clock);
     const isFull = this.#offset > BigInt(fileBytesMax);
     const isSameFile = this.isBegun && (this.#onlyFile !== null || (isContinued && !isFull));
     const events = isSameFile ? [] : this.beginFile(index, clock);
     this.#clock = clock;
-    if (this.#isByPlace) this.#offset = BigInt(clock.end);
+    if (this.#isByPosition) this.#offset = BigInt(clock.end);
     return events;
   }
 
-  /**
-   * A transaction that the replica has is left out, but its clock still runs in the file it stood
-   * in.
-   */
+  /** Advances the logical clock past a transaction that the replica already has. */
   skip(clock: LogicalClock): void {
     if (this.#clock === null) return;
     const isContinued = isLater(clock, this.#clock);
-    // What comes next then begins a file, whatever its number is.
+    // An impossible server id makes the next transaction begin a new file.
     this.#clock = isContinued ? clock : { ...clock, serverId: -1 };
   }
 
   sent(eventBytes: number): void {
-    if (!this.#isByPlace) this.#offset += BigInt(eventBytes);
+    if (!this.#isByPosition) this.#offset += BigInt(eventBytes);
   }
 
   heartbeat(): Uint8Array {
     return buildHeartbeat({ version: 1, position: this.position }, this.#serverId);
   }
 
-  /** Too far for a heartbeat of version 1: begin another file first. */
+  /** The position no longer fits a version 1 heartbeat, so a new file must begin first. */
   get isPastHeartbeats(): boolean {
     return this.#offset > 0xffff_ffffn;
   }
 }
 
 /**
- * The event as it stands at the head of a file, its end told: whether a replica counts one without
- * a place in a file differs between versions, so that it and we would lose count of the position.
+ * Gives the event the end position that it has at the head of a file. MySQL versions differ in
+ * whether a replica counts an event without a position, so the two sides could disagree.
  */
 function atHeadOfFile(
   formatDescription: Uint8Array,

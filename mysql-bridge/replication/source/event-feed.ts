@@ -3,12 +3,12 @@ import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 
 /** Where a feed writes its events. */
 export interface FeedOutput {
-  /** So many bytes must follow through `write`. They must not be changed afterwards. */
+  /** Exactly `size` bytes must follow through `write`. They must not be changed afterwards. */
   beginEvent(size: number): void;
   write(bytes: Uint8Array): void;
   /** Whether the feed should flush before it writes more. */
   isFull(): boolean;
-  /** Settles when the replica has room for more. */
+  /** Resolves when the replica's connection accepts more. */
   flush(): Promise<void>;
   /** Sends a heartbeat if one is due. Call it only between events. */
   keepAlive(): Promise<void>;

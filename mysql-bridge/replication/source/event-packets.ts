@@ -7,9 +7,8 @@ import type { PacketWriter } from '../../formats/protocol/packet-writer.ts';
 const okByte = Uint8Array.of(ResponseHeader.ok);
 
 /**
- * Events → wire bytes of a dump: each event is one packet behind a zero byte. What a payload holds
- * of an event passes through as a view, so memory does not follow the size of events or
- * transactions (HAZARDS H19).
+ * Encodes events as the packets of a dump: a zero byte, and then one event. Payload bytes pass
+ * through as views, so memory does not grow with the size of events or transactions (H19).
  */
 export class EventPackets {
   readonly #writer: PacketWriter;
@@ -23,7 +22,7 @@ export class EventPackets {
     return this.#reader.isBetweenTransactions;
   }
 
-  /** An event of this source's own, which stands between transactions. */
+  /** Encodes a generated event, such as a heartbeat. It is allowed only between transactions. */
   event(event: Uint8Array): Uint8Array[] {
     assert(this.isBetweenTransactions, 'nothing is put inside a transaction');
     return [...this.begin(event.length), ...this.#writer.part(event)];

@@ -8,9 +8,9 @@ import { isNextInFile, type LogicalClock, readLogicalClock } from './dump-timeli
 import type { LogPlace } from './log-place.ts';
 
 /**
- * The first entry behind a place, looked for up to `last`; null when the file ends before it. A
- * transaction that the place is inside of begins again: its rows are nothing without the events in
- * front of them.
+ * Finds the first log index after a file position, searching up to `last`. Returns null if the file
+ * ends before the position. A position inside a transaction gives that transaction's start, because
+ * its rows need the preceding events.
  */
 export async function indexBehind(
   { index, offset }: LogPlace,
@@ -19,7 +19,10 @@ export async function indexBehind(
 ): Promise<LogIndex | null> {
   let passed: LogicalClock | null = null;
   let next = index;
-  for await (const { clock, firstIndex, finalIndex } of placed(log, { first: index, last })) {
+  for await (const { clock, firstIndex, finalIndex } of withPositions(log, {
+    first: index,
+    last,
+  })) {
     if (passed !== null && !isNextInFile(clock, passed)) break;
     if (clock.end > offset) return firstIndex;
     passed = clock;
@@ -28,8 +31,8 @@ export async function indexBehind(
   return (passed?.end ?? firstBinlogOffset) === offset ? next : null;
 }
 
-/** The transactions of this range, each with its place in the binlog of its server. */
-async function* placed(
+/** The transactions of this range, each with its position in the binlog of its server. */
+async function* withPositions(
   log: ReadableLog,
   range: { readonly first: LogIndex; readonly last: LogIndex },
 ): AsyncGenerator<LoggedTransaction & { readonly clock: LogicalClock }> {

@@ -16,13 +16,13 @@ import { EventType } from '../../formats/binlog/event-types.ts';
 
 /** REVOKE IF EXISTS (MySQL 8.0.30 release notes). */
 const ifExistsSince = 80_030;
-/** Longer transactions are no statements about accounts, and not looked into. */
+/** A longer transaction is not an account statement, and is not inspected. */
 const accountBytesMax = 64 * 1024;
 const plainRevoke = /^((?:\s|\/\*(?!!)[^*]*\*\/)*revoke)\s+(?!if\s+exists\b)/i;
 
 /**
- * The transaction as a server outside of this cluster can apply it, nearly always as it is.
- * `internalUser`: an account of nodes alone.
+ * Returns the transaction in a form that a server outside this cluster can apply, which is nearly
+ * always unchanged. `internalUser` is the account that only nodes have.
  */
 export function forOtherServers(payload: EntryPayload, internalUser: string): EntryPayload {
   const { events, fragment, isFinal } = payload;
@@ -35,7 +35,7 @@ export function forOtherServers(payload: EntryPayload, internalUser: string): En
   const gtid = decodeEvent(events.subarray(0, gtidBytes));
   const query = decodeEvent(events.subarray(gtidBytes));
   if (gtid.body.kind !== 'gtid' || query.body.kind !== 'query') return payload;
-  // Each byte a character, whatever character set they are in.
+  // latin1 preserves every byte, whatever the real character set is.
   const statement = Buffer.from(query.body.statement).toString('latin1');
   const adapted = adaptStatement(statement, {
     internalUser,
@@ -46,7 +46,7 @@ export function forOtherServers(payload: EntryPayload, internalUser: string): En
   return withStatement(payload, gtid, encodeEvent({ ...query, body }));
 }
 
-/** `version`: of the server that wrote it, as MySQL counts: 80030 is 8.0.30. */
+/** `version` is that of the server that logged the statement: 80030 for 8.0.30. */
 export function adaptStatement(
   statement: string,
   around: { readonly internalUser: string; readonly version: number },

@@ -2,14 +2,14 @@ import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { firstBinlogOffset } from '../../formats/protocol/commands.ts';
 
 /**
- * A place in the log for clients that know no GTIDs. The file is named after a log index; the
- * offset is that of the server whose binlog the transactions from there on come from, as their
- * events have it. So a place means the same on every node.
+ * A file and position in the log, for clients that do not use GTIDs. The file is named after a log
+ * index. The offset is the one in the events, from the binlog of the server that wrote them. So a
+ * position means the same on every node.
  */
 export interface LogPlace {
-  /** No transaction straddles it. */
+  /** The log index at which the file begins, which is at a transaction boundary. */
   readonly index: LogIndex;
-  /** 4: in front of whatever comes first. */
+  /** 4 is the start of the file. */
   readonly offset: number;
 }
 

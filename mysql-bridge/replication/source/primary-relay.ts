@@ -3,8 +3,9 @@ import type { Socket } from 'node:net';
 import { encodePacket } from '../../formats/protocol/packet-writer.ts';
 
 /**
- * The session at a read-write port that answers for a client of the binlog port. Its answers pass
- * unread, and its end is the end of the client's connection: so each promise of that port holds.
+ * Relays the statements of a binlog port's client to a read-write port. Responses pass through
+ * unread, and the client's connection ends with the relayed session. So all guarantees of that port
+ * hold.
  */
 export class PrimaryRelay {
   readonly #primary: Socket;
@@ -17,13 +18,13 @@ export class PrimaryRelay {
     primary.once('close', this.#endClient);
   }
 
-  /** Settles when there is room for the next command, or the session has ended. */
+  /** Resolves when the next command can be written, or the session has ended. */
   async send(payload: Uint8Array, signal: AbortSignal): Promise<void> {
     if (this.#primary.write(encodePacket(payload, 0))) return;
     await once(this.#primary, 'drain', { signal }).catch(() => undefined);
   }
 
-  /** The client's connection stays. */
+  /** Closes the relayed session, and leaves the client's connection open. */
   close(): void {
     this.#primary.off('close', this.#endClient).unpipe().destroy();
   }

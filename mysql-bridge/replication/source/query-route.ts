@@ -1,16 +1,16 @@
 import { plainStatement } from './source-query.ts';
 
-/** Who answers a statement of an account that may use tables too. */
+/** Where a statement is answered, for an account that may also use tables. */
 export type QueryRoute =
   /** `end-of-log`: the source, once it has everything that is committed. */
   | { readonly kind: 'source' | 'end-of-log' | 'primary' }
   | { readonly kind: 'primary-instead'; readonly sql: string };
 
-/** Numbers in greetings of this port: none that a server will have given to somebody else. */
+/** The connection ids of this port, in a range that no real server will have reached. */
 export const ownConnectionIds = { first: 2_000_000_000, count: 100_000_000 } as const;
 const killed = /^kill (?:connection |query )?(\d+)$/;
 
-/** The primary has other values than the source that a dump comes from. */
+/** Variables that the binlog port answers itself, because the primary has other values. */
 const ownVariable =
   '(?:server_id|server_uuid|port|gtid_purged|log_(?:replica|slave)_updates|rpl_semi_sync_[\\w%]+)';
 const ownQuestion = new RegExp(
@@ -22,7 +22,10 @@ const ownQuestion = new RegExp(
   ].join('|'),
 );
 const variableList = /^select @@[\w.]+(?: ?, ?@@[\w.]+)+$/;
-/** A dump has what any server has committed, though no server logs that of another. */
+/**
+ * Tools check this variable. A dump has the transactions of all servers, although it is off on
+ * each.
+ */
 const replicaUpdates = /@@(?:global\.)?log_(?:replica|slave)_updates\b/i;
 const endQuestion = /^show (?:binary log status|master status|(?:binary|master) logs)$/;
 const grantsQuestion = /^show grants(?: for current_user(?: ?\(\))?)?$/;

@@ -42,14 +42,14 @@ export interface SourceConnectionOptions {
   /** Settles with null if the client may log in. */
   checkPassword(password: SentPassword, facts: ConnectionFacts): Promise<ErrPacket | null>;
   onLogin(user: string, facts: ConnectionFacts): void;
-  /** Logged in at a read-write port. */
+  /** Opens a logged-in connection to a read-write port. */
   openPrimary(login: RelayLogin): Promise<Socket>;
   /** Settles when the ledger has everything that is committed now. */
   catchUp(signal: AbortSignal): Promise<void>;
   onDump(connection: SourceConnection, request: DumpRequest): void;
 }
 
-/** One socket of the binlog port: carries out what its session orders. */
+/** One socket of the binlog port. It runs the effects of its `SourceSession`. */
 export class SourceConnection {
   readonly #options: SourceConnectionOptions;
   readonly #session: SourceSession;
@@ -84,7 +84,7 @@ export class SourceConnection {
     return this.#closed.promise;
   }
 
-  /** The first log index that its dump has not looked at; null while there is no dump. */
+  /** The next log index that the dump will read; null while there is no dump. */
   get nextIndex(): number | null {
     return this.#dump?.nextIndex ?? null;
   }
@@ -101,8 +101,8 @@ export class SourceConnection {
   }
 
   /**
-   * Ends its dump with an error behind the transaction that is being sent. Who does not read it in
-   * time is gone.
+   * Ends the dump with an error after the current transaction. A client that does not read it in
+   * time is disconnected.
    */
   dismiss(err: ErrPacket): void {
     if (this.#dump === null) {
@@ -186,7 +186,7 @@ export class SourceConnection {
           });
           break;
         case 'start-dump':
-          // A dump outlives every primary.
+          // A dump must survive a failover, so it drops its session on the primary.
           this.#relay?.close();
           this.#stopTimer();
           this.#running = this.#serve(effect.request);
@@ -205,7 +205,10 @@ export class SourceConnection {
     }
   }
 
-  /** The client is not read meanwhile. `work` rejects only if the primary has heard nothing. */
+  /**
+   * Runs `work` after earlier commands, with the client paused. `work` rejects only if nothing was
+   * sent to the primary.
+   */
   #inTurn(work: () => Promise<void>): void {
     this.#socket.pause();
     const turn = this.#turns.then(async () => {
@@ -282,15 +285,15 @@ export class SourceConnection {
     this.#socket.end(encodePacket(payload, end.sequence));
   }
 
-  /** Room in the socket's buffer is the only back-pressure there is. */
+  /** Waits while the socket's buffer is full, which is the dump's only back-pressure. */
   async #write(bytes: Uint8Array): Promise<void> {
     this.#abort.signal.throwIfAborted();
     if (this.#socket.write(bytes)) return;
-    const room = Promise.withResolvers<void>();
-    const settle = (): void => room.resolve();
+    const drained = Promise.withResolvers<void>();
+    const settle = (): void => drained.resolve();
     this.#socket.once('drain', settle);
     this.#abort.signal.addEventListener('abort', settle, { once: true });
-    await room.promise;
+    await drained.promise;
     this.#socket.off('drain', settle);
     this.#abort.signal.removeEventListener('abort', settle);
     this.#abort.signal.throwIfAborted();

@@ -2,9 +2,8 @@ import { ErrorNumber } from '../../formats/protocol/constants.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
 import type { ConsumerRefusal } from '../consumers/consumer-access.ts';
 
-// What this source answers when it refuses. Numbers are MySQL's, because a replica decides by them
-// whether to try again: it stops for good at 1236 and reconnects after any other (MySQL source,
-// `rpl_replica.cc`, `handle_slave_io`).
+// The errors of the binlog port. They have MySQL's numbers, because a replica stops permanently at
+// 1236 and reconnects after any other (`rpl_replica.cc`, `handle_slave_io`).
 
 const generalState = 'HY000';
 
@@ -75,7 +74,7 @@ export function fatalDumpError(message: string): ErrPacket {
   return { number: ErrorNumber.sourceFatalErrorReadingBinlog, sqlState: generalState, message };
 }
 
-/** As a server tells it: two replicas that throw each other out would never end. */
+/** Fatal, as in MySQL. Otherwise two replicas with one UUID would displace each other forever. */
 export const replicaReplaced: ErrPacket = fatalDumpError(
   'A replica with the same server_uuid as this replica has connected to the source',
 );

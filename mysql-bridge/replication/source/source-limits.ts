@@ -1,16 +1,16 @@
 import { assert } from '../../../base/assert.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 
-/** The maxima of the binlog port (HAZARDS S6, H31). */
+/** The limits of the binlog port (S6, H31). */
 export interface SourceLimits {
   /** Sessions that have logged in; a further one is answered with 1040. */
   readonly sessionsMax: number;
   readonly loginTimeoutMs: number;
-  /** Of one packet before the log-in succeeded. */
+  /** The maximum size of a packet before the login. */
   readonly loginBytesMax: number;
-  /** Of one packet after it: the largest is a GTID set with many gaps. */
+  /** The maximum size of a packet after the login. The largest is a GTID set with many gaps. */
   readonly commandBytesMax: number;
-  /** Logged in and neither dumping nor asking anything. */
+  /** How long a logged-in session may be idle without a dump. */
   readonly idleTimeoutMs: number;
   /**
    * How long a replica that is ahead of this node's knowledge of the log may wait for it to catch

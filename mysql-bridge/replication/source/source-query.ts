@@ -7,7 +7,7 @@ import { booleanVariables } from './source-variables.ts';
 // The statements that a replica (8.0.26 to 9.7), `mysqlbinlog`, `mysql` and change-capture clients
 // send before a dump. There is no SQL here: a statement has one of these forms, or it is refused.
 
-/** What there is to know of this source. */
+/** The data from which the queries are answered. */
 export interface SourceFacts {
   readonly unixSeconds: number;
   readonly user: string;
@@ -79,7 +79,7 @@ function answerSelect(
     const { value, name } = withoutAlias(expression);
     const found = evaluate(value, facts, variables);
     if (found.kind === 'err') return found;
-    // What a client has set is text.
+    // User variables are always returned as text.
     const isInteger = !/^@\w/.test(value) && /^\d+$/.test(found.value ?? '');
     columns.push({ name, isInteger });
     row.push(found.value);
@@ -122,12 +122,14 @@ function evaluate(
   }
 }
 
-/** Null for whatever else may be shown. `what`: behind SHOW. */
+/**
+ * Answers a SHOW statement, or returns null for an unsupported one. `what` is the text after SHOW.
+ */
 function answerShow(what: string, facts: SourceFacts): SourceAnswer | null {
   const words = what.toLowerCase().split(/\s+/).join(' ');
   const end = facts.files.at(-1);
   switch (words) {
-    // Of 8.4 and later, and of before; clients ask by the version that they know.
+    // The names since MySQL 8.4 and before it.
     case 'binary log status':
     case 'master status': {
       const executed = facts.systemVariables.get('gtid_executed') ?? '';
@@ -152,7 +154,7 @@ function answerShow(what: string, facts: SourceFacts): SourceAnswer | null {
   }
 }
 
-/** `columns`: their names; those of integers end with `#`. */
+/** `columns` has the names, separated by spaces. Those of integer columns end with `#`. */
 function table(columns: string, rows: readonly TextRow[] = []): SourceAnswer {
   return {
     kind: 'rows',
@@ -163,7 +165,7 @@ function table(columns: string, rows: readonly TextRow[] = []): SourceAnswer {
   };
 }
 
-/** Undefined when it is no question for variables. */
+/** Returns undefined if the statement is not SHOW VARIABLES. */
 function variablesAskedFor(words: string, names: readonly string[]): readonly string[] | undefined {
   const [isAsked, condition = ''] =
     /^(?:(?:global|session) )?variables(?: (.+))?$/.exec(words) ?? [];
@@ -180,16 +182,13 @@ function variablesAskedFor(words: string, names: readonly string[]): readonly st
   return wanted && names.filter((name) => wanted.includes(name));
 }
 
-/** As LIKE compares. A pattern with many `%` would take long, and nobody has one. */
+/** Implements LIKE. A pattern with many `%` would be slow, and matches nothing. */
 function isLike(name: string, pattern: string): boolean {
   const parts = pattern.replaceAll(/\\(.)|_/g, (_, escaped) => escaped ?? '.').split(/%+/);
   return parts.length <= likeParts && new RegExp(`^${parts.join('.*')}$`).test(name);
 }
 
-/**
- * Only `@variables` are kept, as those steer a dump; what would steer a session of SQL has nothing
- * to act on.
- */
+/** Keeps only user variables, which control a dump. Session settings have no effect here. */
 function answerSet(list: string, facts: SourceFacts): SourceAnswer {
   const assignments = splitList(list);
   if (assignments === null) return refuse(unsupportedQuery());
@@ -226,7 +225,7 @@ function withoutAlias(expression: string): { readonly value: string; readonly na
     : { value: value.trim(), name: alias };
 }
 
-/** At commas outside quotes; null when a quote stays open or there are too many parts. */
+/** Splits at commas outside quotes; null if a quote stays open or there are too many parts. */
 function splitList(list: string): string[] | null {
   const parts: string[] = [];
   let start = 0;

@@ -47,14 +47,14 @@ import type { SentPassword, SourceAccount } from './source-login.ts';
 import { type DumpRequest, type RelayLogin, SourceSession } from './source-session.ts';
 import { sourceVariables } from './source-variables.ts';
 
-/** No other host gets them: the node's own server must always find room. */
+/** Sessions that are reserved for this host, so that the node's own server can always connect. */
 const ownSessions = 2;
 
 /** What the source needs to know of the ledger. */
 export interface SourceLedger extends DumpLedger {
   readonly committed: GtidSet;
   readonly purged: GtidSet;
-  /** No transaction straddles it, and none is complete behind it. */
+  /** The newest index between two transactions. No complete transaction comes after it. */
   readonly settledIndex: LogIndex;
 }
 
@@ -64,10 +64,10 @@ interface KnownAccount extends InternalAccount, Pick<SourceAccount, 'isRelayed'>
   readonly isConsumer?: boolean;
 }
 
-/** Who is behind one connection. */
+/** The client of one connection. */
 interface Client {
   readonly socket: Socket;
-  /** As they were when it connected. */
+  /** The accounts at the time when it connected. */
   readonly accounts: readonly (KnownAccount & SourceAccount)[];
   /** After the login, exactly one of these two is set. */
   known?: KnownAccount | undefined;
@@ -78,7 +78,7 @@ export interface SourceServerOptions {
   /** Port 0 takes a free one. */
   readonly listen: { readonly host: string; readonly port: number };
   readonly accounts: readonly KnownAccount[];
-  /** Without it, no other account gets in. */
+  /** Checks MySQL accounts. Without it, only `accounts` can log in. */
   readonly logins?: Pick<ConsumerLogins, 'check' | 'primaryFor'>;
   readonly consumers?: Pick<ConsumerList, 'add'>;
   /** Needed for accounts that are relayed. */
@@ -93,7 +93,7 @@ export interface SourceServerOptions {
   readonly internalUser: string;
   readonly raft: ReadableLog;
   readonly ledger: SourceLedger;
-  /** What this node's own server is fed, if that is not simply all. */
+  /** The feed of this node's own server, which can be paused and rewritten. */
   readonly ownFeed?: {
     readonly serverId: number;
     readonly ledger: DumpLedger;
@@ -103,12 +103,9 @@ export interface SourceServerOptions {
   };
   /** Filters the log for the old server of a move. */
   readonly wayBackFeed?: (schemas: MovedSchemas) => OpenFeed;
-  /**
-   * The FORMAT_DESCRIPTION event of this node's own server; null while it is not known: dumps are
-   * then put off.
-   */
+  /** The FORMAT_DESCRIPTION event of this node's own server. Dumps are refused while it is null. */
   readonly formatDescription: () => Uint8Array | null;
-  /** Of this source; no server that attaches may have the same, not even the node's own. */
+  /** The UUID and id of the binlog port. No replica may have the same, not even the node's own. */
   readonly serverUuid: string;
   readonly serverId: number;
   /** Variables of the node's own server that a client needs in order to read the binlog. */
@@ -126,9 +123,9 @@ export interface SourceServerOptions {
 export interface SourceDumpStatus {
   readonly replicaUuid: string | null;
   readonly replicaServerId: number;
-  /** The first log index that it has not looked at. */
+  /** The next log index that the dump will read. */
   readonly nextIndex: number | null;
-  /** It ends with the log, and does not come back. */
+  /** The dump ends at the end of the log. */
   readonly isOneShot: boolean;
 }
 
@@ -140,9 +137,9 @@ export interface SourceReader {
 }
 
 /**
- * The binlog port: to a MySQL replica, `mysqlbinlog` or a change-capture client this node is a
- * MySQL source with GTIDs, whose binlog is the committed part of the Raft log. It serves nothing
- * else, and on every node the same.
+ * The binlog port. To a MySQL replica, `mysqlbinlog` or a change-capture client, it is a MySQL
+ * source with GTIDs whose binlog is the committed Raft log. Every node serves the same
+ * transactions.
  */
 export class SourceServer implements AsyncDisposable {
   readonly #options: SourceServerOptions;
@@ -180,8 +177,9 @@ export class SourceServer implements AsyncDisposable {
   }
 
   /**
-   * Who needs the log kept, apart from the node's own server. A named consumer that has left since
-   * the last call is listed once more, so that a short visit counts too.
+   * Returns the readers for which the log must be kept, apart from the node's own server. A named
+   * consumer that has left since the last call is listed once more, so that a short visit counts
+   * too.
    */
   takeReaders(): readonly SourceReader[] {
     const attached = [...this.#dumps].flatMap(([connection, request]) =>
@@ -340,7 +338,10 @@ export class SourceServer implements AsyncDisposable {
     return this.#options.primary;
   }
 
-  /** Half of all sessions at most: a pool of a tool leaves room for replicas. */
+  /**
+   * At most half of all sessions are relayed, so that a tool's connection pool cannot lock out
+   * replicas.
+   */
   async #openPrimary({ known, checked }: Client, choices: RelayLogin): Promise<Socket> {
     const account = checked?.caller ?? known;
     assert(account !== undefined, 'only a client that has logged in is relayed');
@@ -433,7 +434,9 @@ export class SourceServer implements AsyncDisposable {
     this.#dumps.set(connection, request);
   }
 
-  /** Everything since the first file is one dump; the last one is where the log ends now. */
+  /**
+   * The listed files are only the start and the end of the log, because one dump covers all of it.
+   */
   #facts(port: number): ReturnType<ConstructorParameters<typeof SourceSession>[0]['facts']> {
     const { serverId, serverUuid, version, ledger, raft } = this.#options;
     const executed = ledger.committed.toString();

@@ -44,7 +44,7 @@ import { answerQuery, type SourceFacts } from './source-query.ts';
 export interface SourceSessionOptions extends SourceLoginOptions {
   readonly connectionId: number;
   readonly version: string;
-  /** Whoever offers it ends it in front of the session, which sees no request for it. */
+  /** The connection handles the TLS request and handshake, so the session sees neither. */
   readonly offersTls?: boolean;
   /** Asked when a login has succeeded: the refusal if the port is full, or else null. */
   refusalIfFull?(): ErrPacket | null;
@@ -54,25 +54,25 @@ export interface SourceSessionOptions extends SourceLoginOptions {
 
 /** A replica asks for all transactions but those it has. */
 export interface DumpRequest extends BinlogDumpGtid {
-  /** Where a client that knows no GTIDs goes on. */
+  /** The start position of a client that does not use GTIDs. */
   readonly place: LogPlace | null;
-  /** Of the first packet of the answer. */
+  /** The sequence id of the first response packet. */
   readonly sequence: number;
-  /** 0: it wants none. */
+  /** 0 disables heartbeats. */
   readonly heartbeatPeriodNs: bigint;
   readonly replicaUuid: string | null;
-  /** False: it expects no checksum before a FORMAT_DESCRIPTION has spoken of one. */
+  /** False if the client expects no checksum before the first FORMAT_DESCRIPTION. */
   readonly wantsChecksums: boolean;
   /** The name of a consumer of changes, which may be empty. Undefined for every other client. */
   readonly consumer?: string | undefined;
 }
 
-/** As whom, and how, a session is logged in at the primary. */
+/** The user and the session choices for a login at the primary. */
 export interface RelayLogin extends SessionChoices {
   readonly user: string;
 }
 
-/** What a session orders. `send`: packets in order, numbered from `sequence` on. */
+/** The effects of a session. `send` numbers its packets from `sequence` on. */
 export type SourceEffect =
   | { readonly kind: 'send'; readonly payloads: readonly Uint8Array[]; readonly sequence: number }
   | { readonly kind: 'send-key'; readonly sequence: number }
@@ -92,7 +92,10 @@ type State =
   | { readonly kind: 'dumping' }
   | { readonly kind: 'closed' };
 
-/** Neither compression nor the newer forms of packets, which nothing here needs. */
+/**
+ * The offered capabilities leave out compression and the newer packet formats, which are not
+ * needed.
+ */
 const offered: number =
   Capability.longPassword |
   Capability.foundRows |
@@ -108,7 +111,10 @@ const offered: number =
   Capability.pluginAuthLengthEncoded |
   Capability.connectAttributes;
 const variablesMax = 64;
-/** Besides statements. Not a change of user: the primary would take the node for the client. */
+/**
+ * The commands that are relayed besides queries. COM_CHANGE_USER is not, because the primary would
+ * mistake the node for the client.
+ */
 const relayedCommands: ReadonlySet<number | undefined> = new Set([
   ...[CommandCode.initDb, CommandCode.ping, CommandCode.fieldList, CommandCode.resetConnection],
   ...[CommandCode.stmtPrepare, CommandCode.stmtExecute, CommandCode.stmtSendLongData],
@@ -186,7 +192,7 @@ export class SourceSession {
       case 'ready':
         return this.#receiveCommand(packet, state);
       case 'dumping':
-        // A server reads nothing now, and some clients ping to keep the connection: only a farewell
+        // Like MySQL, ignore commands during a dump, such as keep-alive pings. Only COM_QUIT
         // counts.
         return packet.payload[0] === CommandCode.quit
           ? this.#close('the client ended the dump')
@@ -257,12 +263,12 @@ export class SourceSession {
       case 'binlog-dump-gtid':
         return this.#startDump(command, null, sequence + 1);
       case 'binlog-dump': {
-        const place = placeOf(command);
-        if (place === undefined) return [send(sequence + 1, writeErr(positionDumpRefused))];
+        const position = positionOf(command);
+        if (position === undefined) return [send(sequence + 1, writeErr(positionDumpRefused))];
         const { flags, serverId, file, offset } = command;
         const exclude = new GtidSet().encode();
         const request = { flags, serverId, file, offset: BigInt(offset), exclude };
-        return this.#startDump(request, place, sequence + 1);
+        return this.#startDump(request, position, sequence + 1);
       }
       case 'statistics':
         return [send(sequence + 1, writeErr(unknownCommand(CommandCode.statistics)))];
@@ -335,7 +341,7 @@ export class SourceSession {
 
   #startDump(
     { flags, serverId, file, offset, exclude }: BinlogDumpGtid,
-    place: LogPlace | null,
+    position: LogPlace | null,
     sequence: number,
   ): readonly SourceEffect[] {
     assert(this.#state.kind === 'ready', 'only a session that is logged in may dump');
@@ -345,9 +351,9 @@ export class SourceSession {
       serverId,
       file,
       offset,
-      // A view on the socket's chunk, which is not kept.
+      // Copy the bytes, which are a view on the socket's chunk.
       exclude: exclude.slice(),
-      place,
+      place: position,
       sequence,
       heartbeatPeriodNs: this.#heartbeatPeriodNs(),
       replicaUuid: this.#variable('replica_uuid', 'slave_uuid'),
@@ -357,7 +363,7 @@ export class SourceSession {
     return [{ kind: 'start-dump', request }];
   }
 
-  /** In the spelling of 8.0.26 and later, or in that of before. */
+  /** Reads a user variable by its name since MySQL 8.0.26, or else by its older name. */
   #variable(name: string, oldName: string): string | null {
     return this.#variables.get(name) ?? this.#variables.get(oldName) ?? null;
   }
@@ -384,10 +390,10 @@ function withPlainFile(command: Command): Command {
 }
 
 /**
- * Where the client wants to begin; null for everything, undefined for no place of this source. Who
- * asks for all that there is, once, may name the file as it likes.
+ * Returns the requested start position: null for the whole log, and undefined if it is not valid
+ * here. A one-shot dump of the whole log may use any file name.
  */
-function placeOf(command: BinlogDump): LogPlace | null | undefined {
+function positionOf(command: BinlogDump): LogPlace | null | undefined {
   const { file, offset } = command;
   const index = isMysqlbinlog(command) ? null : indexOfFile(file);
   if (index !== null) return { index, offset };

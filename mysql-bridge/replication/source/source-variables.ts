@@ -1,4 +1,4 @@
-/** What differs between sources, and changes while one runs. */
+/** The variables that differ between nodes, or change at run time. */
 export interface SourceIdentity {
   readonly serverId: number;
   readonly serverUuid: string;

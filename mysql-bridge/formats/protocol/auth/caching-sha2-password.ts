@@ -1,10 +1,10 @@
 import { utf8 } from '../../../../base/bytes.ts';
 
 /**
- * The plug-in `caching_sha2_password`, both sides. `MySQL: Caching SHA-2 Pluggable Authentication`,
- * and the comment in `sql/auth/sha2_password.cc`. Fast: the client proves that it knows the
- * password to a server that has its double hash in memory. Full, when it has not: the password
- * itself is sent, encrypted with the server's RSA key when there is no TLS.
+ * Both sides of `caching_sha2_password` (MySQL manual, "Caching SHA-2 Pluggable Authentication",
+ * and `sql/auth/sha2_password.cc`). In fast authentication, the client proves that it knows the
+ * password to a server that has cached its double hash. Otherwise full authentication sends the
+ * password itself, over TLS or encrypted with the server's RSA key.
  */
 export const cachingSha2Password = 'caching_sha2_password';
 
@@ -63,10 +63,7 @@ export function maskPassword(password: Password, nonce: Uint8Array): Uint8Array 
   return maskClearPassword(Uint8Array.of(...passwordBytes(password), 0), nonce);
 }
 
-/**
- * The same of a password as clients send it over TLS: in their own character set, the zero byte
- * included.
- */
+/** Masks a password as clients send it over TLS: in their own character set, with the zero byte. */
 export function maskClearPassword(clear: Uint8Array, nonce: Uint8Array): Uint8Array {
   return xorRepeating(clear, nonce);
 }
