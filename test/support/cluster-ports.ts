@@ -69,6 +69,7 @@ const users = [
   'row-repair',
   'declared-members',
   'fault-test',
+  'cutover',
 ] as const;
 
 export type ClusterUser = (typeof users)[number];
