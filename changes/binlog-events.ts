@@ -6,9 +6,10 @@ import {
   decodeEventHeader,
   eventHeaderBytes,
 } from '../mysql-bridge/formats/binlog/event-header.ts';
-import type { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
+import { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { BinlogPosition } from '../mysql-bridge/formats/binlog/position.ts';
 import type { PacketPiece } from '../mysql-bridge/formats/protocol/packet-piece.ts';
-import type { DumpClient } from '../mysql-bridge/replication/client/dump-client.ts';
+import type { DumpClient, DumpListener } from '../mysql-bridge/replication/client/dump-client.ts';
 import { ChangesError } from './errors.ts';
 
 /**
@@ -20,13 +21,28 @@ export const binlogEventBytesMax: number = 65 * 1024 * 1024;
 const headBytes = 128 * 1024;
 /** The socket is not read while this much waits to be decoded. */
 const queuedBytesMax = 1024 * 1024;
-/** A node sends a heartbeat every second, but only after it has found where to begin. */
-const silenceMsMax = { first: scaledDeadline(15_000), later: scaledDeadline(5000) } as const;
+
+/** What to expect of the server that sends a dump. */
+export interface DumpSender {
+  /** Only the first bytes of a larger event are returned, and they are not verified. */
+  readonly eventBytesMax: number;
+  readonly silenceMsMax: { readonly first: number; readonly later: number };
+  /** Returns the event to pass on, and throws if it is damaged. */
+  readonly verify: (event: Buffer) => Buffer;
+}
+
+const binlogPort: DumpSender = {
+  eventBytesMax: binlogEventBytesMax,
+  // A node sends a heartbeat every second, but only after it has found where to begin.
+  silenceMsMax: { first: scaledDeadline(15_000), later: scaledDeadline(5000) },
+  verify: verifiedEvent,
+};
 
 /** The events of one dump, whole and verified, as fast as the caller takes them. */
 export class BinlogEvents {
   readonly #client: DumpClient;
   readonly #clock: Clock;
+  readonly #sender: DumpSender;
   #queue: PacketPiece[] = [];
   #queuedBytes = 0;
   #hasHeard = false;
@@ -36,11 +52,17 @@ export class BinlogEvents {
   #packet = Buffer.allocUnsafe(headBytes);
   #packetBytes = 0;
 
-  /** Asks for all transactions that are not in `seen`. */
-  constructor(client: DumpClient, seen: GtidSet, clock: Clock) {
+  /** Asks for all transactions that are not in a GTID set, or that follow a position. */
+  constructor(
+    client: DumpClient,
+    seen: GtidSet | BinlogPosition,
+    clock: Clock,
+    sender: DumpSender = binlogPort,
+  ) {
     this.#client = client;
     this.#clock = clock;
-    client.start(seen.encode(), {
+    this.#sender = sender;
+    const listener: DumpListener = {
       onPieces: (pieces) => {
         for (const piece of pieces) {
           this.#queue.push(piece);
@@ -53,7 +75,9 @@ export class BinlogEvents {
         this.#end = error ?? new ChangesError('CHANGES_UNAVAILABLE', 'the dump was closed');
         this.#wake();
       },
-    });
+    };
+    if (seen instanceof GtidSet) client.start(seen.encode(), listener);
+    else client.startAt(seen, listener);
   }
 
   /**
@@ -75,23 +99,25 @@ export class BinlogEvents {
   async #waitForBytes(): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
+    const { silenceMsMax } = this.#sender;
     const stop = after(this.#clock, silenceMsMax[this.#hasHeard ? 'later' : 'first'], resolve);
     await promise;
     stop();
   }
 
   *#eventsOf(pieces: readonly PacketPiece[]): Generator<Buffer> {
+    const { verify, eventBytesMax } = this.#sender;
     for (const { bytes, isFirst, isLast } of pieces) {
       if (isFirst && isLast) {
-        yield verified(Buffer.from(bytes.buffer, bytes.byteOffset + 1, bytes.length - 1));
+        yield verify(Buffer.from(bytes.buffer, bytes.byteOffset + 1, bytes.length - 1));
         continue;
       }
       if (isFirst) this.#packetBytes = 0;
       this.#append(bytes);
       if (!isLast) continue;
       const event = this.#packet.subarray(1, this.#packetBytes);
-      const isCut = decodeEventHeader(event).eventSize > binlogEventBytesMax;
-      yield isCut ? event : verified(event);
+      const isCut = decodeEventHeader(event).eventSize > eventBytesMax;
+      yield isCut ? event : verify(event);
     }
   }
 
@@ -103,7 +129,7 @@ export class BinlogEvents {
         1 + eventHeaderBytes,
       );
       const { eventSize } = decodeEventHeader(head, 1);
-      if (eventSize <= binlogEventBytesMax && eventSize >= this.#packet.length) {
+      if (eventSize <= this.#sender.eventBytesMax && eventSize >= this.#packet.length) {
         const larger = Buffer.allocUnsafe(eventSize + headBytes);
         this.#packet.copy(larger, 0, 0, this.#packetBytes);
         this.#packet = larger;
@@ -115,7 +141,7 @@ export class BinlogEvents {
   }
 }
 
-function verified(event: Buffer): Buffer {
+export function verifiedEvent(event: Buffer): Buffer {
   if (decodeEventHeader(event).eventSize === event.length && isChecksumRight(event)) return event;
   throw new BinlogError('MYSQL_BINLOG_MALFORMED', 'an event arrived damaged');
 }

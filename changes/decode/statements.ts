@@ -34,7 +34,7 @@ export interface SchemaChange {
 export function schemaChangeOf(logged: LoggedSql, tables: TableChoice): SchemaChange | null {
   // The parts that MySQL prints by itself are not in the session's character set.
   const statement = correctCreateTable(correctStoredObject(logged), null);
-  const tokens = tokensOf(statement, tables);
+  const tokens = ddlTokensOf(statement, tables);
   const schema = tables.stored(statement.schema);
   const ddl = readDdl(tokens, schema);
   if (ddl === null) return null;
@@ -59,7 +59,7 @@ export function schemaChangeOf(logged: LoggedSql, tables: TableChoice): SchemaCh
 }
 
 /** MySQL logs CREATE TABLE … SELECT with the option START TRANSACTION, which is for replicas. */
-function withoutTransaction(tokens: readonly DdlToken[]): readonly TextEdit[] {
+export function withoutTransaction(tokens: readonly DdlToken[]): readonly TextEdit[] {
   return tokens.flatMap(({ word, depth, end }, at) => {
     const previous = tokens[at - 1];
     if (depth > 0 || previous?.word !== 'start' || word !== 'transaction') return [];
@@ -80,7 +80,10 @@ function textOf(tokens: readonly DdlToken[]): string {
   return parts.join('');
 }
 
-function tokensOf(statement: LoggedSql, tables: TableChoice): readonly DdlToken[] {
+export function ddlTokensOf(
+  statement: LoggedSql,
+  tables: Pick<TableChoice, 'stored'>,
+): readonly DdlToken[] {
   return loggedTokens(statement).map((token, at, all) => {
     const written = decoded(statement.text.slice(token.start, token.end), statement);
     const isQuoted = token.kind !== 'word' && token.kind !== 'mark';

@@ -26,16 +26,21 @@ const serverShutdown = 1053;
 /** The warning that a BLOB in a dump is not valid text says nothing about the stored value. */
 const invalidLiteral = 1300;
 
-/** Opens a session that behaves like one of the `mysql` client, and passes bytes on unchanged. */
-export async function connectToCluster(target: ImportTarget): Promise<Connection> {
+/**
+ * Opens a session that behaves like one of the `mysql` client. With `bytes`, its statements have
+ * one character for each byte, whatever SET NAMES says later.
+ */
+export async function connectToCluster(
+  target: ImportTarget,
+  statements: 'bytes' | 'text' = 'bytes',
+): Promise<Connection> {
   const { authority, ...login } = target;
   const isLoopback = login.host.startsWith('127.') || login.host === '::1';
   const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
   const connection = await createConnection({
     ...login,
     connectTimeout: connectTimeoutMs,
-    // The driver then sends one byte for each character, whatever SET NAMES says later.
-    charset: 'LATIN1_SWEDISH_CI',
+    charset: statements === 'bytes' ? 'LATIN1_SWEDISH_CI' : 'UTF8MB4_GENERAL_CI',
     // Otherwise the driver searches each megabyte for placeholders.
     queryFormat: (sql) => sql,
     multipleStatements: true,

@@ -36,12 +36,12 @@ export interface RowsNote {
 }
 
 /** A cluster that has no leader for this long needs an operator. */
-const patienceMs = 300_000;
+export const patienceMs = 300_000;
 const pauseMs = 500;
 /** Long enough for the session of an import that was just killed to end. */
 const lockSeconds = 5;
 /** A deadlock, a lock wait timeout, and a server that is read-only during a switchover. */
-const transientErrors: ReadonlySet<number> = new Set([1205, 1213, 1290, 1836]);
+export const transientErrors: ReadonlySet<number> = new Set([1205, 1213, 1290, 1836]);
 /** "Already exists": on a retry, this means that only the first attempt's answer was lost. */
 const duplicateErrors: ReadonlySet<number> = new Set([
   1007, 1050, 1061, 1304, 1359, 1396, 1537, 1826,

@@ -59,10 +59,15 @@ const logicalClockKind = 2;
 const timestampFlag = 1n << 55n;
 const versionFlag = 0x8000_0000;
 
-export function readGtidEvent(reader: ByteReader): GtidEvent {
+/** The first fields, which the shorter events of MySQL 5.7 have too. */
+export function readGtidHead(reader: ByteReader): Pick<GtidEvent, 'flags' | 'gtid'> {
   const flags = reader.u8();
   const serverUuid = decodeServerUuid(reader.bytes(serverUuidBytes));
-  const number = checkedNumber(reader.u64());
+  return { flags, gtid: { serverUuid, tag: '', number: checkedNumber(reader.u64()) } };
+}
+
+export function readGtidEvent(reader: ByteReader): GtidEvent {
+  const { flags, gtid } = readGtidHead(reader);
   const clock = reader.u8();
   if (clock !== logicalClockKind) throw new BytesError(`logical clock of kind ${clock}`);
   const lastCommitted = reader.u64();
@@ -75,7 +80,7 @@ export function readGtidEvent(reader: ByteReader): GtidEvent {
   const hasOriginalVersion = version >= versionFlag;
   return {
     kind: 'gtid',
-    gtid: { serverUuid, tag: '', number },
+    gtid,
     flags,
     lastCommitted,
     sequenceNumber,

@@ -1,4 +1,4 @@
-import { ByteReader, concatBytes } from '../../../base/bytes.ts';
+import { ByteReader, concatBytes, fromUtf8 } from '../../../base/bytes.ts';
 
 // The status variables of a QUERY event are the session settings that its statement ran under. Each
 // is a code and a value whose length follows from the code (MySQL source documentation,
@@ -20,12 +20,14 @@ export interface QueryStatus {
 export const StatusCode = {
   flags: 0,
   sqlMode: 1,
+  autoIncrement: 3,
   charsets: 4,
   timeZone: 5,
   catalog: 6,
   locale: 7,
   invoker: 11,
   schemas: 12,
+  microseconds: 13,
   explicitDefaults: 16,
   xid: 17,
   utf8mb4Collation: 18,
@@ -34,13 +36,13 @@ export const StatusCode = {
 const fixedBytes: ReadonlyMap<number, number> = new Map([
   [StatusCode.flags, 4],
   [StatusCode.sqlMode, 8],
-  [3, 4], // auto_increment_increment and auto_increment_offset
+  [StatusCode.autoIncrement, 4],
   [StatusCode.charsets, 6],
   [StatusCode.locale, 2],
   [8, 2], // collation_database
   [9, 8], // tables of a multi-table update
   [10, 4], // size of the source's event
-  [13, 3], // microseconds
+  [StatusCode.microseconds, 3],
   [StatusCode.explicitDefaults, 1],
   [StatusCode.xid, 8],
   [StatusCode.utf8mb4Collation, 2],
@@ -74,6 +76,13 @@ export function statusValue(variables: Uint8Array, code: number): Uint8Array | n
     if (found === code) return variables.subarray(start, reader.offset);
   }
   return null;
+}
+
+/** The schemas that a statement has used, also through triggers; null if they are not listed. */
+export function usedSchemas(variables: Uint8Array): readonly string[] | null {
+  const value = statusValue(variables, StatusCode.schemas);
+  if (value === null || value[0] === schemasUnlisted) return null;
+  return fromUtf8(value.subarray(1, -1)).split('\0');
 }
 
 /** A copy in which one variable is replaced or added. Throws `BytesError`. */

@@ -67,10 +67,7 @@ const pointType = 1;
 /** `body` is the event without its header and checksum. The result keeps views on it. */
 export function parseTableMap(body: Buffer): TableMap {
   const reader = new ByteReader(body, 8);
-  const schema = bytesOf(reader).toString();
-  reader.u8();
-  const name = bytesOf(reader).toString();
-  reader.u8();
+  const { schema, name } = readName(reader);
   const types = reader.lengthEncodedBytes();
   const sizes = new ByteReader(reader.lengthEncodedBytes());
   const nullable = Buffer.from(reader.bytes(Math.ceil(types.length / 8)));
@@ -86,6 +83,19 @@ export function parseTableMap(body: Buffer): TableMap {
     } else describe(columns, field, value);
   }
   return { schema, name, columns, key };
+}
+
+/** Reads only the name, so it also works for a table with unknown column types. */
+export function mappedName(body: Buffer): Pick<TableMap, 'schema' | 'name'> {
+  return readName(new ByteReader(body, 8));
+}
+
+function readName(reader: ByteReader): Pick<TableMap, 'schema' | 'name'> {
+  const schema = bytesOf(reader).toString();
+  reader.u8();
+  const name = bytesOf(reader).toString();
+  reader.u8();
+  return { schema, name };
 }
 
 function columnOf(type: number, sizes: ByteReader, isNullable: boolean): MappedColumn {

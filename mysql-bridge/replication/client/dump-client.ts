@@ -8,13 +8,17 @@ import { MalformedPacketError } from '../../formats/protocol/errors.ts';
 import { PacketCollector } from '../../formats/protocol/packet-framer.ts';
 import type { PacketPiece } from '../../formats/protocol/packet-piece.ts';
 import { encodeSemisyncAck } from '../semisync/semisync-ack.ts';
-import type { InternalAccount } from '../server/mysql-server.ts';
 import { MySqlConnectionError, serverError } from './errors.ts';
-import { MySqlConnection, type MySqlEndpoint, type StreamListener } from './mysql-connection.ts';
+import {
+  MySqlConnection,
+  type MySqlConnectionOptions,
+  type MySqlEndpoint,
+  type StreamListener,
+} from './mysql-connection.ts';
 
 export interface DumpOptions {
   readonly endpoint: MySqlEndpoint;
-  readonly account: InternalAccount;
+  readonly account: MySqlConnectionOptions['account'];
   /** Differs from every server's own id. */
   readonly serverId: number;
   /** Differs from every server's own; a second dump under the same one ends the first. */
@@ -27,6 +31,8 @@ export interface DumpOptions {
    * letters, digits, dots, dashes and underscores.
    */
   readonly consumer?: string;
+  /** Does not register as a replica, so `SHOW REPLICAS` does not list this client. */
+  readonly isUnlisted?: boolean;
   readonly loginTimeoutMs: number;
   readonly clock: Clock;
 }
@@ -73,14 +79,15 @@ export class DumpClient implements AsyncDisposable {
         : after(options.clock, options.loginTimeoutMs, () => void connection.close());
     try {
       await connection.query(sessionVariables(options));
-      await connection.command({
-        kind: 'register-replica',
-        serverId: options.serverId,
-        host: '',
-        user: '',
-        password: '',
-        port: 0,
-      });
+      if (options.isUnlisted !== true)
+        await connection.command({
+          kind: 'register-replica',
+          serverId: options.serverId,
+          host: '',
+          user: '',
+          password: '',
+          port: 0,
+        });
       return new DumpClient(connection, options.serverId);
     } catch (thrown) {
       await connection.close();
@@ -95,9 +102,8 @@ export class DumpClient implements AsyncDisposable {
    * it.
    */
   async executedGtids(): Promise<string> {
-    const answer = await this.#connection.query('SELECT @@GLOBAL.gtid_executed');
-    const value = answer.kind === 'rows' ? answer.rows[0]?.[0] : undefined;
-    if (value === undefined || value === null) {
+    const value = await this.query('SELECT @@GLOBAL.gtid_executed');
+    if (value === null) {
       throw new MalformedPacketError('no row to a question for @@GLOBAL.gtid_executed');
     }
     return value;
@@ -118,6 +124,20 @@ export class DumpClient implements AsyncDisposable {
   async hasLowerCaseNames(): Promise<boolean> {
     const answer = await this.#connection.query('SELECT @@lower_case_table_names');
     return answer.kind === 'rows' && answer.rows[0]?.[0] !== '0';
+  }
+
+  /** Runs a statement, and returns its first value if it has one; only before `start`. */
+  async query(sql: string): Promise<string | null> {
+    const answer = await this.#connection.query(sql);
+    return (answer.kind === 'rows' ? answer.rows[0]?.[0] : null) ?? null;
+  }
+
+  /** Asks for every event from a position on. Its offset must fit into 32 bits. */
+  startAt({ file, offset }: BinlogPosition, listener: DumpListener): void {
+    this.#connection.startStream(
+      { kind: 'binlog-dump', flags: 0, serverId: this.#serverId, file, offset: Number(offset) },
+      new EventStream(listener),
+    );
   }
 
   /** Asks for every transaction that is not in `exclude`, a GTID set in its binary encoding. */

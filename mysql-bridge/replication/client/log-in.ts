@@ -45,7 +45,7 @@ export interface LoginAccount {
   /** Bytes are in the character set of the session. */
   readonly user: string | Uint8Array;
   readonly password: Password;
-  /** Whether the two older password plugins are answered too. That needs a link without TLS. */
+  /** Whether the two older password plugins are answered too. */
   readonly takesOlderPlugins?: boolean;
   /** SHA1(password), which serves for `mysql_native_password` in place of the password. */
   readonly nativeHash?: Uint8Array | undefined;
@@ -173,7 +173,7 @@ async function authenticate(options: LogInOptions, firstNonce: Uint8Array): Prom
       case ResponseHeader.eof: {
         const { plugin, initialBytes } = readAuthSwitchRequest(payload);
         nonce = initialBytes.slice(0, nonceBytes);
-        const answer = answerToSwitch(plugin, options.account, nonce);
+        const answer = answerToSwitch(plugin, options, nonce);
         if (nonce.length < nonceBytes)
           throw new MalformedPacketError(`a nonce of ${nonce.length} bytes, not ${nonceBytes}`);
         options.send(answer, sequence + 1);
@@ -208,11 +208,12 @@ function fullAuthMessage(
   return sealPassword(fromUtf8(message), maskPassword(password, nonce));
 }
 
-function answerToSwitch(plugin: string, account: LoginAccount, nonce: Uint8Array): Uint8Array {
-  const { nativeHash, password, takesOlderPlugins = false } = account;
+function answerToSwitch(plugin: string, options: LogInOptions, nonce: Uint8Array): Uint8Array {
+  const { nativeHash, password, takesOlderPlugins = false } = options.account;
+  const isClear = password.length === 0 || (options.isPrivate && options.startTls !== undefined);
   if (plugin === cachingSha2Password) return fastAuthProof(password, nonce, sha256);
   if (takesOlderPlugins && plugin === sha256Password)
-    return password.length === 0 ? Uint8Array.of(0) : sha256KeyRequest;
+    return isClear ? Uint8Array.of(...passwordBytes(password), 0) : sha256KeyRequest;
   if (takesOlderPlugins && plugin === nativePassword) {
     if (nativeHash === undefined && password.length === 0) return new Uint8Array(0);
     return nativeProof(nativeHash ?? sha1([passwordBytes(password)]), nonce, sha1);

@@ -18,7 +18,7 @@ import { PacketWriter } from '../../formats/protocol/packet-writer.ts';
 import { type QueryAnswer, QueryAnswerReader } from '../../formats/protocol/result-set.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import { MySqlConnectionError, serverError } from './errors.ts';
-import { type LogInOptions, logIn, type SessionChoices } from './log-in.ts';
+import { type LogInOptions, type LoginAccount, logIn, type SessionChoices } from './log-in.ts';
 
 /**
  * Where a server listens. On a unix socket the password may travel in clear, as nobody else can
@@ -34,6 +34,8 @@ export type MySqlEndpoint =
       readonly tls?:
         | Pick<ConnectionOptions, 'allowPartialTrustChain' | 'ca' | 'rejectUnauthorized'>
         | undefined;
+      /** The password may be sent as it is. MySQL itself accepts nothing else inside TLS. */
+      readonly isPrivate?: boolean;
     }
   /** A node's forwarding port, at which this process speaks for another client. */
   | {
@@ -46,7 +48,7 @@ export type MySqlEndpoint =
 
 export interface MySqlConnectionOptions {
   readonly endpoint: MySqlEndpoint;
-  readonly account: InternalAccount;
+  readonly account: InternalAccount & Pick<LoginAccount, 'takesOlderPlugins'>;
   readonly choices?: SessionChoices;
   /** Connecting and logging in together; past it the connection is given up. */
   readonly loginTimeoutMs: number;
@@ -197,7 +199,7 @@ export class MySqlConnection implements AsyncDisposable {
       logIn({
         account: { takesOlderPlugins: endpoint.kind === 'forwarded', ...account },
         choices,
-        isPrivate: endpoint.kind === 'unix',
+        isPrivate: endpoint.kind === 'tcp' ? endpoint.isPrivate === true : endpoint.kind === 'unix',
         next: () => this.#next(),
         send: (payload, sequence) => this.#write(payload, sequence),
         startTls: secure ? () => this.#startTls(secure) : undefined,

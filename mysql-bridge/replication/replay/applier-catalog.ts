@@ -74,6 +74,9 @@ export class ApplierCatalog {
     const { schema, name, columns } = readMap(map);
     const found = columns.length === 0 ? null : await this.#definitionOf({ schema, name });
     const definition = found?.columns.length === columns.length ? found : null;
+    // The table maps of MySQL 5.7, which an import reads, do not say which numbers are unsigned.
+    for (const [at, column] of columns.entries())
+      column.isUnsigned ||= / unsigned(?: zerofill)?$/.test(definition?.columns[at]?.type ?? '');
     const isKeyless = definition?.key.length === 0;
     const computed = definition && computedValuesOf(definition);
     const mayBeRewritten = isKeyless || computed !== null;

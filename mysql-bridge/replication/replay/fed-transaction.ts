@@ -41,7 +41,7 @@ const readableRows: readonly number[] = [
   EventType.updateRows,
   EventType.deleteRows,
 ];
-const rowTypes: readonly number[] = [...readableRows, EventType.partialUpdateRows];
+export const rowTypes: readonly number[] = [...readableRows, EventType.partialUpdateRows];
 const gtidTypes: readonly number[] = [EventType.gtid, EventType.gtidTagged];
 const noEvent = Buffer.alloc(0);
 const noBegin = { statusVariables: new Uint8Array(), threadId: 0 };
@@ -132,6 +132,11 @@ export class FedTransaction {
   sendStatement(): void {
     if (this.#statement !== null) this.#send(this.#statement.prepared(this.#parts.applierVersion));
     this.#statement = null;
+  }
+
+  /** Ends a statement whose last row event the caller has left out. */
+  endRows(): void {
+    for (const event of this.#rewriter?.endStatement() ?? []) this.#send(event);
   }
 
   #takeQuery(event: Buffer): void {

@@ -161,9 +161,13 @@ export class RowRewriter {
       }
     }
     yield* this.#together(sent, first, rows.count);
-    if (!endsStatement(read)) return;
-    yield* this.#close();
+    if (endsStatement(read)) yield* this.endStatement();
+  }
+
+  /** Returns what must be sent after the last rows of a statement. */
+  endStatement(): readonly Uint8Array[] {
     this.#statement = newStatement();
+    return this.#close();
   }
 
   #fatesOf(read: ReadRows): (row: number) => RowFate {

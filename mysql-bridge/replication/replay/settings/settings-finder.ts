@@ -47,6 +47,13 @@ interface OpenProbe {
   noSearchUntilMs: number;
 }
 
+/** Where the temporary tables are created, and the session settings that they get. */
+export interface ProbeAccess {
+  readonly schema: string;
+  readonly settings: readonly string[];
+}
+
+const nodeAccess: ProbeAccess = { schema: 'mysql', settings: ['innodb_strict_mode = OFF'] };
 const batchRowsMax = 1000;
 const batchBytesMax = 256 * 1024;
 const probesMax = 64;
@@ -65,12 +72,14 @@ export class SettingsFinder {
   readonly #clock: Clock;
   readonly #probes = new Map<AppliedTable, OpenProbe>();
   readonly #hints: ZoneHints;
+  readonly #access: ProbeAccess;
   #defaultZone: string | null = null;
   /** The settings of recent rows of any table, the newest first. */
   #used: readonly RowSettings[] = [];
   #serial = 0;
 
-  constructor(ask: ApplierSql, hints: ZoneHints, clock: Clock) {
+  constructor(ask: ApplierSql, hints: ZoneHints, clock: Clock, access: ProbeAccess = nodeAccess) {
+    this.#access = access;
     this.#ask = ask;
     this.#hints = hints;
     this.#clock = clock;
@@ -193,9 +202,10 @@ export class SettingsFinder {
     if (open !== undefined) return open;
     if (this.#probes.size >= probesMax) await this.#dropProbes();
     this.#serial += 1;
-    const sql = new SettingsProbe(this.#serial, definition, computed);
+    const { schema, settings } = this.#access;
+    const sql = new SettingsProbe(`${schema}.binraft_probe_${this.#serial}`, definition, computed);
     // The source has accepted these values, under whatever mode.
-    await this.#ask("SET SESSION sql_mode = 'ALLOW_INVALID_DATES', innodb_strict_mode = OFF");
+    await this.#ask(`SET SESSION ${["sql_mode = 'ALLOW_INVALID_DATES'", ...settings].join(', ')}`);
     await this.#ask(sql.createSql);
     const probe = { sql, computed, fitting: new Set<string>(), found: [], noSearchUntilMs: 0 };
     this.#probes.set(definition, probe);

@@ -50,8 +50,8 @@ export class SettingsProbe {
   readonly #table: AppliedTable;
   readonly #computed: ComputedValues;
 
-  constructor(serial: number, table: AppliedTable, computed: ComputedValues) {
-    this.#name = `mysql.binraft_probe_${serial}`;
+  constructor(name: string, table: AppliedTable, computed: ComputedValues) {
+    this.#name = name;
     this.#table = table;
     this.#computed = computed;
   }
