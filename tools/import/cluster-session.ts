@@ -51,7 +51,7 @@ const duplicateErrors: ReadonlySet<number> = new Set([
  * A session that survives failovers. An interrupted statement is repeated unless the cluster has
  * its effect; for rows, a record written in the same transaction shows that.
  */
-export class ClusterSession {
+export class ClusterSession implements Disposable {
   readonly #target: ImportTarget;
   readonly #clock: Clock;
   /** The statements that each new connection runs first. */
@@ -153,6 +153,10 @@ export class ClusterSession {
   close(): void {
     this.#connection?.destroy();
     this.#connection = null;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   async #enterState(connection: Connection, { settings, schema }: SessionStep): Promise<void> {

@@ -1,0 +1,42 @@
+import { queryOf, withZone } from '../../../mysql-bridge/replication/replay/built-events.ts';
+import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/row-settings.ts';
+import type { OldServer } from '../old-server.ts';
+import type { ClusterLink } from './cluster-link.ts';
+
+// The binlog calls the time zone of the source's host SYSTEM, and in a cluster that name means UTC.
+// MySQL tells only an abbreviation of that zone, so it is recognized by its offsets.
+
+/** One moment in each week from 1970 to 2037. */
+const weeks = 3540;
+const digits = `(${Array.from({ length: 60 }, (_, n) => `SELECT ${n} AS n`).join(' UNION ALL ')})`;
+
+/** The name or offset by which the cluster knows the source's zone SYSTEM; null if it has none. */
+export async function findSystemZone(
+  server: OldServer,
+  cluster: ClusterLink,
+): Promise<string | null> {
+  const rows = await server.query(`SELECT utc, ${offsetSql('utc', "'SYSTEM'")} AS offset FROM
+    (SELECT TIMESTAMP '1970-01-08 00:00:00' + INTERVAL a.n * 60 + b.n WEEK AS utc
+     FROM ${digits} a, ${digits} b ORDER BY utc LIMIT ${weeks}) moments ORDER BY utc DESC`);
+  const offsets = rows.map(({ offset }) => String(offset));
+  const [last = ''] = offsets;
+  if (offsets.every((offset) => offset === last)) return last.replace(/^\d/, '+$&').slice(0, 6);
+  const conditions = rows
+    .filter((_, at) => offsets[at] !== offsets[at - 1] || offsets[at] !== offsets[at + 1])
+    .map(({ utc, offset }) => `${offsetSql(`'${utc}'`, 'Name')} = TIME '${offset}'`);
+  const [found] = await cluster.run(
+    `SELECT Name AS name FROM mysql.time_zone_name WHERE ${conditions.join(' AND ')} LIMIT 1`,
+  );
+  return found === undefined ? null : String(found['name']);
+}
+
+/** Replaces the zone SYSTEM in a QUERY event by the result of `findSystemZone`. */
+export function inClusterZone(event: Buffer, systemZone: string | null): Buffer {
+  if (systemZone === null || systemZone === '+00:00') return event;
+  const isSystem = loggedZoneOf(queryOf(event).statusVariables) === 'SYSTEM';
+  return isSystem ? Buffer.from(withZone(event, systemZone)) : event;
+}
+
+function offsetSql(utc: string, zone: string): string {
+  return `TIMEDIFF(CONVERT_TZ(${utc}, '+00:00', ${zone}), ${utc})`;
+}
