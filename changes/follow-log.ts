@@ -127,7 +127,7 @@ function answerOf<Answer>(
   return question.finally(after(clock, loginTimeoutMs, () => void client.close()));
 }
 
-function closeOnAbort(client: DumpClient, signal: AbortSignal): Disposable {
+export function closeOnAbort(client: DumpClient, signal: AbortSignal): Disposable {
   signal.throwIfAborted();
   return addAbortListener(signal, () => void client.close());
 }

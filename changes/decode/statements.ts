@@ -34,7 +34,7 @@ export interface SchemaChange {
 export function schemaChangeOf(logged: LoggedSql, tables: TableChoice): SchemaChange | null {
   // The parts that MySQL prints by itself are not in the session's character set.
   const statement = correctCreateTable(correctStoredObject(logged), null);
-  const tokens = ddlTokensOf(statement, tables);
+  const tokens = tokensOf(statement, tables);
   const schema = tables.stored(statement.schema);
   const ddl = readDdl(tokens, schema);
   if (ddl === null) return null;
@@ -80,7 +80,7 @@ function textOf(tokens: readonly DdlToken[]): string {
   return parts.join('');
 }
 
-export function ddlTokensOf(
+export function tokensOf(
   statement: LoggedSql,
   tables: Pick<TableChoice, 'stored'>,
 ): readonly DdlToken[] {

@@ -8,7 +8,7 @@ import type { CopyPiece, RecordedPiece } from './core/resumption.ts';
 export const recordSchema = 'binraft_import';
 const tables = {
   pieces: '(number BIGINT PRIMARY KEY, piece BLOB NOT NULL, row_count BIGINT NOT NULL)',
-  followed: '(id INT PRIMARY KEY, batches BIGINT NOT NULL, place BLOB)',
+  followed: '(id INT PRIMARY KEY, batches BIGINT NOT NULL, place LONGBLOB)',
   // This table is created last, so its existence shows that all exist.
   made: '(id INT PRIMARY KEY, what LONGBLOB NOT NULL)',
 };
@@ -178,6 +178,6 @@ export class ImportRecord {
 }
 
 /** A hexadecimal literal means the same in every character set that a dump may have chosen. */
-function blobOf(value: unknown): string {
+export function blobOf(value: unknown): string {
   return `x'${Buffer.from(JSON.stringify(value)).toString('hex')}'`;
 }

@@ -11,11 +11,11 @@ import { wireText } from '../cluster-connection.ts';
 import { decodeText } from '../core/parsed-sql.ts';
 import { neutralSchema } from '../core/planner.ts';
 import { recordSchema } from '../import-record.ts';
+import type { FollowedDdl } from './classify-statement.ts';
 import type { ClusterLink } from './cluster-link.ts';
 import { addsUnrepeatableValues, maySwapValues } from './ddl-effects.ts';
 import type { ImportScope } from './import-scope.ts';
 import { FollowStop } from './interruptions.ts';
-import type { FollowedDdl } from './statement-rules.ts';
 
 // DDL cannot share a transaction with the stored position. So a fingerprint of its objects is
 // committed first. After an interruption, a different fingerprint shows that the statement has run,

@@ -1,5 +1,5 @@
 import type { ParsedSql, TokenRange } from '../core/parsed-sql.ts';
-import type { FollowedDdl } from './statement-rules.ts';
+import type { FollowedDdl } from './classify-statement.ts';
 
 // What an ALTER TABLE does to rows, although the binlog has no row events for it. Pure.
 

@@ -21,7 +21,6 @@ import {
 } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import { rowTypes } from '../../../mysql-bridge/replication/replay/fed-transaction.ts';
 import { readPrintedName } from '../../../mysql-bridge/replication/replay/statements/statement-text.ts';
-import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
 import { wireText } from '../cluster-connection.ts';
 import type { SkipRule, SourceTransaction } from './follow-state.ts';
 import { FollowStop } from './interruptions.ts';
@@ -67,7 +66,7 @@ const preparedXidsMax = 100;
 export class EventApplier {
   readonly #parts: ApplierParts;
   #open: OpenTransaction | null = null;
-  #sourceVersion = 0;
+  #sourceVersion = '';
 
   constructor(parts: ApplierParts) {
     this.#parts = parts;
@@ -115,11 +114,9 @@ export class EventApplier {
   /** A session needs the source's format description before it can apply rows. */
   async #takeFormat(event: Buffer): Promise<void> {
     const { rows, writer } = this.#parts;
-    const version = versionNumber(
-      readFormatDescription(new ByteReader(bodyOf(event))).serverVersion,
-    );
+    const version = readFormatDescription(new ByteReader(bodyOf(event))).serverVersion;
     if (version === this.#sourceVersion) return;
-    if (this.#sourceVersion !== 0) await rows.commit();
+    if (this.#sourceVersion !== '') await rows.commit();
     this.#sourceVersion = version;
     await writer.run(binlogSql([patchFormatDescription(new Uint8Array(event))]));
     // The event leaves gtid_next to the next event, as it does on a replica.

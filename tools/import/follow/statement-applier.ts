@@ -1,9 +1,11 @@
 import { queryOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/row-settings.ts';
 import { prepareStatement } from '../../../mysql-bridge/replication/replay/statements/prepare-statement.ts';
+import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
 import type { FindingList } from '../core/findings.ts';
 import { adaptDdl } from './adapt-ddl.ts';
 import type { SourceFacts } from './check-source.ts';
+import { classifyStatement, type FollowedDdl } from './classify-statement.ts';
 import type { ClusterLink } from './cluster-link.ts';
 import { applyDdlOnce } from './ddl-applier.ts';
 import type { FollowProgress } from './follow-progress.ts';
@@ -11,7 +13,6 @@ import { isSameTransaction, type SkipRule, type SourceTransaction } from './foll
 import { FollowStop } from './interruptions.ts';
 import type { RowApplier } from './row-applier.ts';
 import { ddlSessionSql } from './session-sql.ts';
-import { classifyStatement, type FollowedDdl } from './statement-rules.ts';
 import { inClusterZone } from './system-zone.ts';
 
 /** What one attempt applies events with. */
@@ -36,7 +37,7 @@ export interface SourceStatement {
   /** The table map that directly follows it. */
   readonly tableMap: Buffer | null;
   readonly transaction: SourceTransaction;
-  readonly sourceVersion: number;
+  readonly sourceVersion: string;
 }
 
 /** Applies a statement that the binlog has as text, or returns the rule that skips it. */
@@ -47,7 +48,13 @@ export async function applyStatement(
   const { progress, findings, definers, applierVersion, systemZone } = parts;
   const { sourceVersion, tableMap } = statement;
   const logged = inClusterZone(statement.event, systemZone);
-  const event = Buffer.from(prepareStatement(logged, { sourceVersion, applierVersion, tableMap }));
+  const event = Buffer.from(
+    prepareStatement(logged, {
+      sourceVersion: versionNumber(sourceVersion),
+      applierVersion,
+      tableMap,
+    }),
+  );
   const ddl = classifyStatement(event, progress.scope);
   if (typeof ddl === 'string') return ddl;
   const { what, schema, sql, target } = ddl;

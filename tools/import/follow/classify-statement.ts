@@ -1,16 +1,19 @@
 import { type DdlStatement, type DdlToken, readDdl } from '../../../changes/decode/ddl-objects.ts';
-import { ddlTokensOf, withoutTransaction } from '../../../changes/decode/statements.ts';
+import { tokensOf, withoutTransaction } from '../../../changes/decode/statements.ts';
 import { usedSchemas } from '../../../mysql-bridge/formats/binlog/query-status.ts';
 import { characterSetOf } from '../../../mysql-bridge/formats/charsets/character-sets.ts';
+import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
+import { usualDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { TableName } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { queryOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import {
+  hasMode,
   type LoggedSql,
   readLoggedSql,
+  SqlMode,
 } from '../../../mysql-bridge/replication/replay/statements/logged-sql.ts';
 import {
   edited,
-  loggedDialect,
   type TextEdit,
 } from '../../../mysql-bridge/replication/replay/statements/statement-text.ts';
 import { ParsedSql } from '../core/parsed-sql.ts';
@@ -60,7 +63,7 @@ export function classifyStatement(event: Buffer, scope: ImportScope): FollowedDd
   const head = Array.from({ length: headWordsMax }, (_, at) => `${sql.word(at)} `).join('');
   const [rule] = skipRules.find(([, pattern]) => pattern.test(head)) ?? [];
   if (rule !== undefined) return rule;
-  const tokens = isDefinition(sql) ? ddlTokensOf(logged, scope) : [];
+  const tokens = isDefinition(sql) ? tokensOf(logged, scope) : [];
   const ddl = readDdl(tokens, scope.stored(logged.schema));
   if (ddl === null) {
     const isOutside = usedSchemas(statusVariables)?.every((schema) => !scope.hasSchema(schema));
@@ -75,8 +78,14 @@ export function classifyStatement(event: Buffer, scope: ImportScope): FollowedDd
   throw new FollowStop(reason, 'Finish or undo that change at the source', 'copy');
 }
 
-export function parseLogged(logged: LoggedSql): ParsedSql {
-  const dialect = { ...loggedDialect(logged), encoding: characterSetOf(logged.clientCollation) };
+function parseLogged(logged: LoggedSql): ParsedSql {
+  const dialect = {
+    ...usualDialect,
+    hasEscapes: !hasMode(logged, SqlMode.noBackslashEscapes),
+    hasAnsiQuotes: hasMode(logged, SqlMode.ansiQuotes),
+    characterSet: doubleByteSetOf(logged.clientCollation),
+    encoding: characterSetOf(logged.clientCollation),
+  };
   return new ParsedSql(Buffer.from(logged.text, 'latin1'), dialect);
 }
 
@@ -109,7 +118,7 @@ function withinScope(
   const items = importedItems(read, scope);
   const objects = items
     .flatMap((item) => item.objects)
-    .map(({ schema, table }) => ({ schema, name: table }));
+    .map((one) => ({ schema: one.schema, name: one.table }));
   const [first] = objects;
   if (first === undefined) return null;
   const isCreateTable = ddl.verb === 'create' && ddl.kind === 'table';
