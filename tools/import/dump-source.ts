@@ -4,69 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import type { OldPlace } from './core/change-reader.ts';
-import { textOfBytes } from './core/parsed-sql.ts';
 import { ImportError } from './errors.ts';
 import type { OldServer } from './old-server.ts';
 
 const complaintBytesMax = 4096;
-const lockSeconds = 10;
-
-export interface ServerDumpOptions {
-  readonly server: OldServer;
-  readonly installation: MySqlInstallation;
-  readonly schemas: readonly string[];
-  readonly hasRows: boolean;
-}
-
-/** The output of `mysqldump`: one consistent snapshot, taken while the server keeps running. */
-export function dumpServer(options: ServerDumpOptions): AsyncGenerator<Uint8Array> {
-  const { server, installation, schemas, hasRows } = options;
-  return runClient(server, (settings) => [
-    ...clientProgram(installation, 'mysqldump'),
-    `--defaults-file=${settings}`,
-    ...clientOptions(installation),
-    '--single-transaction',
-    '--no-tablespaces',
-    '--routines',
-    '--events',
-    '--triggers',
-    '--set-gtid-purged=OFF',
-    '--column-statistics=0',
-    '--skip-add-locks',
-    '--skip-lock-tables',
-    '--max-allowed-packet=1G',
-    ...(hasRows ? [] : ['--no-data']),
-    '--databases',
-    ...schemas,
-  ]);
-}
-
-/**
- * Like `dumpServer`, and reports the binlog position of the snapshot. Writes wait until the dump
- * has its snapshot. `--source-data` does the same, but with a statement that servers before 8.2
- * lack.
- */
-export async function* dumpAtPlace(
-  options: ServerDumpOptions,
-  onPlace: (place: OldPlace) => void,
-): AsyncGenerator<Uint8Array> {
-  const { server } = options;
-  // While the lock waits for a long statement, it blocks all writes.
-  await server.query(`SET SESSION lock_wait_timeout = ${lockSeconds}`);
-  await server.query('FLUSH TABLES WITH READ LOCK');
-  onPlace(await server.binlogPlace());
-  let head: string | null = '';
-  for await (const chunk of dumpServer(options)) {
-    if (head !== null) head += textOfBytes(chunk);
-    // mysqldump names the first schema after its transaction has begun.
-    if (head?.includes('-- Current Database:')) {
-      await server.query('UNLOCK TABLES');
-      head = null;
-    }
-    yield chunk;
-  }
-}
 
 /**
  * Yields the output of a client program of MySQL. The program gets the address and the password in

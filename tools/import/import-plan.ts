@@ -15,6 +15,7 @@ import { Preflight } from './preflight.ts';
 import { importProgress } from './progress.ts';
 import { counted, type ImportReport } from './report.ts';
 import type { ImportSource } from './source.ts';
+import { checkPrivileges, checkRetention } from './source-checks.ts';
 import { addressesOf } from './target.ts';
 
 /** The flags of `binraft import`. */
@@ -68,7 +69,8 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   const plannerOptions = {
     only: choices.schemas,
     definers: new Set([...cluster.owners, ...copied]),
-    isDump: source.tool !== null,
+    isDump: source.tool !== null || source.live !== null,
+    sourceVersion: source.live?.server.version,
   };
   const planner = new ImportPlanner(plannerOptions);
   const { survey, findings } = planner;
@@ -77,6 +79,11 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   if (!survey.hasContent && findings.missingCount === 0) {
     report.findings(findings.all, 'Cannot be imported');
     throw new ImportError('IMPORT_SOURCE_FAILED', 'the source has nothing to import');
+  }
+  if (source.live !== null) {
+    const bytes = [...source.tables.values()].reduce((sum, size) => sum + size, 0);
+    await checkPrivileges(source.live.server, [...survey.schemas.keys()], findings);
+    if (choices.isFollowing) await checkRetention(source.live.server, bytes, findings);
   }
   const accounts = [...copied, ...survey.accounts.difference(cluster.existing)];
   const planned = planAccounts(source.accounts, cluster);
@@ -106,7 +113,7 @@ async function runPreflight(planner: ImportPlanner, context: ImportContext): Pro
   const { source, choices, terminal, clock } = context;
   const session = new ClusterSession(context.target, clock);
   const onProgress = importProgress(terminal, clock, { ...source.size, label: 'checking' });
-  const batches = source.read('definitions');
+  const batches = source.read();
   try {
     await new Preflight({
       batches,
@@ -121,6 +128,7 @@ async function runPreflight(planner: ImportPlanner, context: ImportContext): Pro
 }
 
 function methodOf({ survey, origin }: ImportPlanner, source: ImportSource): string {
+  if (source.live !== null) return `a consistent snapshot, loaded in ${parallelSessions} sessions`;
   const tool = source.tool ?? [...origin.tools].join(' and ');
   if (survey.firstScriptStatement === null)
     return `a dump of ${tool}, loaded in ${parallelSessions} sessions`;

@@ -4,31 +4,37 @@ import { serverError } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { ClusterSession } from './cluster-session.ts';
 import { quotedAccount } from './core/accounts.ts';
-import type { OldPlace } from './core/change-reader.ts';
 import type { FindingList } from './core/findings.ts';
 import { ImportPlanner } from './core/planner.ts';
 import { isAsRecorded, Resumption } from './core/resumption.ts';
+import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';
 import { type ImportContext, type ImportPlan, parallelSessions } from './import-plan.ts';
+import type { PartBatch } from './input/read-statements.ts';
 import { ParallelLoad } from './parallel-load.ts';
 import { importProgress, type ProgressListener } from './progress.ts';
 import { counted } from './report.ts';
 import { ScriptRun } from './script-run.ts';
+import { dumpSnapshot } from './snapshot/dump-snapshot.ts';
+import { openPlainSnapshot, openSourceSnapshot } from './snapshot/open-snapshot.ts';
+import { compareWithDump, compareWithServer } from './verify.ts';
 
 // The second pass over the source, which writes to the cluster.
 
 export interface LoadedDump {
   readonly planner: ImportPlanner;
-  /** The number of rows that the dump has for each table. */
-  readonly rows: ReadonlyMap<string, number>;
-  /** The binlog position of the dump; null unless the source is to be followed. */
-  readonly from: OldPlace | null;
+  /** The binlog position of the copy; null unless the source is to be followed. */
+  readonly from: SourcePosition | null;
+  /** What was verified. A copy that is followed is compared later. */
+  readonly evidence: readonly string[];
 }
 
 /** Only each commit waits for a quorum round, and indexes are sorted in memory. */
 const loadSetup = [
   'SET @binraft_confirm_once = 1',
   '/*!80027 SET innodb_ddl_buffer_size = 67108864 */',
+  // Before MySQL 8.4, a foreign key could refer to any index.
+  '/*!80400 SET restrict_fk_on_non_standard_key = OFF */',
 ];
 /** From this size on, it is faster to build a table's secondary indexes after its rows. */
 const largeTableBytes = 8 * 1024 * 1024;
@@ -42,7 +48,7 @@ export async function loadScript(plan: ImportPlan, context: ImportContext): Prom
     await startOver(plan, context, attempt > 1);
     const planner = new ImportPlanner(plan.plannerOptions);
     const outcome = await new ScriptRun({
-      batches: source.read('everything'),
+      batches: source.read(),
       planner,
       target,
       characterSet: choices.characterSet,
@@ -56,7 +62,7 @@ export async function loadScript(plan: ImportPlan, context: ImportContext): Prom
   throw new ImportError('IMPORT_INTERRUPTED', message);
 }
 
-/** Loads a dump. An interrupted load is resumed if the dump and the cluster are unchanged. */
+/** Loads a dump or a server. An interrupted load is resumed if neither side has changed. */
 export async function loadDump(plan: ImportPlan, context: ImportContext): Promise<LoadedDump> {
   const { record, session, terminal } = context;
   const pieces = await record.pieces();
@@ -67,13 +73,13 @@ export async function loadDump(plan: ImportPlan, context: ImportContext): Promis
     const rows = pieces.reduce((sum, piece) => sum + piece.rows, 0);
     terminal.line(`Resuming an interrupted import, which has loaded ${counted(rows, 'row')}`);
     await createAssumedSchemas(plan, session);
-    const resumed = await loadPieces(plan, context, new Resumption(pieces));
+    const resumed = await loadAndVerify(plan, context, new Resumption(pieces));
     if (resumed !== null) return resumed;
     terminal.line('The source has changed since then, so the import starts over');
     await startOver(plan, context, true);
   } else await startOver(plan, context, false);
   await record.allowResuming();
-  const loaded = await loadPieces(plan, context, new Resumption([]));
+  const loaded = await loadAndVerify(plan, context, new Resumption([]));
   assert(loaded !== null, 'a load from the start has no record to differ from');
   return loaded;
 }
@@ -107,12 +113,46 @@ async function createAssumedSchemas(plan: ImportPlan, session: ClusterSession): 
 }
 
 /** Null: the source is not the dump whose pieces `resumption` has. */
-async function loadPieces(
+async function loadAndVerify(
   plan: ImportPlan,
   context: ImportContext,
   resumption: Resumption,
 ): Promise<LoadedDump | null> {
-  const { source, record, target, clock, choices } = context;
+  const { source, choices, clock } = context;
+  const load = (batches: AsyncIterable<PartBatch>): ReturnType<typeof loadPieces> =>
+    loadPieces(plan, context, resumption, batches);
+  if (source.live === null) {
+    const loaded = await load(source.read());
+    if (loaded === null) return null;
+    checkUnchanged(plan, loaded.planner);
+    return { ...loaded, from: null, evidence: await compareWithDump(loaded, plan, context) };
+  }
+  const { server } = source.live;
+  const schemas = plan.schemas.map(({ name }) => name);
+  if (choices.isFollowing) {
+    using snapshot = await openSourceSnapshot(server, { schemas: choices.schemas, clock });
+    checkPlanned(snapshot.schemas, schemas);
+    const loaded = await load(dumpSnapshot(snapshot, 'everything'));
+    return loaded && { ...loaded, from: snapshot.place, evidence: [] };
+  }
+  const began = await server.now();
+  using snapshot = await openPlainSnapshot(server, schemas);
+  const loaded = await load(dumpSnapshot(snapshot, 'everything'));
+  if (loaded === null) return null;
+  const { findings } = loaded.planner;
+  const evidence = await compareWithServer({ source: snapshot, findings }, plan, context);
+  for (const what of await server.writtenTables(schemas, began))
+    findings.note(what, 'changed at the source during the import; --follow brings such changes');
+  return { ...loaded, from: null, evidence };
+}
+
+async function loadPieces(
+  plan: ImportPlan,
+  context: ImportContext,
+  resumption: Resumption,
+  batches: AsyncIterable<PartBatch>,
+): Promise<{ readonly planner: ImportPlanner; readonly rows: ReadonlyMap<string, number> } | null> {
+  const { source, record, target, clock } = context;
   const sizes = [...source.tables, ...plan.survey.rowBytes];
   const large = new Set(sizes.flatMap(([what, bytes]) => (bytes > largeTableBytes ? what : [])));
   const planner = new ImportPlanner({ ...plan.plannerOptions, large });
@@ -122,21 +162,31 @@ async function loadPieces(
   );
   try {
     await Promise.all(sessions.map((session) => session.setUp(loadSetup)));
-    let from: OldPlace | null = null;
-    const onPlace = (place: OldPlace): void => {
-      from = place;
-    };
-    const batches = source.read('everything', choices.isFollowing ? onPlace : undefined);
     const onProgress = progressOf(context);
-    const load = new ParallelLoad({ batches, planner, sessions, record, resumption, onProgress });
+    const load = new ParallelLoad({
+      batches,
+      planner,
+      sessions,
+      record,
+      resumption,
+      onProgress,
+      isCompared: source.live !== null,
+    });
     const rows = await load.run();
     if (rows === null) return null;
-    if (source.live === null) checkUnchanged(plan, planner);
     await createAccounts(plan, context.session, planner.findings);
-    return { planner, rows, from };
+    return { planner, rows };
   } finally {
     for (const session of sessions) session.close();
   }
+}
+
+/** Following would not bring a schema that was created between the check and the snapshot. */
+function checkPlanned(schemas: readonly string[], planned: readonly string[]): void {
+  const added = schemas.find((name) => !planned.includes(name));
+  if (added === undefined) return;
+  const message = `the schema ${added} was created at the source during the check; run the same command again`;
+  throw new ImportError('IMPORT_SOURCE_FAILED', message);
 }
 
 /** A file that is still being written or downloaded has other statements in the second pass. */

@@ -7,13 +7,9 @@ import {
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
-import {
-  compareVersions,
-  parseVersion,
-} from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { OldPlace } from './core/change-reader.ts';
-import type { InputTable } from './core/input-survey.ts';
 import { ImportError } from './errors.ts';
 
 /** The address of the source server, and the account that reads it. */
@@ -30,10 +26,6 @@ export interface OldServerSizes {
   readonly rows: number;
   /** The bytes of each table without its indexes, by labels such as `table shop.orders`. */
   readonly tables: ReadonlyMap<string, number>;
-}
-
-export interface SourceTable extends InputTable {
-  readonly isWritten: boolean;
 }
 
 const connectTimeoutMs = scaledDeadline(20_000);
@@ -63,18 +55,12 @@ export class OldServer implements Disposable {
 
   /** Rejects with IMPORT_SOURCE_FAILED. */
   static async open(address: OldServerAddress): Promise<OldServer> {
-    const { user, password, host, port } = address;
-    const place = host.startsWith('/') ? { socketPath: host } : { host, port };
-    const account = { user, password, connectTimeout: connectTimeoutMs, dateStrings: true };
-    try {
-      const connection = await connect({ ...account, ...place });
-      connection.on('error', () => undefined);
-      const [[row]] = (await connection.query('SELECT VERSION() AS version')) as [Row[], unknown];
-      return new OldServer(address, String(row?.['version']), connection);
-    } catch (cause) {
-      const message = `cannot connect to ${nameOf(address)}: ${messageOf(cause)}`;
-      throw new ImportError('IMPORT_SOURCE_FAILED', message, cause);
-    }
+    const connection = await connectToSource(address);
+    const [row] = await new OldServer(address, '', connection).query('SELECT VERSION() AS version');
+    const server = new OldServer(address, String(row?.['version']), connection);
+    // The connection is idle during a copy.
+    await server.query('SET wait_timeout = 31536000');
+    return server;
   }
 
   get name(): string {
@@ -126,28 +112,22 @@ export class OldServer implements Disposable {
     };
   }
 
-  /** The server's clock, for `tables`. */
+  /** The server's clock, for `writtenTables`. */
   async now(): Promise<string> {
-    const [row] = await this.query('SELECT NOW() - INTERVAL 1 SECOND AS moment');
+    const [row] = await this.query('SELECT NOW() AS moment');
     return String(row?.['moment']);
   }
 
-  /** The tables of these schemas, and whether each was created or written to since this time. */
-  async tables(schemas: readonly string[], since: string): Promise<readonly SourceTable[]> {
+  /** The labels of the tables that were created or written to since this time. */
+  async writtenTables(schemas: readonly string[], since: string): Promise<readonly string[]> {
     // MySQL 8 would otherwise report cached times.
     await this.query('SET information_schema_stats_expiry = 0').catch(() => undefined);
-    const list = schemas.map((name) => quote(name)).join(', ') || "''";
     const rows = await this.query(
-      `SELECT table_schema AS owner, table_name AS name,
-         update_time >= ${quote(since)} OR create_time >= ${quote(since)} AS is_written
-       FROM information_schema.tables
-       WHERE table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') AND table_schema IN (${list})`,
+      `SELECT CONCAT('table ', table_schema, '.', table_name) AS name FROM information_schema.tables
+       WHERE table_type <> 'VIEW' AND table_schema IN (${quote(['', ...schemas])})
+         AND (update_time >= ${quote(since)} OR create_time >= ${quote(since)})`,
     );
-    return rows.map((row) => ({
-      schema: String(row['owner']),
-      name: String(row['name']),
-      isWritten: Number(row['is_written']) === 1,
-    }));
+    return rows.map(({ name }) => String(name));
   }
 
   /** Refuses a server whose binlog does not hold rows, or is not that of MySQL. */
@@ -163,8 +143,7 @@ export class OldServer implements Disposable {
 
   /** The current end of the binlog. */
   async binlogPlace(): Promise<OldPlace> {
-    const sql = this.#isBefore82 ? 'SHOW MASTER STATUS' : 'SHOW BINARY LOG STATUS';
-    const [row] = await this.query(sql);
+    const [row] = await this.query(this.binlogStatusSql);
     if (row === undefined) {
       throw new ImportError('IMPORT_SOURCE_FAILED', `${this.name} writes no binlog to follow`);
     }
@@ -196,9 +175,8 @@ export class OldServer implements Disposable {
     return Number(row?.['is_read_only']) === 1;
   }
 
-  get #isBefore82(): boolean {
-    const version = parseVersion(this.version);
-    return version !== null && compareVersions(version, { major: 8, minor: 2, patch: 0 }) < 0;
+  get binlogStatusSql(): string {
+    return versionNumber(this.version) < 80_200 ? 'SHOW MASTER STATUS' : 'SHOW BINARY LOG STATUS';
   }
 
   /** All accounts and roles, with passwords as the server keeps them. */
@@ -229,6 +207,21 @@ export class OldServer implements Disposable {
 }
 
 type Row = Readonly<Record<string, unknown>>;
+
+/** Opens a plain connection. Rejects with IMPORT_SOURCE_FAILED. */
+export async function connectToSource(address: OldServerAddress): Promise<Connection> {
+  const { user, password, host, port } = address;
+  const endpoint = host.startsWith('/') ? { socketPath: host } : { host, port };
+  const account = { user, password, connectTimeout: connectTimeoutMs, dateStrings: true };
+  try {
+    const connection = await connect({ ...account, ...endpoint });
+    connection.on('error', () => undefined);
+    return connection;
+  } catch (cause) {
+    const message = `cannot connect to ${nameOf(address)}: ${messageOf(cause)}`;
+    throw new ImportError('IMPORT_SOURCE_FAILED', message, cause);
+  }
+}
 
 /** Uses TLS if the server offers it, without verifying the certificate. */
 async function connect(options: ConnectionOptions): Promise<Connection> {

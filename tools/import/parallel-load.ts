@@ -28,6 +28,8 @@ export interface ParallelLoadOptions {
   readonly record: ImportRecord;
   readonly resumption: Resumption;
   readonly onProgress: ProgressListener;
+  /** True if all values are compared later. A warning does not prove that a value has changed. */
+  readonly isCompared: boolean;
 }
 
 /**
@@ -167,9 +169,9 @@ export class ParallelLoad {
 
   /** Reports the first warning of each kind for each table. */
   async #warned(what: string, code: number, message: string): Promise<void> {
-    const { planner, record } = this.#options;
+    const { planner, record, isCompared } = this.#options;
     const key = `${code} ${what}`;
-    if (this.#warnings.has(key)) return;
+    if (isCompared || this.#warnings.has(key)) return;
     this.#warnings.add(key);
     const isLoss = lossWarnings.has(code) && !(code === truncated && this.#enumTables.has(what));
     if (!isLoss) planner.findings.note(what, `warning ${code}: ${message}`);

@@ -38,7 +38,7 @@ export function progressDetail({ rows, bytes }: Counts, ms: number, share: numbe
   return `${count}  ${(bytes / 1e6).toFixed(0)} MB  ${rate}${left}`;
 }
 
-function spanText(seconds: number): string {
+export function spanText(seconds: number): string {
   if (seconds < 90) return `${Math.ceil(seconds)} s`;
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;
 }

@@ -19,10 +19,11 @@ import {
 import { type FinishedCopy, ImportRecord } from './import-record.ts';
 import { openInputs } from './input/open-inputs.ts';
 import { loadDump, loadScript } from './load.ts';
-import { OldServer, type OldServerAddress, type SourceTable } from './old-server.ts';
+import { OldServer, type OldServerAddress } from './old-server.ts';
 import { counted, ImportReport } from './report.ts';
+import { openPlainSnapshot } from './snapshot/open-snapshot.ts';
 import { fileSource, type ImportSource, serverSource } from './source.ts';
-import { compareWithDump, compareWithServer } from './verify.ts';
+import { compareWithServer } from './verify.ts';
 
 export interface ImportOptions extends ImportChoices {
   readonly from: OldServerAddress | { readonly paths: readonly string[] };
@@ -89,21 +90,9 @@ async function importScript(plan: ImportPlan, context: ImportContext): Promise<I
 }
 
 async function importDump(plan: ImportPlan, context: ImportContext): Promise<ImportResult> {
-  const { session, source } = context;
-  const server = source.live?.server;
-  const began = await server?.now();
-  const { planner, rows } = await loadDump(plan, context);
-  const { findings, survey } = planner;
-  const found = await new ClusterSchemas(session).countRows(namesOf(plan));
-  compareWithDump({ objects: survey.objects, rows }, found, findings);
-  const evidence = [
-    `the cluster has the dump's ${counted(survey.objects.size, 'object')}, and each table has the dump's number of rows`,
-  ];
-  if (server !== undefined && began !== undefined) {
-    const tables = await server.tables(namesOf(plan), began);
-    evidence.push(await compareChecksums(tables, { server, session }, findings));
-  }
-  return { findings, found, evidence };
+  const { planner, evidence } = await loadDump(plan, context);
+  const found = await new ClusterSchemas(context.session).countRows(namesOf(plan));
+  return { findings: planner.findings, found, evidence };
 }
 
 async function copyAndFollow(plan: ImportPlan, context: ImportContext): Promise<ImportResult> {
@@ -118,22 +107,13 @@ async function copyAndFollow(plan: ImportPlan, context: ImportContext): Promise<
   await record.beginFollowing(id, copy);
   await followServer({ ...source.live, planner, session, record, from, clock, terminal });
   await record.end(namesOf(plan), plan.accounts);
-  // What applications write from now on must not be part of the comparison.
-  const snapshot = new ClusterSession(target, clock);
-  try {
-    await snapshot.run('START TRANSACTION WITH CONSISTENT SNAPSHOT');
-    const address = addressText(target.host, target.port);
-    terminal.line(`The cluster has caught up: applications can connect to ${address} now`);
-    const { findings } = planner;
-    const listed = await server.tables(namesOf(plan), await server.now());
-    // The source is read-only, so no write explains a difference.
-    const tables = listed.map((table) => ({ ...table, isWritten: false }));
-    const evidence = [await compareChecksums(tables, { server, session: snapshot }, findings)];
-    const found = await new ClusterSchemas(snapshot).countRows(namesOf(plan));
-    return { findings, found, evidence };
-  } finally {
-    snapshot.close();
-  }
+  const { findings } = planner;
+  using snapshot = await openPlainSnapshot(server, namesOf(plan));
+  const evidence = await compareWithServer({ source: snapshot, findings }, plan, context);
+  const found = await new ClusterSchemas(session).countRows(namesOf(plan));
+  const address = addressText(target.host, target.port);
+  terminal.line(`The cluster has caught up: applications can connect to ${address} now`);
+  return { findings, found, evidence };
 }
 
 /**
@@ -158,16 +138,6 @@ async function copyToFollow(
   const { all, missingCount } = planner.findings;
   if (missingCount > 0) context.report.findings(all, 'Not imported');
   return { from, missing: all.filter(({ kind }) => kind === 'missing') };
-}
-
-async function compareChecksums(
-  tables: readonly SourceTable[],
-  { server, session }: { readonly server: OldServer; readonly session: ClusterSession },
-  findings: FindingList,
-): Promise<string> {
-  const sides = { source: server.query.bind(server), cluster: session.run.bind(session) };
-  const equal = await compareWithServer(tables, sides, findings);
-  return `the checksums of ${equal} of ${counted(tables.length, 'table')} equal those at the source`;
 }
 
 /** After errors, the fingerprints let the next import tell leftovers from data that is in use. */

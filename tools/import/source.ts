@@ -1,10 +1,11 @@
+import { quoteName } from '../../base/quote-name.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { OldAccount } from './core/accounts.ts';
-import type { OldPlace } from './core/change-reader.ts';
-import { dumpAtPlace, dumpServer } from './dump-source.ts';
 import type { OpenedInputs } from './input/open-inputs.ts';
-import { type PartBatch, readFiles, readOutput } from './input/read-statements.ts';
+import { type PartBatch, readFiles } from './input/read-statements.ts';
 import type { OldServer } from './old-server.ts';
+import { dumpSnapshot } from './snapshot/dump-snapshot.ts';
+import { openPlainSnapshot } from './snapshot/open-snapshot.ts';
 
 /** Where the data comes from: a server or files. */
 export interface ImportSource {
@@ -17,11 +18,8 @@ export interface ImportSource {
   readonly size: { readonly unit: 'bytes' | 'rows'; readonly total: number };
   /** The bytes of each table, if they are known before its rows are read. */
   readonly tables: ReadonlyMap<string, number>;
-  /** Files are always read whole. `onPlace` gets the binlog position of a server's snapshot. */
-  read(
-    part: 'definitions' | 'everything',
-    onPlace?: (place: OldPlace) => void,
-  ): AsyncIterable<PartBatch>;
+  /** Reads files whole. Of a server it reads only the definitions: its rows need a snapshot. */
+  read(): AsyncIterable<PartBatch>;
   /** Null for files. */
   readonly live: { readonly server: OldServer; readonly installation: MySqlInstallation } | null;
 }
@@ -60,16 +58,18 @@ export async function serverSource(
   installation: MySqlInstallation,
 ): Promise<ImportSource> {
   const schemas = named.length > 0 ? named : await server.schemas();
+  // This fails for a schema that does not exist.
+  for (const name of named) await server.query(`SHOW CREATE DATABASE ${quoteName(name)}`);
   const { rows, tables } = await server.sizes(schemas);
   return {
     describe: () => [`${server.name}, version ${server.version}`],
-    tool: 'mysqldump',
+    tool: null,
     accounts: named.length > 0 ? [] : await server.accounts(),
     tables,
     size: { unit: 'rows', total: rows },
-    read: (part, onPlace) => {
-      const dump = { server, installation, schemas, hasRows: part === 'everything' };
-      return readOutput('dump', onPlace ? dumpAtPlace(dump, onPlace) : dumpServer(dump));
+    async *read() {
+      using snapshot = await openPlainSnapshot(server, named);
+      yield* dumpSnapshot(snapshot, 'definitions');
     },
     live: { server, installation },
   };

@@ -1,90 +1,103 @@
-import { messageOf } from '../../base/errors.ts';
-import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
-import { readColumns, type SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
-import type { Column } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { ClusterSchemas } from './cluster-schemas.ts';
+import { compareSnapshots, definitionFinder } from './compare/compare-snapshots.ts';
+import { declaredDifference } from './core/declared-facts.ts';
 import type { FindingList } from './core/findings.ts';
+import type { ImportPlanner } from './core/planner.ts';
 import { objectLabel } from './core/statement-target.ts';
-import type { SourceTable } from './old-server.ts';
+import { ImportError } from './errors.ts';
+import type { ImportContext, ImportPlan } from './import-plan.ts';
+import { counted } from './report.ts';
+import { openClusterSnapshot, type Snapshot } from './snapshot/open-snapshot.ts';
 
-// After loading, the cluster is compared with the source. Differences become findings.
+// After loading, the cluster is compared with the source. Differences become findings, and the
+// functions return lines that say what was verified.
 
-/**
- * Checks that every object of a dump exists, and that each table has as many rows as the dump's
- * INSERT statements had. `found` has the cluster's objects with their numbers of rows.
- */
-export function compareWithDump(
-  dump: { readonly objects: ReadonlySet<string>; readonly rows: ReadonlyMap<string, number> },
-  found: ReadonlyMap<string, number>,
+const attemptsMax = 5;
+
+/** The objects that could not be imported, and those that the cluster had before the import. */
+export function uncomparedObjects(
+  { schemas }: ImportPlan,
   findings: FindingList,
-): void {
-  const reported = new Set(
-    findings.all.flatMap(({ kind, what }) => (kind === 'missing' ? what : [])),
-  );
+): ReadonlySet<string> {
+  return new Set([
+    ...findings.all.flatMap(({ kind, what }) => (kind === 'missing' ? what : [])),
+    ...schemas.flatMap(({ name: schema, before }) =>
+      (before ?? []).map(({ kind, name }) => objectLabel(kind, schema, name)),
+    ),
+  ]);
+}
+
+/** `rows` has the number of rows in the INSERT statements of each table. */
+export async function compareWithDump(
+  {
+    planner,
+    rows,
+  }: { readonly planner: ImportPlanner; readonly rows: ReadonlyMap<string, number> },
+  plan: ImportPlan,
+  context: ImportContext,
+): Promise<readonly string[]> {
+  const { survey, findings } = planner;
+  const skipped = uncomparedObjects(plan, findings);
+  const found = await new ClusterSchemas(context.session).countRows(namesOf(plan));
   // A server with lower_case_table_names stores names in lower case.
-  const folded = new Map([...found].map(([what, rows]) => [what.toLowerCase(), rows]));
-  for (const what of dump.objects.difference(reported)) {
-    const rows = found.get(what) ?? folded.get(what.toLowerCase());
-    const expected = dump.rows.get(what) ?? 0;
-    if (rows === undefined) findings.refuse(what, 'is in the dump, but not in the cluster');
-    else if (rows !== expected)
-      findings.refuse(what, `has ${rows} rows in the cluster, and ${expected} in the dump`);
+  const folded = new Map([...found].map(([what, count]) => [what.toLowerCase(), count]));
+  for (const what of survey.objects.difference(skipped)) {
+    const count = found.get(what) ?? folded.get(what.toLowerCase());
+    const expected = rows.get(what) ?? 0;
+    if (count === undefined) findings.refuse(what, 'is in the dump, but not in the cluster');
+    else if (count !== expected)
+      findings.refuse(what, `has ${count} rows in the cluster, and ${expected} in the dump`);
   }
+  const findCopy = await withClusterSnapshot(plan, context, definitionFinder);
+  for (const [what, declared] of survey.declared) {
+    const copy = findCopy(what);
+    const why = copy && declaredDifference(declared, copy);
+    // CREATE DATABASE IF NOT EXISTS leaves a schema as the user has prepared it.
+    if (why) findings.add({ kind: copy.kind === 'schema' ? 'note' : 'missing', what, why });
+  }
+  return [
+    `the cluster has the dump's ${counted(survey.objects.size, 'object')}, and each table has the dump's number of rows`,
+    "tables and columns have the dump's character sets and collations",
+  ];
 }
 
-/**
- * Compares tables with those of the source server by checksum, and returns how many are equal. A
- * table that the source has written to since the dump began cannot be expected to be equal.
- */
+/** Compares the cluster with the snapshot that was copied. */
 export async function compareWithServer(
-  tables: readonly SourceTable[],
-  sides: { readonly source: SqlAsk; readonly cluster: SqlAsk },
-  findings: FindingList,
-): Promise<number> {
-  const reported = new Set(
-    findings.all.flatMap(({ kind, what }) => (kind === 'missing' ? what : [])),
+  { source, findings }: { readonly source: Snapshot; readonly findings: FindingList },
+  plan: ImportPlan,
+  context: ImportContext,
+): Promise<readonly string[]> {
+  const skipped = uncomparedObjects(plan, findings);
+  const onProgress = (share: number, rows: number): void =>
+    context.terminal.progress('comparing', share, `  ${counted(rows, 'row')}`);
+  const { differences, undecided, evidence } = await withClusterSnapshot(plan, context, (cluster) =>
+    compareSnapshots({ source, cluster, skipped, onProgress }),
   );
-  let equal = 0;
-  for (const table of tables) {
-    const what = objectLabel('table', table.schema, table.name);
-    if (reported.has(what)) continue;
-    const difference = await differenceOf(table, sides).catch(
-      (thrown: unknown) => `could not be compared: ${messageOf(thrown)}`,
-    );
-    if (difference === null) equal += 1;
-    else if (!table.isWritten) findings.refuse(what, difference);
-    else
-      findings.note(what, 'changed at the source during the import; --follow brings such changes');
+  for (const difference of differences) findings.add(difference);
+  for (const what of undecided)
+    findings.refuse(what, 'was altered, truncated or dropped before it could be compared');
+  return evidence;
+}
+
+/** A failover ends a snapshot. The import has stopped writing, so a new one has the same rows. */
+async function withClusterSnapshot<Result>(
+  plan: ImportPlan,
+  { target, session }: ImportContext,
+  act: (cluster: Snapshot) => Result | Promise<Result>,
+): Promise<Result> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      using cluster = await openClusterSnapshot(target, namesOf(plan));
+      return await act(cluster);
+    } catch (thrown) {
+      const isInterrupted = thrown instanceof ImportError && thrown.code === 'IMPORT_INTERRUPTED';
+      if (!isInterrupted || attempt === attemptsMax) throw thrown;
+      // This session waits until the cluster has a primary again.
+      await session.run('DO 0');
+    }
   }
-  return equal;
 }
 
-async function differenceOf(
-  table: SourceTable,
-  { source, cluster }: { readonly source: SqlAsk; readonly cluster: SqlAsk },
-): Promise<string | null> {
-  const [theirs, ours] = await Promise.all([
-    readColumns(source, table),
-    readColumns(cluster, table),
-  ]);
-  if (ours.length === 0) return 'exists at the source, but not in the cluster';
-  // A column of a type that MySQL lacks was converted, and the findings say so.
-  const columns = ours
-    .filter(({ name, type }) => !theirs.some((one) => one.name === name && isConverted(one, type)))
-    .map(withDumpPrecision);
-  const [old, copy] = await Promise.all([
-    checksumTable(source, table, columns),
-    checksumTable(cluster, table, columns),
-  ]);
-  if (old.text === copy.text) return null;
-  if (old.rows === copy.rows) return 'has other values in the cluster than at the source';
-  return `has ${copy.rows} rows in the cluster, and ${old.rows} at the source`;
-}
-
-function isConverted(column: Column, type: string): boolean {
-  return column.type !== type && /^(?:uuid|inet[46])$/.test(column.type);
-}
-
-/** A dump has the text of a FLOAT, with six digits. A DECIMAL is compared by its text. */
-function withDumpPrecision(column: Column): Column {
-  return column.type === 'float' ? { ...column, type: 'decimal' } : column;
+function namesOf({ schemas }: ImportPlan): readonly string[] {
+  return schemas.map(({ name }) => name);
 }

@@ -12,6 +12,15 @@ type JsonNode =
       readonly children: readonly JsonNode[];
     };
 
+/** A number, or a string that looks like a date, a time or a binary value. */
+const ambiguousText = /^[-\d]|^"(?:\d{4}-\d\d-\d\d"|[-\d :]+\.\d{6}"|base64:type)/;
+const blobTypes: Readonly<Record<string, string>> = {
+  type249: 'TINYBLOB',
+  type250: 'MEDIUMBLOB',
+  type251: 'LONGBLOB',
+  type252: 'BLOB',
+};
+
 /**
  * An expression for the JSON_TYPE of every value in a document, separated by commas: first those of
  * the document and all array elements, then those of all object members. It needs a large
@@ -32,6 +41,40 @@ export function jsonSql(text: string, typeList: string): string {
     throw new Error('the server did not name the type of each value in a JSON document');
   const types = new Map(nodes.map((node, at) => [node, names[at] ?? '']));
   return `CAST(${typedSql(root, types) ?? stringSql(text)} AS JSON)`;
+}
+
+/** The paths of the values whose text does not tell their type. */
+export function ambiguousPaths(
+  text: string,
+): readonly { readonly path: string; readonly isNumber: boolean }[] {
+  return [...scalarsOf(parse(text), '$')]
+    .filter(([node]) => ambiguousText.test(node.text))
+    .map(([node, path]) => ({ path, isNumber: !node.text.startsWith('"') }));
+}
+
+/** Like `jsonSql`, with the JSON_TYPE at each of the document's `ambiguousPaths` that is known. */
+export function jsonSqlByPath(text: string, typeAt: (path: string) => string | undefined): string {
+  const root = parse(text);
+  const types = new Map<JsonNode, string>();
+  for (const [node, path] of scalarsOf(root, '$'))
+    types.set(node, typeAt(path) ?? impliedType(node.text));
+  return `CAST(${typedSql(root, types) ?? stringSql(text)} AS JSON)`;
+}
+
+/** A type that prints a number with a fraction or an exponent as this text; otherwise empty. */
+function impliedType(text: string): string {
+  if (!/^-?\d+[.e]/.test(text)) return '';
+  const isDouble = /e|\.0$/.test(text) || String(Number(text)) === text;
+  return isDouble ? 'DOUBLE' : 'DECIMAL';
+}
+
+function* scalarsOf(node: JsonNode, path: string): Generator<readonly [JsonNode, string]> {
+  if (node.kind === 'scalar') yield [node, path];
+  else
+    for (const [at, child] of node.children.entries()) {
+      const step = node.kind === 'array' ? `[${at}]` : `.${JSON.stringify(node.keys[at])}`;
+      yield* scalarsOf(child, path + step);
+    }
 }
 
 /** The children of all containers of one kind, in the order in which `**` finds them. */
@@ -84,9 +127,15 @@ function scalarSql(text: string, type: string): string | null {
 
 /** A binary value, from its text `base64:type15:…`; null for types that no expression gives. */
 function binarySql(text: string): string | null {
-  const [, type, digits = ''] = text.split(':');
-  const bytes = `X'${Buffer.from(digits, 'base64').toString('hex')}'`;
-  return type === 'type15' ? `CAST(${bytes} AS BINARY)` : null;
+  const [, type = '', digits = ''] = text.split(':');
+  const value = Buffer.from(digits, 'base64');
+  const bytes = `X'${value.toString('hex')}'`;
+  if (type === 'type15') return `CAST(${bytes} AS BINARY)`;
+  if (type === 'type16')
+    return columnValueSql(`BIT(${value.length * 8})`, `CAST(CAST(${bytes} AS UNSIGNED) AS JSON)`);
+  const column = type === 'type254' ? `BINARY(${value.length})` : blobTypes[type];
+  if (column === undefined) return null;
+  return columnValueSql(column, `JSON_EXTRACT(JSON_ARRAY(${bytes}), '$[0]')`);
 }
 
 /** A value of a column type that CAST does not offer. */

@@ -1,5 +1,6 @@
 import { missingFunctionsIn, replaceCollations } from './other-dialects.ts';
 import type { ParsedSql } from './parsed-sql.ts';
+import { keepCollations, removeIgnoredClauses, utf8mb4CollationOf } from './source-defaults.ts';
 import { accountAt, type StatementTarget } from './statement-target.ts';
 import { type AdaptedDefinition, TableDefinition } from './table-definition.ts';
 
@@ -10,6 +11,10 @@ export interface DefinitionContext {
   readonly functions: ReadonlySet<string>;
   /** True if the statement was copied from another server, where its events may still run. */
   readonly isCopy: boolean;
+  /** The `VERSION()` of the server that the statement was written for, if that is known. */
+  readonly sourceVersion?: string | undefined;
+  /** The source's default collation for utf8mb4, if its version does not tell it. */
+  readonly utf8mb4Collation?: string | undefined;
 }
 
 /** Edits a CREATE or ALTER statement where the cluster would refuse it as it is written. */
@@ -19,8 +24,11 @@ export function adaptDefinition(
   context: DefinitionContext,
 ): AdaptedDefinition {
   const collation = replaceCollations(sql) ? ["uses MySQL's nearest collation"] : [];
+  const { sourceVersion = '', utf8mb4Collation = utf8mb4CollationOf(sourceVersion) } = context;
+  const kept = keepCollations(sql, utf8mb4Collation);
+  if (target.kind === 'table') removeIgnoredClauses(sql, target, sourceVersion);
   const { refusal, notes } = adaptByKind(sql, target, context);
-  return { refusal, notes: [...notes, ...collation] };
+  return { refusal, notes: [...notes, ...collation, ...kept] };
 }
 
 function adaptByKind(

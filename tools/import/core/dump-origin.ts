@@ -2,6 +2,10 @@ import type { DumpPart } from './dump-reader.ts';
 import type { FindingList } from './findings.ts';
 import type { ParsedSql } from './parsed-sql.ts';
 
+/** The header lines of mysqldump, phpMyAdmin and HeidiSQL; of Adminer; of Sequel Ace. */
+const versionLine =
+  /^(?:-- Server[ -]version:?\s+|-- Adminer \S+ (?:MySQL|MariaDB) |# Host: .*\(MySQL )(\d+\.\d+\.[\w.-]+)/i;
+
 /**
  * Recognises the tool that wrote a file, and notices when the lines are missing that this tool
  * always writes last.
@@ -9,6 +13,8 @@ import type { ParsedSql } from './parsed-sql.ts';
 export class DumpOrigin {
   /** The tools that were recognised so far. */
   readonly tools = new Set<string>();
+  /** The version of the server that the current file was dumped from, if the file says it. */
+  serverVersion: string | undefined;
   readonly #findings: FindingList;
   /** The current file has a header of mysqldump or mariadb-dump, and not yet the last line. */
   #isInDump = false;
@@ -34,6 +40,7 @@ export class DumpOrigin {
   }
 
   #readComment(text: string, location: string): void {
+    this.serverVersion = versionLine.exec(text)?.[1] ?? this.serverVersion;
     const [, product] = /^-- (MySQL|MariaDB) dump \d/.exec(text) ?? [];
     if (product !== undefined) {
       if (this.#isInDump) this.#cutOff(location, 'the next dump begins before "Dump completed"');
@@ -71,6 +78,7 @@ export class DumpOrigin {
     this.#savesSqlNotes = false;
     this.#savesCharacterSet = false;
     this.#isPhpMyAdmin = false;
+    this.serverVersion = undefined;
   }
 
   #cutOff(location: string, evidence: string): void {

@@ -27,6 +27,8 @@ export class InputSurvey {
   readonly schemas = new Map<string, SchemaUse>();
   /** The objects that exist when the input has run, as in `view shop.totals`. */
   readonly objects = new Set<string>();
+  /** The character sets and collations that it gives to schemas and tables, by their labels. */
+  readonly declared = new Map<string, ReadonlyMap<string, string>>();
   /** The accounts that the input creates, as `user@host`. */
   readonly accounts = new Set<string>();
   /** The size of each table's INSERT statements. */

@@ -50,16 +50,20 @@ export function replaceCollationAt(sql: ParsedSql, at: number): boolean {
   return nearest !== written;
 }
 
-function nearestCollation(name: string): string {
+export function nearestCollation(name: string): string {
   const match = /^(?:([a-z\d]+)_)?(?:uca|general)1400\w*?(_as_c[is])?$/.exec(name);
   if (match === null) return name.replace('_nopad_', '_');
   const [, characterSet = 'utf8mb4', sensitivity = '_ai_ci'] = match;
   return characterSet === 'utf8mb4' ? `utf8mb4_0900${sensitivity}` : `${characterSet}_unicode_ci`;
 }
 
+export function isMissingMode(mode: string): boolean {
+  return missingModes.test(mode.trim());
+}
+
 /** Removes the modes that MySQL does not have from the value of `sql_mode` at this index. */
 export function removeMissingModes(sql: ParsedSql, at: number): void {
   const modes = sql.name(at).split(',');
-  const kept = modes.filter((mode) => !missingModes.test(mode.trim()));
+  const kept = modes.filter((mode) => !isMissingMode(mode));
   if (kept.length < modes.length) sql.replace(at, `'${kept.join(',')}'`);
 }

@@ -65,11 +65,14 @@ export function textOfBytes(bytes: Uint8Array): string {
   return text;
 }
 
+export function bytesOfText(text: string): Uint8Array {
+  return Uint8Array.from(text, (character) => character.charCodeAt(0));
+}
+
 /** Reads text that has one character for each byte in a character set of MySQL. */
 export function decodeText(text: string, characterSet: string): string {
   if (!/[\x80-\xff]/.test(text)) return text;
-  const bytes = Uint8Array.from(text, (character) => character.charCodeAt(0));
-  return new TextDecoder(encodingLabels.get(characterSet) ?? 'utf-8').decode(bytes);
+  return new TextDecoder(encodingLabels.get(characterSet) ?? 'utf-8').decode(bytesOfText(text));
 }
 
 /**
@@ -163,6 +166,17 @@ export class ParsedSql {
       if (depth === 0) return at;
     }
     return this.length;
+  }
+
+  /** The index of the parenthesis that the one at `close` closes; 0 if there is none. */
+  opening(close: number): number {
+    let depth = 0;
+    for (let at = close; at > 0; at -= 1) {
+      if (this.mark(at) === ')') depth += 1;
+      else if (this.mark(at) === '(') depth -= 1;
+      if (depth === 0) return at;
+    }
+    return 0;
   }
 
   /** The items of a comma-separated list. */

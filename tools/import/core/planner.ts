@@ -1,4 +1,5 @@
 import { adaptDefinition } from './adapt-definition.ts';
+import { declaredFacts } from './declared-facts.ts';
 import { DumpOrigin } from './dump-origin.ts';
 import type { DumpPart, InputStatement } from './dump-reader.ts';
 import type { DumpSettings } from './dump-settings.ts';
@@ -6,6 +7,7 @@ import { FindingList } from './findings.ts';
 import { InputSurvey, type InputTable } from './input-survey.ts';
 import type { ParsedSql } from './parsed-sql.ts';
 import { adaptSet, isDumpFraming, isForOldServer, knownRefusal } from './session-statements.ts';
+import { impliedCollations, oldUtf8mb4Collation } from './source-defaults.ts';
 import {
   accountAt,
   isSystemSchema,
@@ -44,6 +46,8 @@ export interface PlannerOptions {
   readonly definers: ReadonlySet<string>;
   /** True if the input is known to be a dump, although it may have no header. */
   readonly isDump?: boolean;
+  /** The `VERSION()` of the source server; absent for files. */
+  readonly sourceVersion?: string | undefined;
   /** The tables, as in `table shop.orders`, that get their secondary keys after their rows. */
   readonly large?: ReadonlySet<string>;
 }
@@ -74,6 +78,8 @@ export class ImportPlanner {
   #newTable = '';
   /** The statement that adds the secondary keys of that table. */
   #deferredKeys: ImportStep | null = null;
+  /** The source's default for utf8mb4, once a dump without a version has revealed it. */
+  #utf8mb4Collation: string | undefined;
 
   constructor(options: PlannerOptions) {
     this.#options = options;
@@ -264,12 +270,28 @@ export class ImportPlanner {
     const definition = new TableDefinition(sql, target);
     if (!definition.isSelfContained || sql.word(1) === 'temporary') this.#ruleOutParallel(location);
     this.#surveyTable(statement, table, definition);
-    if (this.#isCopy(sql) && definition.hasRoundedFloats)
-      this.findings.note(what, 'a dump has only six digits of each FLOAT value');
+    if (this.#isCopy(sql) && this.#options.sourceVersion === undefined)
+      this.#noteLimitsOfFile(table, definition);
     const keys = this.#options.large?.has(what) ? definition.deferKeys() : null;
     const step = this.#step('definition', statement, what);
     if (keys !== null) this.#deferredKeys = { ...step, sql: keys };
     return definition.isSelfContained ? { ...step, table: definition } : step;
+  }
+
+  #noteLimitsOfFile({ schema, name }: InputTable, definition: TableDefinition): void {
+    const what = objectLabel('table', schema, name);
+    if (definition.hasRoundedFloats)
+      this.findings.note(what, 'a dump has only six digits of each FLOAT value');
+    if (definition.hasJson)
+      this.findings.note(
+        what,
+        'a dump has JSON as text, so decimals, dates and binary values in it lose their types',
+      );
+    if (this.origin.serverVersion !== undefined && this.survey.use(schema).isAssumed)
+      this.findings.note(
+        objectLabel('schema', schema, ''),
+        'the dump lacks its default collation, which new tables and routines get',
+      );
   }
 
   /** Finds a table that is created twice, and foreign keys whose parent does not exist yet. */
@@ -310,11 +332,20 @@ export class ImportPlanner {
 
   /** Returns false if the object cannot be imported. */
   #adapt(sql: ParsedSql, target: StatementTarget, what: string): boolean {
+    const sourceVersion = this.#options.sourceVersion ?? this.origin.serverVersion;
+    const isDeclaration = sql.word(0) === 'create' && /^(?:schema|table)$/.test(target.kind);
+    // mydumper writes no version, but only older servers print utf8mb4 without its collation.
+    const isUnversioned = this.#options.isDump === true && sourceVersion === undefined;
+    if (isUnversioned && isDeclaration && impliedCollations(sql).some((one) => !one.isExpression))
+      this.#utf8mb4Collation = oldUtf8mb4Collation;
     const { refusal, notes } = adaptDefinition(sql, target, {
       definers: this.#definers,
       functions: this.#functions,
       isCopy: this.#isCopy(sql),
+      sourceVersion,
+      utf8mb4Collation: this.#utf8mb4Collation,
     });
+    if (isDeclaration) this.survey.declared.set(what, declaredFacts(sql));
     if (refusal !== null) this.refuse(what, refusal);
     // An older dump has a table as the placeholder of each view.
     else if (!(target.kind === 'table' && isVersioned(sql)))

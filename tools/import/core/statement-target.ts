@@ -114,7 +114,7 @@ export function objectLabel(kind: string, schema: string, name: string): string 
 
 /** Every server has its own copy of these schemas. */
 export function isSystemSchema(schema: string): boolean {
-  return /^(?:mysql|sys|information_schema|performance_schema|ndbinfo|binraft_import)$/i.test(
+  return /^(?:mysql|sys|information_schema|performance_schema|ndbinfo|binraft_(?:import|move))$/i.test(
     schema,
   );
 }

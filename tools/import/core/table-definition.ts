@@ -28,14 +28,22 @@ const keyWords = /^(?:primary|unique|key|index|fulltext|spatial|foreign|check|co
 const ariaOption = /^(?:page_checksum|transactional|insert_method)$/;
 const myisamOption = /^(?:row_format|key_block_size|pack_keys|delay_key_write)$/;
 
+export function storesRows(engine: string): boolean {
+  return !engineWithoutRows.test(engine);
+}
+
+export function isStoredAsText(type: string): boolean {
+  return textForTypes.has(type);
+}
+
 /** A CREATE TABLE or ALTER TABLE statement in any layout. */
 export class TableDefinition {
   readonly #sql: ParsedSql;
   readonly #target: StatementTarget;
   /** The columns, keys and constraints of a CREATE TABLE. */
-  readonly #elements: readonly TokenRange[];
+  readonly elements: readonly TokenRange[];
   /** Table options and partitions; in ALTER TABLE, everything after the name. */
-  readonly #options: TokenRange;
+  readonly options: TokenRange;
   readonly #notes = new Set<string>();
 
   constructor(sql: ParsedSql, target: StatementTarget) {
@@ -47,15 +55,15 @@ export class TableDefinition {
       sql.mark(open) === '(' &&
       !/^(?:like|select|with)$/.test(sql.word(open + 1));
     const close = hasElements ? sql.closing(open) : open - 1;
-    this.#elements = hasElements ? sql.items({ from: open + 1, to: close }) : [];
+    this.elements = hasElements ? sql.items({ from: open + 1, to: close }) : [];
     const select = sql.find(sql.rest(close + 1), 'select', 'as');
     const isQuery = sql.word(0) === 'create' && select !== -1;
-    this.#options = { from: close + 1, to: isQuery ? select : sql.length };
+    this.options = { from: close + 1, to: isQuery ? select : sql.length };
   }
 
   /** True if the statement itself lists all columns, and takes nothing from another table. */
   get isSelfContained(): boolean {
-    return this.#elements.length > 0 && this.#options.to === this.#sql.length;
+    return this.elements.length > 0 && this.options.to === this.#sql.length;
   }
 
   /** True with IF NOT EXISTS or TEMPORARY: another table of this name may exist. */
@@ -76,18 +84,32 @@ export class TableDefinition {
   /** Dump tools print only six digits of a FLOAT, unless the column says how many it has. */
   get hasRoundedFloats(): boolean {
     const sql = this.#sql;
-    return this.#columns.some(
+    return this.columns.some(
       ({ from }) => sql.word(from + 1) === 'float' && sql.mark(from + 2) !== '(',
     );
   }
 
+  get hasJson(): boolean {
+    return this.columns.some(({ from }) => this.#sql.word(from + 1) === 'json');
+  }
+
+  /** The leading columns of the primary key that are indexed whole and in ascending order. */
+  get primaryKey(): readonly string[] {
+    const sql = this.#sql;
+    const key = this.elements.find(({ from }) => sql.word(from) === 'primary');
+    if (key === undefined) return [];
+    const parts = sql.items({ from: key.from + 3, to: sql.closing(key.from + 2) });
+    const end = parts.findIndex(({ from, to }) => to > from + 1);
+    return parts.slice(0, end === -1 ? undefined : end).map(({ from }) => sql.name(from));
+  }
+
   get hasEnum(): boolean {
-    return this.#columns.some(({ from }) => this.#sql.word(from + 1) === 'enum');
+    return this.columns.some(({ from }) => this.#sql.word(from + 1) === 'enum');
   }
 
   /** True if the table's character set does not depend on the default of its schema. */
   get namesCharacterSet(): boolean {
-    return this.#sql.find(this.#options, 'charset', 'character', 'collate') !== -1;
+    return this.#sql.find(this.options, 'charset', 'character', 'collate') !== -1;
   }
 
   /** Changes what the cluster would refuse, and nothing else. */
@@ -96,7 +118,7 @@ export class TableDefinition {
     const engine = engines.length === 0 ? null : this.#sql.name(engines[0] ?? 0);
     const refusal = this.#refusal(engine);
     if (refusal !== null) return { refusal, notes: [] };
-    for (const column of this.#columns) this.#adaptColumn(column);
+    for (const column of this.columns) this.#adaptColumn(column);
     for (const at of engines) this.#sql.replace(at, 'InnoDB');
     if (engine !== null) {
       this.#notes.add(`converted from ${engine} to InnoDB`);
@@ -104,7 +126,7 @@ export class TableDefinition {
       for (const key of this.#foreignKeys) this.#keepOnlyIndex(key);
     }
     if (this.#sql.word(0) === 'create')
-      for (const at of this.#sql.topLevel(this.#options)) this.#adaptOption(at, engine !== null);
+      for (const at of this.#sql.topLevel(this.options)) this.#adaptOption(at, engine !== null);
     return { refusal: null, notes: [...this.#notes] };
   }
 
@@ -116,12 +138,12 @@ export class TableDefinition {
     const sql = this.#sql;
     if (this.#foreignKeys.length > 0) return null;
     const column = this.#autoIncrementColumn;
-    const keys = this.#elements.filter(
+    const keys = this.elements.filter(
       (key) => sql.word(key.from) === 'key' && !(column && this.#beginsWith(key, column)),
     );
     if (keys.length === 0) return null;
     const additions = keys.map((key) => `ADD ${sql.text(key)}`).join(', ');
-    sql.removeItems(this.#elements, keys);
+    sql.removeItems(this.elements, keys);
     const { nameAt, afterName } = this.#target;
     return `ALTER TABLE ${sql.text({ from: nameAt, to: afterName })} ${additions}`;
   }
@@ -129,25 +151,25 @@ export class TableDefinition {
   /** The same table as a temporary one, without the parts that a temporary table cannot have. */
   trial(name: string): string {
     const sql = this.#sql;
-    const elements = this.#elements.filter((one) => !this.#isKey(one, 'foreign', 'fulltext'));
-    const partition = sql.find(this.#options, 'partition');
-    const options = { ...this.#options, to: partition === -1 ? this.#options.to : partition };
+    const elements = this.elements.filter((one) => !this.#isKey(one, 'foreign', 'fulltext'));
+    const partition = sql.find(this.options, 'partition');
+    const options = { ...this.options, to: partition === -1 ? this.options.to : partition };
     const list = elements.map((element) => sql.text(element)).join(', ');
     // `adapt` may have put a key in front of the closing parenthesis.
-    const end = sql.written(this.#options.from - 1);
+    const end = sql.written(this.options.from - 1);
     return `CREATE TEMPORARY TABLE ${name} (${list}${end} ${sql.text(options)}`;
   }
 
-  get #columns(): readonly TokenRange[] {
-    return this.#elements.filter(({ from }) => !keyWords.test(this.#sql.word(from)));
+  get columns(): readonly TokenRange[] {
+    return this.elements.filter(({ from }) => !keyWords.test(this.#sql.word(from)));
   }
 
   get #foreignKeys(): readonly TokenRange[] {
-    return this.#elements.filter((element) => this.#isKey(element, 'foreign'));
+    return this.elements.filter((element) => this.#isKey(element, 'foreign'));
   }
 
   get #autoIncrementColumn(): TokenRange | undefined {
-    return this.#columns.find((column) => this.#sql.find(column, 'auto_increment') > column.from);
+    return this.columns.find((column) => this.#sql.find(column, 'auto_increment') > column.from);
   }
 
   #isKey(element: TokenRange, ...kinds: readonly string[]): boolean {
@@ -164,11 +186,11 @@ export class TableDefinition {
   /** The indexes of the engine names other than InnoDB. Each partition may have one. */
   #engineTokens(): readonly number[] {
     const sql = this.#sql;
-    const { from, to } = this.#options;
+    const { from, to } = this.options;
     const isCreate = sql.word(0) === 'create';
     const places = isCreate
       ? Array.from({ length: Math.max(0, to - from) }, (_, index) => from + index)
-      : sql.topLevel(this.#options);
+      : sql.topLevel(this.options);
     return places
       .filter((at) => sql.word(at) === 'engine' && !/^(?:drop|column|to)$/.test(sql.word(at - 1)))
       .map((at) => this.#valueAt(at))
@@ -184,14 +206,14 @@ export class TableDefinition {
 
   #refusal(engine: string | null): string | null {
     const sql = this.#sql;
-    const sequence = sql.find(this.#options, 'sequence');
-    if (this.#elements.length > 0 && sequence !== -1 && sql.word(this.#valueAt(sequence)) === '1')
+    const sequence = sql.find(this.options, 'sequence');
+    if (this.elements.length > 0 && sequence !== -1 && sql.word(this.#valueAt(sequence)) === '1')
       return 'MySQL has no sequences';
-    if (engine !== null && engineWithoutRows.test(engine))
+    if (engine !== null && !storesRows(engine))
       return `the engine ${engine} stores no rows that could be imported`;
     const isPeriod = ({ from }: TokenRange): boolean =>
       sql.word(from) === 'period' && sql.word(from + 1) === 'for';
-    return this.#elements.some(isPeriod) ? 'MySQL has no periods' : null;
+    return this.elements.some(isPeriod) ? 'MySQL has no periods' : null;
   }
 
   #adaptColumn({ from, to }: TokenRange): void {
@@ -228,9 +250,9 @@ export class TableDefinition {
     const sql = this.#sql;
     const column = this.#autoIncrementColumn;
     if (column === undefined || sql.find(column, 'key', 'unique') !== -1) return;
-    const keys = this.#elements.filter((key) => this.#isKey(key, 'key', 'index', 'unique'));
+    const keys = this.elements.filter((key) => this.#isKey(key, 'key', 'index', 'unique'));
     if (keys.some((key) => this.#beginsWith(key, column))) return;
-    const close = this.#options.from - 1;
+    const close = this.options.from - 1;
     sql.replace(close, `, KEY (${sql.written(column.from)}))`);
     this.#notes.add('AUTO_INCREMENT now counts for the whole table, not for each group of rows');
   }
