@@ -35,7 +35,7 @@ function newFolder(): string {
   return join(folder, String(folders));
 }
 
-/** Pieces of a few entries each. */
+/** Segments of a few entries each. */
 const small = { clusterId: 'shop', pieceBytes: 1500 };
 
 async function write(
@@ -49,10 +49,10 @@ async function write(
 }
 
 async function readBack(directory: string): Promise<readonly Entry[]> {
-  const archive = await openArchive(folderStore(directory));
-  const last = logIndex(archive.pieces.at(-1)?.last ?? 0);
+  const backup = await openArchive(folderStore(directory));
+  const last = logIndex(backup.pieces.at(-1)?.last ?? 0);
   const found: Entry[] = [];
-  const log = new ArchiveLog(archive, last);
+  const log = new ArchiveLog(backup, last);
   for await (const entries of readLog(log, { first: logIndex(1), last })) found.push(...entries);
   return found;
 }
@@ -71,7 +71,7 @@ const { entries: twenty } = buildLog(
   eventPayload,
 );
 
-test('an archive holds the log without gap or double, wherever its writer was killed', async () => {
+test('a backup holds the log without gaps or duplicates, wherever its writer was killed', async () => {
   const life = fc.record({ added: fc.nat(12), unsaved: fc.nat(5) });
   const lives = fc.array(life, { maxLength: 5 });
   await fc.assert(
@@ -98,7 +98,7 @@ test('an archive holds the log without gap or double, wherever its writer was ki
   );
 });
 
-test('only its owner may read what the log holds', async () => {
+test('the files of a backup are readable only by their owner', async () => {
   const directory = newFolder();
   await write(directory, twenty);
   const files = readdirSync(directory);
@@ -107,7 +107,7 @@ test('only its owner may read what the log holds', async () => {
   expect(files.filter((name) => (statSync(join(directory, name)).mode & 0o077) !== 0)).toEqual([]);
 });
 
-test('a damaged piece is named, and what is before it can be restored', async () => {
+test('a damaged segment is reported, and the log before it can be restored', async () => {
   const directory = newFolder();
   await write(directory, twenty);
   const { pieces } = await openArchive(folderStore(directory));
@@ -147,16 +147,16 @@ test.each([
   else expect((await opened).archive.faults).toEqual(faults);
 });
 
-test('a folder of another cluster, or of anything else, is refused and left alone', async () => {
+test("a directory with another cluster's backup, or with other files, is refused and left unchanged", async () => {
   const directory = newFolder();
   await write(directory, twenty);
   const other = { store: folderStore(directory), clusterId: 'other' };
   await expect(ArchiveWriter.open(other)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
-  const note = join(folder, 'note');
-  writeFileSync(note, 'mine');
+  const manifest = join(folder, 'note');
+  writeFileSync(manifest, 'mine');
   await expect(ArchiveWriter.open({ ...small, store: folderStore(folder) })).rejects.toMatchObject({
     code: 'BACKUP_FOREIGN',
   });
-  expect(readFileSync(note, 'utf8')).toBe('mine');
+  expect(readFileSync(manifest, 'utf8')).toBe('mine');
   expect(await findArchive(folderStore(join(folder, 'nothing')))).toBe(null);
 });

@@ -18,11 +18,11 @@ import { mustReach } from '../support/must-reach.ts';
 import { memoryStore, type Objects } from './memory-store.ts';
 import { entries, snapshotAt } from './numbered-log.ts';
 
-// No single object is fatal: what was archived before it can be restored, and it is named.
+// No single lost object is fatal: it is reported, and everything before it can be restored.
 
 const options = { clusterId: 'shop', pieceBytes: 1500, executed: formatGtid(gtidOf(1)) };
 
-/** Writes the log entry by entry; answers the first log index in each object of the log. */
+/** Writes the log entry by entry, and returns the first log index in each of its objects. */
 async function fill(store: ObjectStore, start: number): Promise<ReadonlyMap<string, number>> {
   const writer = await ArchiveWriter.open({ store, ...options });
   for (const index of start === 0 ? [] : [start]) {
@@ -69,8 +69,8 @@ test.each([
     const property = fc.asyncProperty(fc.nat(), async (at) => {
       const objects = new Map(intact);
       damage(objects, name, how, at);
-      const archive = await openArchive(memoryStore(objects));
-      const report = await verifyArchive(archive, () => undefined);
+      const backup = await openArchive(memoryStore(objects));
+      const report = await verifyArchive(backup, () => undefined);
       const said = [...report.faults.map(({ what }) => what), ...report.damagedSnapshots];
       expect([...said, ...report.rebuilt].join('\n')).toContain(name);
 
@@ -80,7 +80,7 @@ test.each([
       reach('restored');
       expect(report.restorableTo).toBe(last);
       const gtid = formatGtid(gtidOf(last));
-      const plan = await planRestore(archive, { kind: 'to-gtid', gtid }, {});
+      const plan = await planRestore(backup, { kind: 'to-gtid', gtid }, {});
       const range = { first: logIndex(start + 1), last: logIndex(last) };
       const read = await Array.fromAsync(readLog(new ArchiveLog(plan.archive, range.last), range));
       expect(encodeFrames(read.flat())).toEqual(encodeFrames(entries.slice(start, last)));
@@ -102,7 +102,7 @@ test('a restore to the end of a damaged log names the object and the last intact
   });
 });
 
-test('the next backup repairs the index and the newest piece', async () => {
+test('the next backup repairs the index and the newest segment', async () => {
   const objects: Objects = new Map();
   const store = memoryStore(objects);
   const [newestPart = ''] = [...(await fill(store, 2))].at(-1) ?? [];
@@ -120,9 +120,9 @@ test('the next backup repairs the index and the newest piece', async () => {
   for (const entry of entries.slice(writer.ledger.index)) await writer.add(entry);
   await writer.save(null);
 
-  const archive = await openArchive(store);
-  expect(archive).toMatchObject({ rebuilt: [], identity: { clusterId: 'shop' } });
-  expect(await verifyArchive(archive, () => undefined)).toMatchObject({
+  const backup = await openArchive(store);
+  expect(backup).toMatchObject({ rebuilt: [], identity: { clusterId: 'shop' } });
+  expect(await verifyArchive(backup, () => undefined)).toMatchObject({
     faults: [],
     rebuilt: [],
     restorableTo: 20,
@@ -138,13 +138,13 @@ test('an encrypted backup survives the loss of either key record', async () => {
   ] as const) {
     const objects = new Map(intact);
     damage(objects, name, how, 3);
-    const archive = await openArchive(await withEncryption(memoryStore(objects), 'key'));
-    expect(archive.rebuilt).toEqual([name]);
-    expect(await verifyArchive(archive, () => undefined)).toMatchObject({ restorableTo: 20 });
+    const backup = await openArchive(await withEncryption(memoryStore(objects), 'key'));
+    expect(backup.rebuilt).toEqual([name]);
+    expect(await verifyArchive(backup, () => undefined)).toMatchObject({ restorableTo: 20 });
   }
 });
 
-test('no password is archived, and only a new backup has a compressed log', async () => {
+test('a backup contains no password, and only a new backup has a compressed log', async () => {
   for (const version of [1, 2] as const) {
     const identity = encodeArchiveIdentity({ ...emptyIdentity('shop'), version });
     const objects: Objects = new Map([['archive.json', identity]]);

@@ -18,8 +18,8 @@ test.each([
   ['a directory', folderStore],
   ['a bucket', () => memoryStore(new Map())],
 ])('in %s, a late writer does not replace the key of a new backup', async (_, open) => {
-  using folder = temporaryFolder();
-  const plain = open(folder.path);
+  using directory = temporaryFolder();
+  const plain = open(directory.path);
   const [late, store] = [await withEncryption(plain, 'key'), await withEncryption(plain, 'key')];
   const stalled = await late.forWriter(() => Promise.resolve());
   await ArchiveWriter.open({ store, clusterId: 'shop' });

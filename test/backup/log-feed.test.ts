@@ -52,7 +52,7 @@ test('a frame with any bit changed is refused, or not whole yet', () => {
   }
 });
 
-/** What a backup gets until `enough` says so. */
+/** Collects the frames that a backup receives, until `enough` returns true. */
 async function feed(
   raft: ArrayRaft,
   isFollowed: boolean,
@@ -69,11 +69,11 @@ async function feed(
   return frames;
 }
 
-test('only committed entries are sent, and a mark once all is there that the leader has', async () => {
+test("only committed entries are sent, and a watermark once they reach the leader's commit index", async () => {
   const { entries } = buildLog([{ kind: 'new-term' }, { kind: 'new-term' }, { kind: 'new-term' }]);
   const raft = new ArrayRaft(entries);
   raft.commit(1);
-  // This follower has heard of one commit, and its leader knows of two.
+  // This follower knows of one commit, and its leader of two.
   let asked = 0;
   raft.readIndexOfLeader = () => {
     asked += 1;
@@ -86,7 +86,7 @@ test('only committed entries are sent, and a mark once all is there that the lea
   expect(asked).toBe(2);
 });
 
-test('a backup that follows gets what commits later', async () => {
+test('a continuous backup receives later commits', async () => {
   const { entries } = buildLog([{ kind: 'new-term' }, { kind: 'new-term' }]);
   const raft = new ArrayRaft(entries);
   raft.commit(1);

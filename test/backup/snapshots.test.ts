@@ -24,14 +24,14 @@ import { timeText } from '../../tools/text/time-text.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { entries, snapshotAt } from './numbered-log.ts';
 
-// Archives with snapshots. Transaction n stands at log index n, and committed in second 10 n.
+// Backups with snapshots. Transaction n is at log index n, and committed in second 10 n.
 
 async function addSnapshot(writer: ArchiveWriter, index: number): Promise<void> {
   const archived = await archiveSnapshot(writer.archive.store, snapshotAt(index), () => undefined);
   await writer.note(({ snapshots }) => ({ snapshots: [...snapshots, archived] }));
 }
 
-/** A snapshot of index `from`, and the log behind it up to `to`, saved entry by entry. */
+/** Adds a snapshot at index `from`, and the log after it up to `to`, entry by entry. */
 async function addStretch(path: string, from: number, to: number): Promise<ArchiveWriter> {
   const open = () =>
     ArchiveWriter.open({ store: folderStore(path), clusterId: 'shop', pieceBytes: 400 });
@@ -48,48 +48,48 @@ async function addStretch(path: string, from: number, to: number): Promise<Archi
 
 /** The last index, and the snapshots that lead there. */
 async function wayTo(path: string, second: number): Promise<string> {
-  const archive = await openArchive(folderStore(path));
-  const last = await findMoment(archive, { kind: 'to-time', ms: 1000 * second });
-  return `${last} from ${startsFor(last, archive.pieces, archive.identity).map((start) => start?.index)}`;
+  const backup = await openArchive(folderStore(path));
+  const last = await findMoment(backup, { kind: 'to-time', ms: 1000 * second });
+  return `${last} from ${startsFor(last, backup.pieces, backup.identity).map((start) => start?.index)}`;
 }
 
 async function verified(path: string) {
   return await verifyArchive(await openArchive(folderStore(path)), () => undefined);
 }
 
-test('a backup that the log has left behind goes on from a snapshot, and restores nothing in between', async () => {
-  using folder = temporaryFolder();
-  await addStretch(folder.path, 2, 8);
-  const { archive } = await addStretch(folder.path, 14, 20);
+test('a backup whose next entry was compacted continues from a snapshot, and cannot restore the gap', async () => {
+  using directory = temporaryFolder();
+  await addStretch(directory.path, 2, 8);
+  const { archive } = await addStretch(directory.path, 14, 20);
 
-  expect(await verified(folder.path)).toMatchObject({
+  expect(await verified(directory.path)).toMatchObject({
     faults: [],
     spans: [{ end: { last: 8 } }, { end: { last: 20 } }],
   });
-  expect(await wayTo(folder.path, 84)).toBe('8 from 2');
-  expect(await wayTo(folder.path, 155)).toBe('15 from 14');
+  expect(await wayTo(directory.path, 84)).toBe('8 from 2');
+  expect(await wayTo(directory.path, 155)).toBe('15 from 14');
   expect(await findMoment(archive, { kind: 'before', statement: 'DROP TABLE t17' })).toBe(16);
   for (const second of [15, 110])
-    await expect(wayTo(folder.path, second)).rejects.toThrow('does not cover');
+    await expect(wayTo(directory.path, second)).rejects.toThrow('does not cover');
 });
 
-test('no restore begins from a snapshot that may hold what came later, or from a suspect one first', async () => {
-  using folder = temporaryFolder();
-  const writer = await addStretch(folder.path, 2, 12);
+test('a restore never starts from a snapshot with later transactions, and tries untrusted ones last', async () => {
+  using directory = temporaryFolder();
+  const writer = await addStretch(directory.path, 2, 12);
   await addSnapshot(writer, 10);
 
-  expect(await wayTo(folder.path, 105)).toBe('10 from 2');
-  expect(await wayTo(folder.path, 115)).toBe('11 from 10,2');
+  expect(await wayTo(directory.path, 105)).toBe('10 from 2');
+  expect(await wayTo(directory.path, 115)).toBe('11 from 10,2');
   await writer.note(({ snapshots }) => ({
     snapshots: snapshots.map((one) => ({ ...one, takenBy: `n${one.index}` })),
     suspicions: { n10: '2030-01-01T00:00:00.000Z' },
   }));
-  expect(await wayTo(folder.path, 115)).toBe('11 from 2,10');
+  expect(await wayTo(directory.path, 115)).toBe('11 from 2,10');
 });
 
 test('no restore replays a statement that replicas could not, and the next snapshot is copied for that', async () => {
-  using folder = temporaryFolder();
-  const writer = await addStretch(folder.path, 2, 12);
+  using directory = temporaryFolder();
+  const writer = await addStretch(directory.path, 2, 12);
   const offered = { ...snapshotAt(10).note, bytes: 1e9 };
   expect(isWorthCopying(offered, writer.archive)).toBe(false);
 
@@ -98,14 +98,14 @@ test('no restore replays a statement that replicas could not, and the next snaps
 
   expect(isWorthCopying(offered, writer.archive)).toBe(true);
   await addSnapshot(writer, 10);
-  expect(await wayTo(folder.path, 65)).toBe('6 from 2');
-  expect(await wayTo(folder.path, 75)).toBe('7 from ');
-  expect(await wayTo(folder.path, 115)).toBe('11 from 10');
+  expect(await wayTo(directory.path, 65)).toBe('6 from 2');
+  expect(await wayTo(directory.path, 75)).toBe('7 from ');
+  expect(await wayTo(directory.path, 115)).toBe('11 from 10');
 });
 
-test('after a failed proof, the next snapshot is copied', async () => {
-  using folder = temporaryFolder();
-  const writer = await addStretch(folder.path, 2, 12);
+test('after a failed test restore, the next snapshot is copied', async () => {
+  using directory = temporaryFolder();
+  const writer = await addStretch(directory.path, 2, 12);
 
   await writer.note(() => ({ proofFailure: 'an object is missing' }));
 
@@ -114,9 +114,9 @@ test('after a failed proof, the next snapshot is copied', async () => {
   expect([2, 10].map(isWanted)).toEqual([false, true]);
 });
 
-test('a snapshot is ordered weekly, daily after a failed proof, and at once behind a barrier', async () => {
-  using folder = temporaryFolder();
-  const writer = await addStretch(folder.path, 2, 12);
+test('a snapshot is requested weekly, daily after a failed test restore, and at once after a replay barrier', async () => {
+  using directory = temporaryFolder();
+  const writer = await addStretch(directory.path, 2, 12);
   const newestMs = Date.parse(snapshotAt(2).note.takenAt);
   const isDueAfter = (age: number): boolean => {
     const takenAt = new Date(newestMs + age * 24 * 3_600_000).toISOString();
@@ -133,9 +133,9 @@ test('a snapshot is ordered weekly, daily after a failed proof, and at once behi
 });
 
 test('the listing has the spans and snapshots, and reads neither the log nor a snapshot', async () => {
-  using folder = temporaryFolder();
-  await addStretch(folder.path, 2, 8);
-  const { store } = (await addStretch(folder.path, 14, 20)).archive;
+  using directory = temporaryFolder();
+  await addStretch(directory.path, 2, 8);
+  const { store } = (await addStretch(directory.path, 14, 20)).archive;
   const get = vi.spyOn(store, 'get');
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
 
@@ -160,8 +160,8 @@ test('the listing has the spans and snapshots, and reads neither the log nor a s
 });
 
 test('verify and list promise no restore, and name what is known to prevent one', async () => {
-  using folder = temporaryFolder();
-  const writer = await addStretch(folder.path, 2, 12);
+  using directory = temporaryFolder();
+  const writer = await addStretch(directory.path, 2, 12);
   const suspicions = { [barrierName({ first: 7, last: 8 })]: '2030-01-01T00:00:00.000Z' };
   await writer.note(() => ({ suspicions, proofFailure: 'error 1032' }));
   const { store } = writer.archive;
@@ -174,36 +174,38 @@ test('verify and list promise no restore, and name what is known to prevent one'
   for (const { line } of [verifying, listing]) {
     const text = line.mock.calls.join('\n');
     expect(text).not.toMatch(/can restore|restorable/);
-    expect(text).toContain(`restore ${folder.path} --into DIR`);
+    expect(text).toContain(`restore ${directory.path} --into DIR`);
     expect(text).toContain('could not replay the log from index 7');
     expect(text).toContain('the last proof failed: error 1032');
   }
 });
 
-test('retention never removes what a promised moment needs, and in the end all else', async () => {
-  using folder = temporaryFolder();
-  const writer = await addStretch(folder.path, 2, 20);
+test('retention keeps what the retained restore points need, and eventually removes the rest', async () => {
+  using directory = temporaryFolder();
+  const writer = await addStretch(directory.path, 2, 20);
   for (const index of [7, 12, 17]) await addSnapshot(writer, index);
 
   for (let second = 35; second <= 205; second += 10) {
     const kept = retained(writer.archive, 1000 * second);
     if (kept !== null) await writer.note(() => kept).then(() => writer.sweep());
-    expect(await wayTo(folder.path, second)).toMatch(new RegExp(`^${(second - 5) / 10} from \\d`));
+    expect(await wayTo(directory.path, second)).toMatch(
+      new RegExp(`^${(second - 5) / 10} from \\d`),
+    );
   }
 
-  expect(await verified(folder.path)).toMatchObject({
+  expect(await verified(directory.path)).toMatchObject({
     faults: [],
     damagedSnapshots: [],
     restorableTo: 20,
   });
-  const names = readdirSync(folder.path);
+  const names = readdirSync(directory.path);
   expect(names.filter((name) => name.startsWith('snapshot.'))).toHaveLength(3);
   expect(names.filter((name) => (firstOfPiece(name) ?? 99) < 15)).toEqual([]);
 });
 
 test('a damaged snapshot is named, each object is read once, and a later snapshot still restores', async () => {
-  using folder = temporaryFolder();
-  const writer = await addStretch(folder.path, 2, 12);
+  using directory = temporaryFolder();
+  const writer = await addStretch(directory.path, 2, 12);
   await addSnapshot(writer, 10);
   const { store } = writer.archive;
   const name = `${snapshotName(snapshotAt(2).note)}.0.zst`;
@@ -217,18 +219,18 @@ test('a damaged snapshot is named, each object is read once, and a later snapsho
   expect(get.mock.calls.flat().toSorted()).toEqual((await store.list()).toSorted());
 });
 
-test('a snapshot that is damaged at its node does not count in the archive', async () => {
-  using folder = temporaryFolder();
+test('a snapshot that is damaged on its node is not added to the backup', async () => {
+  using directory = temporaryFolder();
   const copy = { ...snapshotAt(3), note: snapshotAt(2).note };
 
-  await expect(archiveSnapshot(folderStore(folder.path), copy, () => undefined)).rejects.toThrow(
+  await expect(archiveSnapshot(folderStore(directory.path), copy, () => undefined)).rejects.toThrow(
     'shop/a.ibd of snapshot 2 is damaged',
   );
 });
 
-test('a snapshot with a damaged page does not count in the archive, even if its copy is resumed', async () => {
-  using folder = temporaryFolder();
-  const store = folderStore(folder.path);
+test('a snapshot with a damaged page is not added to the backup, even if its copy is resumed', async () => {
+  using directory = temporaryFolder();
+  const store = folderStore(directory.path);
   const pageBytes = 16_384;
   // The first page has no checksum, page 1100 holds garbage, and the others are unwritten.
   const bytes = Buffer.alloc(1101 * pageBytes).fill('garbage', 1100 * pageBytes);
@@ -250,32 +252,32 @@ test('a snapshot with a damaged page does not count in the archive, even if its 
   }
 });
 
-test('a snapshot with more blocks than are written at once is archived intact', async () => {
-  using folder = temporaryFolder();
-  const store = folderStore(folder.path);
+test('a snapshot with more blocks than are written at once is backed up intact', async () => {
+  using directory = temporaryFolder();
+  const store = folderStore(directory.path);
   const contents = Array.from({ length: 15 }, (_, at) => Buffer.alloc(7_000_001, `file ${at}`));
   const files = contents.map((bytes, at) => ({
     path: `t${at}.dat`,
     bytes: bytes.length,
     crc32: crc32(bytes),
   }));
-  const note = { ...snapshotAt(2).note, files };
+  const manifest = { ...snapshotAt(2).note, files };
 
   await archiveSnapshot(
     store,
-    { note, read: (file) => Readable.from([contents[file]]) },
+    { note: manifest, read: (file) => Readable.from([contents[file]]) },
     () => undefined,
   );
 
-  expect(readdirSync(folder.path).filter((name) => name.endsWith('.zst'))).toHaveLength(7);
-  await expect(readWhole(await openArchivedSnapshot(store, note))).resolves.toBeUndefined();
+  expect(readdirSync(directory.path).filter((name) => name.endsWith('.zst'))).toHaveLength(7);
+  await expect(readWhole(await openArchivedSnapshot(store, manifest))).resolves.toBeUndefined();
 });
 
-test('of two backups into one place, the older one stops', async () => {
-  using folder = temporaryFolder();
-  const older = await addStretch(folder.path, 2, 3);
+test('of two backups into one location, the older one stops', async () => {
+  using directory = temporaryFolder();
+  const older = await addStretch(directory.path, 2, 3);
 
-  await ArchiveWriter.open({ store: folderStore(folder.path), clusterId: 'shop' });
+  await ArchiveWriter.open({ store: folderStore(directory.path), clusterId: 'shop' });
 
   await expect(older.save(1)).rejects.toThrow('is written by another');
 });

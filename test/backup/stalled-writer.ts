@@ -13,7 +13,7 @@ import { entries, snapshotAt } from './numbered-log.ts';
 /** Is awaited before each request of the writer that stalls. */
 export type Gate = () => Promise<void>;
 
-/** Opens the same new, empty place each time it is called. */
+/** Opens the same store, initially empty, each time it is called. */
 export type StoreOpener = (gate?: Gate) => ObjectStore | Promise<ObjectStore>;
 
 function gated<Args extends unknown[], Result>(
@@ -51,7 +51,7 @@ export function newBucket(): StoreOpener {
   };
 }
 
-/** 0 opens the archive, another log index is saved, and a snapshot is copied and continued from. */
+/** 0 opens the backup, another log index is saved, and a snapshot is copied and continued from. */
 type Step = number | { readonly leapTo: number };
 const formerSteps: readonly Step[] = [1, 2, 0, 4, 5, 7, { leapTo: 9 }, 11];
 export const successorPlans: readonly (readonly Step[])[] = [
@@ -104,7 +104,7 @@ interface Schedule {
   readonly successorSteps: number;
 }
 
-/** Stalls a writer before each of its requests in turn, each time in a new place. */
+/** Stalls a writer before each of its requests in turn, each time in a new store. */
 export async function checkEveryStall(
   newPlace: (stallAt: number) => StoreOpener,
   schedule: Schedule,
@@ -141,7 +141,7 @@ async function checkStall(
   const savedBefore = successor.saved;
   released.resolve();
   await running;
-  // A writer that stalled before it opened the archive becomes the successor itself.
+  // A writer that stalled before it opened the backup becomes the successor itself.
   const isFinished = await successor.run(plan.slice(successorSteps));
 
   const report = await verifyArchive(await openArchive(store), () => undefined);

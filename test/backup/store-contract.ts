@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { fromUtf8, utf8 } from '../../base/bytes.ts';
 
-/** What an archive asks of a store that is empty. */
+/** Checks that an empty store behaves as a backup requires. */
 export async function checkStore(store: ObjectStore): Promise<void> {
   expect(await store.list()).toEqual([]);
   expect(await store.get('a')).toBeNull();

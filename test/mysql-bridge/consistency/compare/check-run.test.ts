@@ -17,7 +17,7 @@ function check(nodes: readonly FakeNode[], change = {}): Promise<CheckReport> {
   });
 }
 
-test('nodes with the same rows are equal, and all rows were looked at', async () => {
+test('nodes with the same rows are equal, and every row is counted', async () => {
   const nodes = three();
   expect(await check(nodes)).toMatchObject({
     outcome: 'equal',
@@ -56,7 +56,7 @@ test.for([
   },
 );
 
-test('nothing is rebuilt when the primary is the odd one, or no two agree', async () => {
+test('nothing is rebuilt if the primary has diverged, or no two nodes agree', async () => {
   const nodes = three();
   nodes[0].rows.set(7, 'other');
   expect(await check(nodes)).toMatchObject({
@@ -71,7 +71,7 @@ test('nothing is rebuilt when the primary is the odd one, or no two agree', asyn
   });
 });
 
-test('what is gone at the second look is no difference', async () => {
+test('a difference that is gone in the second comparison is not reported', async () => {
   const nodes = three();
   nodes[1].rows.set(7, 'other');
   let views = 0;
@@ -82,7 +82,7 @@ test('what is gone at the second look is no difference', async () => {
   expect(await check(nodes)).toMatchObject({ outcome: 'equal', rebuilds: [] });
 });
 
-test('another definition is a difference, and rows are not compared by it', async () => {
+test('a differing definition is reported, and the rows of that table are not compared', async () => {
   const nodes = three();
   nodes[2].definition = 'CREATE OTHER TABLE';
   expect(await check(nodes)).toMatchObject({
@@ -133,7 +133,7 @@ test('a table that cannot be compared is named with its reason', async () => {
   });
 });
 
-test('what fails for a moment is asked again, and a name that means nothing is said', async () => {
+test('a transient failure is retried, and an unknown table name is reported', async () => {
   const nodes = three();
   let faults = 3;
   nodes[1].fault = (name) => {
@@ -148,7 +148,7 @@ test('what fails for a moment is asked again, and a name that means nothing is s
   });
 });
 
-test('one node alone is no comparison', async () => {
+test('a single node cannot be compared', async () => {
   const [first] = three();
   expect(await check([first])).toMatchObject({ outcome: 'not-compared', tables: [] });
 });

@@ -7,7 +7,7 @@ import {
 } from '../../../../mysql-bridge/consistency/compare/comparer.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
-test('the comparison of a dead node ends, although another node keeps asking for its place', async () => {
+test('the comparison of a dead node times out, although another node keeps trying to begin one', async () => {
   const clock = new FakeClock();
   // Only the timer is tested, so the server answers every statement with its packet size.
   const connect = () => ({ query: () => Promise.resolve([{ bytes: 2 ** 30 }]), close() {} });

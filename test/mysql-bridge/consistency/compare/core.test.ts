@@ -48,7 +48,7 @@ test.for([
   expect(judge(answers, { primary: 'n1', memberCount: 3 })).toEqual(verdict);
 });
 
-test('two of five that differ from the primary are odd, three are not', () => {
+test('two of five nodes that differ from the primary are outvoted, but three are not', () => {
   const of = (texts: string): unknown =>
     judge(
       [...texts].map((text, place) => ({ node: `n${place + 1}`, text })),
@@ -83,7 +83,7 @@ test('ranges follow a unique key as far as its columns have an order that can be
   expect(planned('free')).toEqual({ index: null, keys: [] });
 });
 
-test('a range of two columns is one that an index is followed for', () => {
+test('the condition for a range of two columns can use an index', () => {
   const plan = planTable(table({ uniqueIndexes: [index('PRIMARY', 'id', 'note')] }));
   const key = [
     { raw: '7', shown: '7' },
@@ -98,19 +98,19 @@ test('a range of two columns is one that an index is followed for', () => {
   );
 });
 
-test('names stay names, and a key that is none is refused', () => {
+test('names are quoted, and a malformed key is refused', () => {
   const plan = planTable(table({ schema: 'my`shop', name: 'größe.x' }));
   expect(nextKeySql(plan, null, 10)).toContain('FROM `my``shop`.`größe.x`');
   const key = [{ raw: '1 OR 1=1', shown: '' }];
   expect(() => hashSql(plan, { after: key, upTo: null })).toThrow('no key of column id');
 });
 
-test('a type that nobody knows is refused by name', () => {
+test('an unknown column type is refused by name', () => {
   const columns = [id, column('odd', 'hologram')];
   expect(() => planTable(table({ columns }))).toThrow('column odd is of type hologram');
 });
 
-test('definitions are compared without what may differ', () => {
+test('definitions are compared without the parts that legitimately differ between servers', () => {
   const options = (rest: string): string =>
     `CREATE TABLE \`t\` (\n  \`a\` int\n) ENGINE=InnoDB${rest}`;
   expect(comparableText('table', options(' AUTO_INCREMENT=7 COMMENT=x'))).toBe(
@@ -141,7 +141,7 @@ test.for([
   expect(parseWantedName(text)).toEqual(name);
 });
 
-test('no name wants everything, a schema all that is in it', () => {
+test('an empty list of names matches every object, and a schema matches all of its objects', () => {
   const orders = { schema: 'shop', name: 'orders' };
   expect(isWanted([], orders)).toBe(true);
   expect(isWanted([{ schema: 'shop', name: null }], orders)).toBe(true);

@@ -27,7 +27,7 @@ export class FakeNode implements ComparedNode {
   definition = 'CREATE TABLE';
   readonly asked: string[] = [];
   readonly rebuiltFor: string[] = [];
-  /** What a question is answered with instead; called each time. */
+  /** Called for each request. It may return a fault, which replaces the response. */
   fault: (name: CompareName) => readonly [CompareFaultKind, string] | null = () => null;
   /** Called when a view is opened. */
   onView: () => void = () => undefined;
@@ -127,8 +127,8 @@ export class FakeNode implements ComparedNode {
 }
 
 /**
- * Nothing is waited for but what fails on purpose. No answer takes time: how many rows are compared
- * at once depends on it.
+ * A clock that skips delays. Responses take no time on it, because their duration decides the size
+ * of ranges.
  */
 export class HastyClock extends SystemClock {
   override monotonicMs(): number {

@@ -8,7 +8,7 @@ interface Site {
   readonly valve: FeedValve;
   readonly clock: FakeClock;
   readonly status: { role: 'follower' | 'leader'; term: number };
-  /** What whoever feeds the server was told. */
+  /** The indexes that the feed has reported to its listener. */
   readonly heard: number[];
   commitUpTo(index: number): void;
 }
@@ -38,7 +38,7 @@ function site(): Site {
   return { valve, clock, status, heard, commitUpTo };
 }
 
-test('a server is fed what is committed, up to where it is held, and on from there', () => {
+test('a paused feed stops at its log index, and resumes from there', () => {
   const { valve, heard, commitUpTo } = site();
   valve.hold();
   commitUpTo(20);
@@ -48,7 +48,7 @@ test('a server is fed what is committed, up to where it is held, and on from the
   expect(heard).toEqual([10, 15, 15, 20]);
 });
 
-test('a hold that nobody ends does so by itself', () => {
+test('a pause that nobody ends times out', () => {
   const { valve, clock, commitUpTo } = site();
   valve.hold();
   commitUpTo(20);
@@ -56,7 +56,7 @@ test('a hold that nobody ends does so by itself', () => {
   expect(valve.ledgerIndex).toBe(20);
 });
 
-test('a node that leads holds nothing back: its server is to be primary', () => {
+test('a leader ignores the pause, because its server must become the primary', () => {
   const { valve, status, heard, commitUpTo } = site();
   valve.hold();
   status.role = 'leader';
@@ -64,7 +64,7 @@ test('a node that leads holds nothing back: its server is to be primary', () => 
   expect(heard).toEqual([20]);
 });
 
-test('a pinned hold has no time limit, and counts as broken once the node may have led', () => {
+test('a pinned pause has no timeout, and counts as broken once the node may have led', () => {
   const { valve, clock, status, commitUpTo } = site();
   valve.pin();
   expect(valve.isPinned).toBe(false);

@@ -21,7 +21,7 @@ function check(nodes: readonly FakeNode[]): Promise<CheckReport> {
   });
 }
 
-test('whichever rows a follower has otherwise, one transaction makes it equal', async () => {
+test('one transaction repairs a follower, whichever of its rows differ', async () => {
   const harm = fc.tuple(fc.integer({ min: -5, max: 205 }), fc.constantFrom('other', null));
   await fc.assert(
     fc.asyncProperty(fc.array(harm, { maxLength: 30 }), async (harms) => {

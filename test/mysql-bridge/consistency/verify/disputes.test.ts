@@ -8,7 +8,7 @@ import type {
 const explained: Dispute = { name: 'shop.a', detail: '', odd: ['n2', 'n3'], ruling: 'explained' };
 const contested: Dispute = { ...explained, name: 'shop.b', ruling: 'contested' };
 
-/** What n2 takes over from n1 when it becomes the primary. */
+/** The disputes that n2 inherits from n1 when it becomes the primary. */
 function inherited(disputes: readonly Dispute[]): readonly string[] {
   const former = { id: 'n1', told: { verification: { disputes, reseed: null } } };
   return gatherDisputes([], 'n2', [former as unknown as VerifiedPeer]).map(

@@ -10,14 +10,14 @@ import { mustReach } from '../../../support/must-reach.ts';
 import { toHex } from './hex.ts';
 import { packetOf } from './stream-builder.ts';
 
-// Goal: the name of a file that a server sends in a ROTATE event goes back to it in every ack, so
-// what no ack can carry must be a fault of the stream, never an assertion behind it.
+// Every ack repeats the file name from the server's ROTATE event. So a name that no ack can carry
+// must be a fault of the stream, and never fail an assertion later.
 
 function bytesOf(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** What the assembler says to an artificial ROTATE event with this file name. */
+/** The assembler's effect for an artificial ROTATE event with this file name. */
 function rotateTo(fileName: Uint8Array): AssemblerEffect | undefined {
   const header = {
     timestamp: 0,

@@ -16,7 +16,7 @@ const afterTwo = file.offset;
 file.transaction(3n, [10, 20]);
 const bytes = fileOf(file);
 
-test('a whole file gives its transactions with their places', () => {
+test('a complete file yields its transactions with their positions', () => {
   const { transactions, end } = scan(bytes);
 
   expect(transactions.map(({ gtid }) => gtid.number)).toEqual([1n, 2n, 3n]);
@@ -26,7 +26,7 @@ test('a whole file gives its transactions with their places', () => {
   expect(end).toEqual({ end: BigInt(bytes.length), damage: null, wasClosed: false });
 });
 
-test('a file that was closed says so, and a stop at its end is part of it', () => {
+test('a closed file is recognized, and its STOP event is not damage', () => {
   const closed = fileBuilder().transaction(1n, [5]).add(EventType.stop, new Uint8Array());
 
   expect(scan(fileOf(closed, { isClosed: true })).end).toEqual({
@@ -36,7 +36,7 @@ test('a file that was closed says so, and a stop at its end is part of it', () =
   });
 });
 
-test('it does not matter how the file is read', () => {
+test('the result does not depend on the size of the chunks', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 300 }), (chunkBytes) => {
       expect(scan(bytes, chunkBytes)).toEqual(scan(bytes));
@@ -45,7 +45,7 @@ test('it does not matter how the file is read', () => {
   );
 });
 
-test('cut anywhere, the transactions in front of the cut are found and the end is theirs', () => {
+test('a file that is truncated anywhere yields the complete transactions before that point', () => {
   const { transactions } = scan(bytes);
   for (let length = Number(fileHeadEnd); length < bytes.length; length += 1) {
     const whole = transactions.filter(({ end }) => end <= BigInt(length));
@@ -59,7 +59,7 @@ test('cut anywhere, the transactions in front of the cut are found and the end i
   }
 });
 
-test('a flipped byte ends the scan in front of its transaction', () => {
+test('a flipped byte ends the scan before its transaction', () => {
   const { transactions } = scan(bytes);
   const places = fc.integer({ min: Number(fileHeadEnd), max: bytes.length - 1 });
   fc.assert(
@@ -76,7 +76,7 @@ test('a flipped byte ends the scan in front of its transaction', () => {
   );
 });
 
-describe('a file that cannot be judged is refused', () => {
+describe('an unsupported file is refused', () => {
   test.each([
     ['an empty one', new Uint8Array()],
     ['half a magic', bytes.subarray(0, 2)],
@@ -93,7 +93,7 @@ describe('a file that cannot be judged is refused', () => {
   });
 });
 
-test('an event that says it stands elsewhere is damage', () => {
+test('an event with a wrong position counts as damage', () => {
   const moved = fileBuilder();
   moved.offset += 1n;
   moved.transaction(1n, [5]);
@@ -113,7 +113,7 @@ test('a transaction whose length is wrong is damage', () => {
   expect(end.damage).toMatch(/its length says/);
 });
 
-test('any bytes behind the head are read without harm', () => {
+test('arbitrary bytes after the header cause no exception', () => {
   const reach = mustReach({ scanned: 50 });
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (noise) => {

@@ -31,7 +31,7 @@ const payloads: fc.Arbitrary<EntryPayload> = fc
     events,
   }));
 
-test('every payload comes back as it was', () => {
+test('every payload round-trips', () => {
   fc.assert(
     fc.property(payloads, (payload) => {
       const encoded = encodeEntryPayload(payload);

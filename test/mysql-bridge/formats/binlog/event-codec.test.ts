@@ -47,7 +47,7 @@ describe('events captured from MySQL 9.7.4', () => {
     ]);
   });
 
-  test('a format description tells the server and its checksums', () => {
+  test('a format description has the server version and the checksum algorithm', () => {
     const body = only('format-description')[0];
 
     expect(body?.serverVersion).toBe('9.7.4-2');
@@ -73,7 +73,7 @@ describe('events captured from MySQL 9.7.4', () => {
     expect(sets[1]).toBe('aaaaaaaa-0000-0000-0000-000000000001:7:alpha:1-2:longertag_x:9:zed:5');
   });
 
-  test('a heartbeat names the place everything was sent up to', () => {
+  test('a heartbeat names the position up to which everything was sent', () => {
     expect(only('heartbeat')[0]).toEqual({
       kind: 'heartbeat',
       version: 2,
@@ -102,7 +102,7 @@ describe('events built here', () => {
     expect(toHex(built)).toBe(toHex(first ?? new Uint8Array()));
   });
 
-  test.each([1, 2] as const)('a heartbeat of version %d comes back', (version) => {
+  test.each([1, 2] as const)('a heartbeat of version %d round-trips', (version) => {
     const { header, body } = decodeEvent(buildHeartbeat({ version, position }, 7));
 
     expect(header).toMatchObject({ serverId: 7, logPos: 0x10, timestamp: 0 });
@@ -110,7 +110,7 @@ describe('events built here', () => {
     expect(body).toEqual({ kind: 'heartbeat', version, position: { ...position, offset } });
   });
 
-  test('a patched format description has no age and no place, and a right checksum', () => {
+  test('a patched format description has no creation time, no position, and a valid checksum', () => {
     const original = dumpedEvents.find((event) => event[4] === EventType.formatDescription);
     const inUse = encodeEvent(withFlags(decodeEvent(original ?? new Uint8Array())));
     expect(isChecksumRight(inUse)).toBe(true);
@@ -121,7 +121,7 @@ describe('events built here', () => {
     expect(body).toMatchObject({ kind: 'format-description', created: 0 });
   });
 
-  test('a gtid event with every optional field comes back', () => {
+  test('a GTID event with every optional field round-trips', () => {
     const sample = dumpedEvents.filter((event) => decodeEvent(event).body.kind === 'gtid');
     for (const event of sample) {
       const { header, body } = decodeEvent(event);
@@ -141,7 +141,7 @@ describe('events built here', () => {
 });
 
 describe('malformed events', () => {
-  test('every cut is refused', () => {
+  test('every truncated event is refused', () => {
     for (const event of dumpedEvents.slice(0, 40)) {
       for (let length = 0; length < event.length; length += 1) {
         expect(() => decodeEvent(event.subarray(0, length))).toThrow(BinlogError);
@@ -158,7 +158,7 @@ describe('malformed events', () => {
     }
   });
 
-  test('a body that is nonsense behind a right checksum is refused, or read without harm', () => {
+  test('a random body with a valid checksum is decoded or refused cleanly', () => {
     const types = fc.constantFrom(...Object.values(EventType));
     const reach = mustReach({ read: 100, refused: 30 });
     fc.assert(
@@ -177,7 +177,7 @@ describe('malformed events', () => {
     );
   });
 
-  test('a body with one byte changed behind a right checksum is refused, or read without harm', () => {
+  test('a body with one changed byte and a valid checksum is decoded or refused cleanly', () => {
     const samples = fc.constantFrom(...dumpedEvents);
     const reach = mustReach({ read: 100, refused: 10 });
     fc.assert(

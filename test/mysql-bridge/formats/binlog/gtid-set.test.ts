@@ -107,7 +107,7 @@ describe('text as MySQL 9.7 prints it', () => {
     expect(set.toString()).toBe(`${first}:5-8:alpha:1:3-4:7:9:beta:1,\n${second}:2`);
   });
 
-  test('nothing is the empty set', () => {
+  test('an empty text is the empty set', () => {
     expect(GtidSet.parse('').isEmpty).toBe(true);
     expect(GtidSet.parse('\n').toString()).toBe('');
   });
@@ -176,7 +176,7 @@ describe('bytes as MySQL 9.7 writes them', () => {
     expect(toHex(new GtidSet().encode())).toBe('0000000000000000');
   });
 
-  test('every cut is refused', () => {
+  test('every truncated encoding is refused', () => {
     for (let length = 0; length < tagged.length; length += 1) {
       expect(() => GtidSet.decode(tagged.subarray(0, length))).toThrow(BinlogError);
     }

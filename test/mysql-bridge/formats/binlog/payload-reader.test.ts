@@ -10,7 +10,7 @@ import { semisyncDump } from './fixtures.ts';
 import { toHex } from './hex.ts';
 import { dumpHead, FileBuilder, headEnd, packetOf, piecesOf } from './stream-builder.ts';
 
-test('what the assembler cut, the reader gives back event by event, whatever the fragments', () => {
+test("the reader returns the assembler's events one by one, for any fragment size", () => {
   fc.assert(
     fc.property(
       fc.array(fc.array(fc.nat(200), { maxLength: 4 }), { minLength: 1, maxLength: 4 }),
@@ -75,7 +75,7 @@ describe('payloads that do not follow each other are refused', () => {
     expect(feed).toThrow(BinlogError);
   });
 
-  test('a fragment that claims to be the last before its time', () => {
+  test('a fragment that is marked as final too early', () => {
     const [first] = fragments;
     const feed = (): void => {
       if (first === undefined) return;
@@ -85,7 +85,7 @@ describe('payloads that do not follow each other are refused', () => {
     expect(feed).toThrow(BinlogError);
   });
 
-  test('bytes that are no events', () => {
+  test('bytes that are not events', () => {
     const valid = fc.constantFrom(...assembleCapture().map(({ events }) => events));
     const reach = mustReach({ read: 30, refused: 30 });
     fc.assert(

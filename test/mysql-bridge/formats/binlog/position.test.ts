@@ -13,7 +13,7 @@ const ascending: readonly BinlogPosition[] = [
   { file: 'binlog.1000000', offset: 158n },
 ];
 
-test('places of a binlog are ordered by file and offset, whatever the length of their names', () => {
+test('binlog positions are ordered by file number and offset, whatever the length of the file name', () => {
   for (const [at, left] of ascending.entries()) {
     for (const [other, right] of ascending.entries()) {
       expect(Math.sign(comparePositions(left, right))).toBe(Math.sign(at - other));

@@ -7,7 +7,7 @@ import {
 } from '../../../../mysql-bridge/formats/binlog/server-uuid.ts';
 import { toHex } from './hex.ts';
 
-test('every uuid comes back, and its bytes are its digits', () => {
+test('every UUID round-trips, and its bytes equal its hex digits', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
       const text = decodeServerUuid(bytes);
@@ -19,7 +19,7 @@ test('every uuid comes back, and its bytes are its digits', () => {
   );
 });
 
-test('what was decoded stays what it was when its bytes are used again', () => {
+test('a decoded UUID is unaffected when its buffer is reused', () => {
   const buffer = Buffer.alloc(16, 1);
   const ones = decodeServerUuid(buffer);
   buffer.fill(2);

@@ -46,7 +46,7 @@ export class FileBuilder {
   }
 }
 
-/** The body of a GTID event whose transaction has `restBytes` behind it. */
+/** The body of a GTID event whose transaction has `restBytes` after it. */
 export function gtidBody(gtid: Gtid, restBytes: bigint): Uint8Array {
   // The length counts itself: find the one that is right.
   for (let guess = restBytes; guess < restBytes + 200n; guess += 1n) {
@@ -95,7 +95,7 @@ export function queryBody(text: string): Uint8Array {
 
 /** The head of a dump as captured: artificial ROTATE, FORMAT_DESCRIPTION. */
 export const dumpHead: readonly Uint8Array[] = dumpedEvents.slice(0, 2);
-/** Where the head leaves the file. */
+/** The file offset after those two events. */
 export const headEnd = 127n;
 
 /** An event as a packet payload of a semisynchronous dump. */

@@ -75,7 +75,7 @@ describe('a dump captured from MySQL 9.7.4', () => {
     expect(waiting.at(-1)?.end).toEqual({ file: 'binlog.000003', offset: 762n });
   });
 
-  test('files, their formats, and heartbeats are told', () => {
+  test('rotations, format descriptions and heartbeats are reported', () => {
     const kinds = effects.map(({ kind }) => kind);
 
     expect(effects.filter(({ kind }) => kind === 'rotate')).toEqual(
@@ -202,7 +202,7 @@ describe('positions', () => {
   });
 
   test.each([1, 2])(
-    'behind transactions that MySQL left out are those of the whole dump (heartbeats of version %d)',
+    'after skipped transactions equal those of the whole dump (heartbeats of version %d)',
     (version) => {
       const whole = new Map(
         received(run(semisyncDump)).map(({ gtid, end }) => [formatGtid(gtid), end]),
@@ -218,7 +218,7 @@ describe('positions', () => {
     },
   );
 
-  test('jump behind transactions that were left out, by the heartbeat in front', () => {
+  test('jump past skipped transactions, to the position of the preceding heartbeat', () => {
     const behind = 0x3_0000_1000n;
     const file = new FileBuilder(behind).transaction(9n, [10]);
     const position = { file: 'binlog.000001', offset: behind };
@@ -234,7 +234,7 @@ describe('positions', () => {
     expect(received(effects)[0]?.end.offset).toBe(file.offset);
   });
 
-  test('a heartbeat of version 1 names the place as far as 32 bits go', () => {
+  test('a version 1 heartbeat gives the lower 32 bits of the position', () => {
     const file = new FileBuilder(5_000n).transaction(9n, [10]);
     const position = { file: 'binlog.000001', offset: 5_000n };
     const packets = [
@@ -338,7 +338,7 @@ describe('a stream that no healthy server sends is a fault, and the last effect'
     ]);
   });
 
-  test('any one byte changed, missing or doubled is found, or is of no event', () => {
+  test('any changed, missing or doubled byte of an event is detected', () => {
     const intact = run(semisyncDump);
     const reach = mustReach({ found: 200 });
     fc.assert(
@@ -456,7 +456,7 @@ function payloadsOf(effects: readonly AssemblerEffect[]): PayloadEffect[] {
   return effects.filter((effect) => effect.kind === 'payload');
 }
 
-/** What was received, whatever the fragments. */
+/** The received transactions, with their fragments joined. */
 function joined(effects: readonly AssemblerEffect[]): unknown[] {
   const whole: unknown[] = [];
   let events = '';

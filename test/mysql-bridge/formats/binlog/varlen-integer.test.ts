@@ -33,7 +33,7 @@ describe('the examples of MySQL’s documentation', () => {
   });
 });
 
-test('every 64-bit value comes back', () => {
+test('every 64-bit value round-trips', () => {
   const sized = fc
     .tuple(fc.nat(64), fc.bigInt(0n, (1n << 64n) - 1n))
     .map(([bits, value]) => value & ((1n << BigInt(bits)) - 1n));
@@ -46,7 +46,7 @@ test('every 64-bit value comes back', () => {
   );
 });
 
-test('a cut integer is out of bytes', () => {
+test('a truncated integer is refused', () => {
   expect(() => readVarlen(reader('ffffffffffffffff'))).toThrow(BytesError);
   expect(() => readVarlen(reader(''))).toThrow(BytesError);
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 
-// What the round trips of the protocol are made of.
+// Generators for the round-trip tests of the protocol.
 
 export const u16: fc.Arbitrary<number> = fc.nat(0xffff);
 export const u32: fc.Arbitrary<number> = fc.nat(0xffff_ffff);

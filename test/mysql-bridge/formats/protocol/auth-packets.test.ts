@@ -10,7 +10,7 @@ import { capturedPayload } from './captured.ts';
 
 const malformed = expect.objectContaining({ code: 'MYSQL_PACKET_MALFORMED' });
 
-test('a captured switch names its plug-in and brings a nonce with a zero byte behind it', () => {
+test('a captured auth switch has its plugin name and a zero-terminated nonce', () => {
   const payload = capturedPayload('auth-switch-request');
 
   const request = readAuthSwitchRequest(payload);
@@ -30,7 +30,7 @@ test('the captured messages of the plug-in are read and written', () => {
   expect(writeAuthMoreData(key)).toEqual(capturedPayload('public-key'));
 });
 
-test('every switch and every message comes back', () => {
+test('every auth switch and every plugin message round-trips', () => {
   const plugins = fc.string({ maxLength: 40 }).filter((plugin) => !plugin.includes('\0'));
   fc.assert(
     fc.property(plugins, fc.uint8Array({ maxLength: 60 }), (plugin, initialBytes) => {

@@ -37,7 +37,7 @@ test('a captured column is read field by field, and written again as it was', ()
   expect(writeColumnDefinition(column)).toEqual(payload);
 });
 
-test('every column comes back', () => {
+test('every column definition round-trips', () => {
   fc.assert(
     fc.property(columns, (column) => {
       expect(readColumnDefinition(writeColumnDefinition(column))).toEqual(column);

@@ -18,7 +18,7 @@ function hex(bytes: Uint8Array): string {
 }
 
 describe('captured commands', () => {
-  test('a query behind the attributes that it does not have', () => {
+  test('a query with an empty list of attributes', () => {
     const payload = capturedPayload('query-with-attributes');
     const command = readCommand(payload, withAttributes);
 
@@ -62,7 +62,7 @@ describe('captured commands', () => {
   });
 });
 
-test('a replica makes itself known in the form of the manual', () => {
+test('COM_REGISTER_REPLICA has the layout of the manual', () => {
   const replica = { serverId: 258, host: 'h', user: 'us', password: '', port: 3306 };
   const payload = writeCommand({ kind: 'register-replica', ...replica }, 0);
 
@@ -102,7 +102,7 @@ const commands: fc.Arbitrary<Command> = fc.oneof(
   }),
 );
 
-test('every command comes back, with query attributes and without', () => {
+test('every command round-trips, with and without query attributes', () => {
   fc.assert(
     fc.property(commands, fc.constantFrom(0, withAttributes), (command, capabilities) => {
       const read = readCommand(writeCommand(command, capabilities), capabilities);

@@ -30,7 +30,7 @@ test('the captured ends of result sets are known by the capabilities of their co
   ]);
 });
 
-test('every EOF comes back, in the five bytes of the manual', () => {
+test('every EOF packet round-trips in five bytes', () => {
   expect([...writeEof({ warnings: 0x0102, status: ServerStatus.autocommit })]).toEqual([
     ...[0xfe, 2, 1, 2, 0],
   ]);
@@ -57,7 +57,7 @@ test('under deprecateEof an OK with the header of EOF is the end, however long i
   );
 });
 
-test('a row that begins with 0xfe is no end: from 9 bytes on classically, from 16 MiB on today (H19)', () => {
+test('a row that begins with 0xfe is not an EOF from 9 bytes on, or from 16 MiB under deprecateEof (H19)', () => {
   const row = new Uint8Array(0xff_ffff).fill(0xfe);
 
   expect(isEof(row.subarray(0, 8))).toBe(true);

@@ -24,7 +24,7 @@ test('an ERR in place of a greeting has no SQLSTATE', () => {
   expect(readErr(payload)).toEqual({ number: 1040, sqlState: 'HY000', message: 'Too many' });
 });
 
-test('every ERR comes back', () => {
+test('every ERR packet round-trips', () => {
   const states = fc.stringMatching(/^[0-9A-Z]{5}$/);
   fc.assert(
     fc.property(u16, states, text, (number, sqlState, message) => {

@@ -41,7 +41,7 @@ test.each(['response-mysql-client', 'response-with-database', 'response-mysql2']
   },
 );
 
-test('a request for TLS is told from a response', () => {
+test('a TLS request is distinguished from a handshake response', () => {
   expect(readGreetingAnswer(capturedPayload('tls-request')).kind).toBe('tls-request');
 });
 

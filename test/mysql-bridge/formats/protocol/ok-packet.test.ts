@@ -33,7 +33,7 @@ test('a captured OK of a log-in is read and written, with and without session tr
 });
 
 test.each(['ok-schema-changed', 'ok-transaction-tracked'])(
-  'the captured %s, which tells of the session, is written again as it was read',
+  'the captured %s, which has session state, round-trips',
   (name) => {
     const payload = capturedPayload(name);
     const ok = readOk(payload, tracking);
@@ -43,7 +43,7 @@ test.each(['ok-schema-changed', 'ok-transaction-tracked'])(
   },
 );
 
-test('the changes told by a captured OK are found', () => {
+test('the session state changes of a captured OK are found', () => {
   const { sessionChanges } = readOk(capturedPayload('ok-schema-changed'), tracking);
 
   expect(Buffer.from(sessionChanges ?? []).toString('hex')).toBe('01020174');
@@ -52,7 +52,7 @@ test('the changes told by a captured OK are found', () => {
 test.each([
   ['an answer', false, 0x00],
   ['the end of rows', true, 0xfe],
-])('every OK comes back as %s', (_, endsResultSet, header) => {
+])('every OK packet round-trips as %s', (_, endsResultSet, header) => {
   fc.assert(
     fc.property(okPackets, fc.constantFrom(0, tracking), (ok, capabilities) => {
       const payload = writeOk(ok, capabilities, { endsResultSet });
@@ -63,7 +63,7 @@ test.each([
   );
 });
 
-test('changes of the session are told to a client that tracks, and to no other', () => {
+test('session state changes are sent only to a client that tracks them', () => {
   const ok: OkPacket = { ...plainOk, message: 'done', sessionChanges: Uint8Array.of(1, 2, 1, 116) };
 
   const told = readOk(writeOk(ok, tracking), tracking);

@@ -40,7 +40,7 @@ function cut(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
   return places.slice(1).map((end, index) => bytes.subarray(places[index], end));
 }
 
-test('captured packets come out the same whole, one byte at a time, and behind each other', () => {
+test('captured packets are framed the same whole, one byte at a time, and concatenated', () => {
   const wire = concatBytes(capturedNames.map(capturedWire));
   const expected = capturedNames.flatMap(capturedPayloads);
 
@@ -144,7 +144,7 @@ test('a packet above the maximum is refused at its header (HAZARDS S6, H31)', ()
   );
 });
 
-test('a collector refuses what exceeds its maximum, and starts anew with each packet', () => {
+test('a collector refuses a packet above its maximum, and counts each packet separately', () => {
   const framer = new PacketFramer();
   const collector = new PacketCollector({ payloadBytesMax: 4 });
   const add = (wire: Uint8Array): (Packet | null)[] =>

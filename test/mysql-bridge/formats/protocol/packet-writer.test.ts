@@ -52,7 +52,7 @@ test('small packets are one array, large payloads are not copied', () => {
   expect(new PacketWriter().packet(large)[1]?.buffer).toBe(large.buffer);
 });
 
-test('sequence numbers start again where told', () => {
+test('sequence numbers restart at the given value', () => {
   const writer = new PacketWriter(200);
   writer.packet(Uint8Array.of(1));
 

@@ -68,7 +68,7 @@ function written(list: readonly Attribute[]): ByteWriter {
   return writer;
 }
 
-test('attributes of every type and number are stepped over, up to the text behind them', () => {
+test('attributes of every type and number are skipped, up to the text of the query', () => {
   fc.assert(
     fc.property(attributes, fc.uint8Array({ maxLength: 30 }), (list, rest) => {
       const reader = new ByteReader(written(list).bytes(rest).finish());

@@ -54,7 +54,7 @@ describe('captured answers', () => {
     });
   });
 
-  test('an error, and nothing to show', () => {
+  test('an error, and a result without rows', () => {
     expect(read([capturedPayload('err-syntax')], modern)).toMatchObject([
       { kind: 'err', err: { number: 1064 } },
     ]);
@@ -74,7 +74,7 @@ const tables = fc.integer({ min: 1, max: 6 }).chain((width) =>
 test.each([
   ['an OK', modern],
   ['an EOF', classic],
-])('every table comes back when %s ends it', (_, capabilities) => {
+])('every result set round-trips when %s ends it', (_, capabilities) => {
   fc.assert(
     fc.property(tables, ({ names, rows }) => {
       const columns = names.map(textColumn);

@@ -31,12 +31,12 @@ test.each([
   expect(textsOf(sql)).toBe(expected);
 });
 
-test('a text is told as what it stands for', () => {
+test('a quoted token is unescaped to its value', () => {
   const [text] = tokensOf(String.raw`'DROP\nUSER ''a'' \'b\''`);
   expect(text === undefined ? '' : unquoted(text)).toBe("DROP USER 'a' 'b'");
 });
 
-test('without escapes a backslash is a letter', () => {
+test('under NO_BACKSLASH_ESCAPES a backslash is an ordinary character', () => {
   const tokens: string[] = [];
   const lexer = new SqlLexer(({ text }) => tokens.push(text));
   lexer.hasEscapes = false;

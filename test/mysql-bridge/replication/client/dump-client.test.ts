@@ -22,7 +22,7 @@ import {
 } from './scripted-server.ts';
 
 const replicaUuid = 'aaaaaaaa-0000-0000-0000-000000000001';
-/** An encoded GTID set of nothing. */
+/** The encoded empty GTID set. */
 const nothing = new Uint8Array(8);
 
 function optionsFor(server: ScriptedServer): DumpOptions {
@@ -38,7 +38,9 @@ function optionsFor(server: ScriptedServer): DumpOptions {
   };
 }
 
-/** The server's side up to the dump; returns the two packets that said who asks for it. */
+/**
+ * Plays the server up to the dump request, and returns the two packets that identify the replica.
+ */
 async function letRegister(peer: Peer): Promise<{ sql: string; registration: Uint8Array }> {
   await peer.letIn();
   const command = readCommand((await peer.next()).payload, serverCapabilities);
@@ -48,7 +50,7 @@ async function letRegister(peer: Peer): Promise<{ sql: string; registration: Uin
   return { sql: command.kind === 'query' ? command.sql : '', registration: payload };
 }
 
-/** Keeps what a dump tells, its packets joined; `ended` settles with how it ended. */
+/** Collects the packets of a dump. `ended` resolves with the reason for its end. */
 class Receiver {
   readonly packets: Uint8Array[] = [];
   readonly ended = Promise.withResolvers<Error | null>();
@@ -76,7 +78,7 @@ class Receiver {
   }
 }
 
-/** What a dump tells when the server sends these wire bytes once it was asked, and how it ends. */
+/** The packets and the end of a dump whose server sends these wire bytes. */
 async function received(wire: readonly Uint8Array[]): Promise<Receiver> {
   await using server = await startScriptedServer(async (peer) => {
     await letRegister(peer);
@@ -96,7 +98,7 @@ function eventPacket(fill: number, length: number): Uint8Array {
   return payload;
 }
 
-test('a dump says who asks, for what, and with which acks, in the words of old and new servers', async () => {
+test('a dump announces its replica, GTID set and semisync, under both old and new variable names', async () => {
   await using server = await startScriptedServer(async (peer) => {
     const { sql, registration } = await letRegister(peer);
     expect(sql).toContain(`@replica_uuid = '${replicaUuid}'`);
@@ -145,7 +147,7 @@ test('acks are the known bytes, each in a packet numbered 0', async () => {
   await server.played;
 });
 
-test('an ack behind the end of the dump is dropped', async () => {
+test('an ack after the end of the dump is dropped', async () => {
   await using server = await startScriptedServer(async (peer) => {
     await letRegister(peer);
     await peer.next();
@@ -161,7 +163,7 @@ test('an ack behind the end of the dump is dropped', async () => {
   expect(receiver.ends).toBe(1);
 });
 
-test('what the server has executed is asked for before the dump', async () => {
+test('gtid_executed can be read before the dump', async () => {
   const set = `${replicaUuid}:1-5`;
   await using server = await startScriptedServer(async (peer) => {
     await letRegister(peer);
@@ -179,7 +181,7 @@ test('what the server has executed is asked for before the dump', async () => {
   await expect(client.executedGtids()).rejects.toMatchObject({ code: 'MYSQL_PACKET_MALFORMED' });
 });
 
-test('an account that may not replicate is told so, and its connection closed', async () => {
+test('an account that may not replicate gets an error, and its connection is closed', async () => {
   await using server = await startScriptedServer(async (peer) => {
     await peer.letIn();
     await peer.next();
@@ -230,7 +232,7 @@ describe('a dump ends', () => {
       [encodePacket(new Uint8Array(70_000).fill(0xff), 3)],
       { code: 'MYSQL_PACKET_TOO_LARGE' },
     ],
-  ])('%s, behind every whole event, and says so once', async (_, last, expected) => {
+  ])('%s, after delivering every whole event, and reports that once', async (_, last, expected) => {
     const receiver = await received([...wire, ...last]);
 
     expect(await receiver.ended.promise).toMatchObject(expected);

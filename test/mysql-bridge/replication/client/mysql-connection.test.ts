@@ -38,7 +38,7 @@ function optionsFor(server: ScriptedServer): MySqlConnectionOptions {
   };
 }
 
-/** What opening a connection to a server with this script rejects with. */
+/** The error with which a connection to a server with this script fails. */
 async function refusal(script: (peer: Peer) => Promise<void> | void): Promise<unknown> {
   await using server = await startScriptedServer(script);
   return await MySqlConnection.open(optionsFor(server)).then(
@@ -66,7 +66,7 @@ function lost(number?: number): object {
 }
 
 describe('a log-in', () => {
-  test('that is good sends the known proof, and commands may follow until a polite end', async () => {
+  test('that succeeds sends the known proof, and commands may follow until a graceful close', async () => {
     await using server = await startScriptedServer(async (peer) => {
       const { payload, sequence } = await peer.letIn();
       const answer = readGreetingAnswer(payload);
@@ -91,7 +91,7 @@ describe('a log-in', () => {
     await server.played;
   });
 
-  test('that the server cannot check from memory sends the password under its public key', async () => {
+  test("that misses the server's cache sends the password encrypted with its public key", async () => {
     const { publicKey, privateKey } = generateKeyPairSync('rsa', {
       modulusLength: 2048,
       publicKeyEncoding: { type: 'spki', format: 'pem' },
@@ -139,7 +139,7 @@ describe('a log-in', () => {
     },
   );
 
-  test('refused as the server is full, only behind the log-in, may be tried again', async () => {
+  test('refused for too many connections after the handshake response may be retried', async () => {
     const error = await refusal(async (peer) => {
       peer.send(greetingPayload(), 0);
       await peer.next();
@@ -326,7 +326,7 @@ describe('a command', () => {
   test.each([
     ['an ERR, as of a server that stops', errPayload(1053), lost(1053)],
     ['anything else', okPayload, { code: 'MYSQL_PACKET_MALFORMED' }],
-  ])('is not taken any more when the server said unasked %s', async (_, unasked, expected) => {
+  ])('is refused after the server has sent, unrequested, %s', async (_, unasked, expected) => {
     await withConnection(
       async (peer) => {
         await peer.next();
@@ -345,7 +345,7 @@ describe('a command', () => {
     );
   });
 
-  test('is not taken any more when the server said farewell while none ran', async () => {
+  test('is refused after the server has sent a closing error while the connection was idle', async () => {
     const answered = Promise.withResolvers<void>();
     const closed = Promise.withResolvers<void>();
     await withConnection(

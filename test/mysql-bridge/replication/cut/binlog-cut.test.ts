@@ -23,11 +23,11 @@ import {
 import { fileBuilder, fileHeadEnd, fileOf } from '../../formats/binlog/binlog-file.ts';
 import { type FileBuilder, serverUuid } from '../../formats/binlog/stream-builder.ts';
 
-/** A log that no longer holds what it names: nothing is compared. */
+/** A log whose entries are all compacted, so that nothing is compared. */
 const compacted: LoggedContents = { find: () => Promise.resolve({ kind: 'compacted' }) };
 
-/** A data folder with these binlog files, oldest first, on a real disk. */
-class DataFolder {
+/** A data directory with these binlog files, oldest first, on a real disk. */
+class DataDirectory {
   readonly path: string;
   logged: LoggedContents = compacted;
 
@@ -35,15 +35,18 @@ class DataFolder {
     this.path = path;
   }
 
-  static async create(...files: readonly Uint8Array[]): Promise<DataFolder> {
-    const folder = new DataFolder(await mkdtemp(join(tmpdir(), 'binlog-cut-')));
-    await mkdir(join(folder.path, 'saved'));
+  static async create(...files: readonly Uint8Array[]): Promise<DataDirectory> {
+    const directory = new DataDirectory(await mkdtemp(join(tmpdir(), 'binlog-cut-')));
+    await mkdir(join(directory.path, 'saved'));
     const names = files.map((_, index) => `binlog.00000${index + 1}`);
     for (const [index, content] of files.entries()) {
-      await writeFile(join(folder.path, names[index] ?? ''), content);
+      await writeFile(join(directory.path, names[index] ?? ''), content);
     }
-    await writeFile(join(folder.path, 'binlog.index'), names.map((name) => `./${name}\n`).join(''));
-    return folder;
+    await writeFile(
+      join(directory.path, 'binlog.index'),
+      names.map((name) => `./${name}\n`).join(''),
+    );
+    return directory;
   }
 
   /** Cuts with the transactions up to this number committed. */
@@ -84,9 +87,9 @@ class DataFolder {
 describe('the binlog', () => {
   test('is removed, and its uncommitted transactions are named and saved', async () => {
     const { content, ends } = numbered(4);
-    await using folder = await DataFolder.create(content);
+    await using directory = await DataDirectory.create(content);
 
-    const outcome = await folder.cut(2n);
+    const outcome = await directory.cut(2n);
 
     const offset = ends[1] ?? 0n;
     expect(outcome).toEqual({
@@ -97,39 +100,39 @@ describe('the binlog', () => {
       damage: null,
       saved: {
         kind: 'saved',
-        path: join(folder.path, `saved/binlog-cut-binlog.000001-${offset}.bin`),
+        path: join(directory.path, `saved/binlog-cut-binlog.000001-${offset}.bin`),
       },
     });
-    expect(await folder.remaining()).toEqual([]);
+    expect(await directory.remaining()).toEqual([]);
   });
 
   test('is removed with its older files, and with files that the index does not list (H36)', async () => {
-    await using folder = await DataFolder.create(numbered(2).content, fileOf(fileBuilder()));
-    await writeFile(join(folder.path, 'binlog.000003'), numbered(1).content);
+    await using directory = await DataDirectory.create(numbered(2).content, fileOf(fileBuilder()));
+    await writeFile(join(directory.path, 'binlog.000003'), numbered(1).content);
 
-    await folder.cut(2n);
+    await directory.cut(2n);
 
-    expect(await folder.remaining()).toEqual([]);
+    expect(await directory.remaining()).toEqual([]);
   });
 
   test('is removed completely after a cut that was interrupted', async () => {
-    await using folder = await DataFolder.create(numbered(2).content);
-    await writeFile(join(folder.path, 'binlog.index'), '');
+    await using directory = await DataDirectory.create(numbered(2).content);
+    await writeFile(join(directory.path, 'binlog.index'), '');
 
-    expect(await folder.cut(2n)).toEqual({ kind: 'nothing-to-cut' });
-    expect(await folder.remaining()).toEqual([]);
+    expect(await directory.cut(2n)).toEqual({ kind: 'nothing-to-cut' });
+    expect(await directory.remaining()).toEqual([]);
   });
 
   test.each([false, true])(
     'is removed when all of it is committed (closed: %s), and a second cut does nothing (H36)',
     async (isClosed) => {
       const content = fileOf(fileBuilder().transaction(1n, [5]), { isClosed });
-      await using folder = await DataFolder.create(content);
+      await using directory = await DataDirectory.create(content);
 
-      expect(await folder.cut(1n)).toMatchObject({ kind: 'cut', transactions: 0 });
-      expect(await folder.remaining()).toEqual([]);
-      expect(await folder.savedNames()).toEqual([]);
-      expect(await folder.cut(1n)).toEqual({ kind: 'nothing-to-cut' });
+      expect(await directory.cut(1n)).toMatchObject({ kind: 'cut', transactions: 0 });
+      expect(await directory.remaining()).toEqual([]);
+      expect(await directory.savedNames()).toEqual([]);
+      expect(await directory.cut(1n)).toEqual({ kind: 'nothing-to-cut' });
     },
   );
 
@@ -138,51 +141,51 @@ describe('the binlog', () => {
     for (let at = Number(fileHeadEnd) + 1; at < content.length; at += 23) {
       const zeros = content.slice().fill(0, at, at + 60);
       for (const damaged of [content.subarray(0, at), zeros, content.slice().fill(0, at)]) {
-        await using folder = await DataFolder.create(damaged);
+        await using directory = await DataDirectory.create(damaged);
 
-        expect(await folder.cut(3n)).toMatchObject({ kind: 'cut', transactions: 0 });
-        expect(await folder.remaining()).toEqual([]);
+        expect(await directory.cut(3n)).toMatchObject({ kind: 'cut', transactions: 0 });
+        expect(await directory.remaining()).toEqual([]);
       }
     }
   });
 
   test('is found by the copy of the index that MySQL was about to rename', async () => {
     const { content } = numbered(2);
-    await using folder = await DataFolder.create(content);
-    const index = join(folder.path, 'binlog.index');
+    await using directory = await DataDirectory.create(content);
+    const index = join(directory.path, 'binlog.index');
     await rename(index, `${index}_crash_safe`);
 
-    expect(await folder.cut(1n)).toMatchObject({ kind: 'cut', transactions: 1 });
+    expect(await directory.cut(1n)).toMatchObject({ kind: 'cut', transactions: 1 });
   });
 
   test('is read in bounded chunks when an event is larger than one', async () => {
     const file = fileBuilder().transaction(1n, [3_000_000]).transaction(2n, [2_500_000]);
-    await using folder = await DataFolder.create(fileOf(file));
+    await using directory = await DataDirectory.create(fileOf(file));
 
-    expect(await folder.cut(1n)).toMatchObject({ kind: 'cut', gtids: [`${serverUuid}:2`] });
+    expect(await directory.cut(1n)).toMatchObject({ kind: 'cut', gtids: [`${serverUuid}:2`] });
   });
 });
 
 describe('what cannot be decided is refused, and nothing is changed', () => {
-  test('a committed transaction behind one that is not (G6)', async () => {
+  test('a committed transaction after an uncommitted one (G6)', async () => {
     const { content } = numbered(3);
-    await using folder = await DataFolder.create(content);
+    await using directory = await DataDirectory.create(content);
 
-    await expect(folder.cutWhere(({ number }) => number !== 2n)).rejects.toMatchObject({
+    await expect(directory.cutWhere(({ number }) => number !== 2n)).rejects.toMatchObject({
       code: 'BINLOG_UNDECIDABLE',
       message: expect.stringContaining(`${serverUuid}:3 is committed and stands behind`),
     });
-    expect(await folder.read('binlog.000001')).toEqual(content);
+    expect(await directory.read('binlog.000001')).toEqual(content);
   });
 
-  test('an uncommitted transaction of a server that shut down politely (H2)', async () => {
+  test('an uncommitted transaction of a server that shut down gracefully (H2)', async () => {
     const closed = fileOf(fileBuilder().transaction(1n, [5]), { isClosed: true });
-    await using folder = await DataFolder.create(closed);
+    await using directory = await DataDirectory.create(closed);
 
-    await expect(folder.cut(0n)).rejects.toMatchObject({
+    await expect(directory.cut(0n)).rejects.toMatchObject({
       message: expect.stringContaining('a shutdown commits what waits for its ack'),
     });
-    expect(await folder.read('binlog.000001')).toEqual(closed);
+    expect(await directory.read('binlog.000001')).toEqual(closed);
   });
 
   test.each([
@@ -190,37 +193,37 @@ describe('what cannot be decided is refused, and nothing is changed', () => {
     ['a file without a head', numbered(1).content.subarray(0, 50), 'no format description'],
     ['an empty file', new Uint8Array(), 'no format description'],
   ])('%s', async (_, content, reason) => {
-    await using folder = await DataFolder.create(content);
+    await using directory = await DataDirectory.create(content);
 
-    await expect(folder.cut(9n)).rejects.toMatchObject({
+    await expect(directory.cut(9n)).rejects.toMatchObject({
       code: 'BINLOG_UNDECIDABLE',
       message: expect.stringContaining(reason),
     });
   });
 
-  test('a file that is not there, and one outside the data folder', async () => {
-    await using folder = await DataFolder.create(numbered(1).content);
+  test('a missing file, and one outside the data directory', async () => {
+    await using directory = await DataDirectory.create(numbered(1).content);
 
-    await writeFile(join(folder.path, 'binlog.index'), './binlog.000009\n');
-    await expect(folder.cut(9n)).rejects.toMatchObject({ code: 'BINLOG_UNDECIDABLE' });
-    await writeFile(join(folder.path, 'binlog.index'), '../elsewhere/binlog.000001\n');
-    await expect(folder.cut(9n)).rejects.toMatchObject({
+    await writeFile(join(directory.path, 'binlog.index'), './binlog.000009\n');
+    await expect(directory.cut(9n)).rejects.toMatchObject({ code: 'BINLOG_UNDECIDABLE' });
+    await writeFile(join(directory.path, 'binlog.index'), '../elsewhere/binlog.000001\n');
+    await expect(directory.cut(9n)).rejects.toMatchObject({
       message: expect.stringContaining('which is not in'),
     });
   });
 });
 
-describe('what is committed is held against the log, byte by byte', () => {
+describe('committed transactions are compared with the log, byte by byte', () => {
   test('a file that holds what the log holds is cut as any other', async () => {
     const { content, transactions } = transactionsOf([10, 300_000, 20, 600_000, 30]);
-    await using folder = await DataFolder.create(content);
+    await using directory = await DataDirectory.create(content);
     // In pieces, as fragments are, and the last one not committed.
-    folder.logged = loggedOf(transactions.slice(0, 4), 70_000);
+    directory.logged = loggedOf(transactions.slice(0, 4), 70_000);
 
-    expect(await folder.cut(4n)).toMatchObject({ kind: 'cut', transactions: 1 });
+    expect(await directory.cut(4n)).toMatchObject({ kind: 'cut', transactions: 1 });
   });
 
-  test('a GTID that was handed out a second time is found, whatever its transaction is (G2, G6, H10)', async () => {
+  test('a reused GTID is detected, whatever its transaction contains (G2, G6, H10)', async () => {
     const inLog = transactionsOf([10, 20, 30]).transactions;
     const rowOfSecond = (transactionsOf([10]).transactions[0]?.length ?? 0) + 150;
     const second = transactionsOf([10, 20, 30]).content;
@@ -229,71 +232,71 @@ describe('what is committed is held against the log, byte by byte', () => {
     const longer = transactionsOf([10, 21, 30]).content;
 
     for (const content of [flipped, shorter, longer]) {
-      await using folder = await DataFolder.create(content);
-      folder.logged = loggedOf(inLog);
+      await using directory = await DataDirectory.create(content);
+      directory.logged = loggedOf(inLog);
 
-      await expect(folder.cut(3n)).rejects.toMatchObject({
+      await expect(directory.cut(3n)).rejects.toMatchObject({
         code: 'BINLOG_UNDECIDABLE',
         message: expect.stringContaining(`${serverUuid}:2 is something else in the log`),
       });
-      expect(await folder.read('binlog.000001')).toEqual(content);
+      expect(await directory.read('binlog.000001')).toEqual(content);
     }
   });
 
-  test('a transaction that the log has at another place is found (G6)', async () => {
+  test('a transaction that the log has in another order is detected (G6)', async () => {
     const { content, transactions } = transactionsOf([10, 20]);
-    await using folder = await DataFolder.create(content);
-    folder.logged = {
+    await using directory = await DataDirectory.create(content);
+    directory.logged = {
       find: (gtid) =>
         gtid.number === 1n
           ? loggedOf(transactions).find(gtid)
           : Promise.resolve({ kind: 'not-behind' }),
     };
 
-    await expect(folder.cut(2n)).rejects.toMatchObject({
+    await expect(directory.cut(2n)).rejects.toMatchObject({
       message: expect.stringContaining(`${serverUuid}:2 stands at another place of the log`),
     });
   });
 
   test('a log that fails to answer ends the cut, and nothing is changed', async () => {
     const { content } = transactionsOf([10, 20]);
-    await using folder = await DataFolder.create(content);
-    folder.logged = { find: () => Promise.reject(new Error('EIO')) };
+    await using directory = await DataDirectory.create(content);
+    directory.logged = { find: () => Promise.reject(new Error('EIO')) };
 
-    await expect(folder.cut(1n)).rejects.toThrow('EIO');
-    expect(await folder.read('binlog.000001')).toEqual(content);
+    await expect(directory.cut(1n)).rejects.toThrow('EIO');
+    expect(await directory.read('binlog.000001')).toEqual(content);
   });
 });
 
 test('a server that never had a binlog has nothing to cut', async () => {
-  await using folder = await DataFolder.create();
+  await using directory = await DataDirectory.create();
 
-  expect(await folder.cut(0n)).toEqual({ kind: 'nothing-to-cut' });
-  await rm(join(folder.path, 'binlog.index'));
-  expect(await folder.cut(0n)).toEqual({ kind: 'nothing-to-cut' });
+  expect(await directory.cut(0n)).toEqual({ kind: 'nothing-to-cut' });
+  await rm(join(directory.path, 'binlog.index'));
+  expect(await directory.cut(0n)).toEqual({ kind: 'nothing-to-cut' });
 });
 
 test('without a log the binlog is removed too, and its newest file is saved whole', async () => {
   const { content } = numbered(2);
-  await using folder = await DataFolder.create(content);
+  await using directory = await DataDirectory.create(content);
 
   const outcome = await cutBinlogWithoutLog({
-    dataDirectory: folder.path,
+    dataDirectory: directory.path,
     baseName: 'binlog',
-    saveDirectory: join(folder.path, 'saved'),
+    saveDirectory: join(directory.path, 'saved'),
   });
 
   expect(outcome).toMatchObject({ kind: 'saved' });
-  expect(await folder.remaining()).toEqual([]);
-  expect(await folder.read('saved/binlog-cut-binlog.000001-0.bin')).toEqual(content);
+  expect(await directory.remaining()).toEqual([]);
+  expect(await directory.read('saved/binlog-cut-binlog.000001-0.bin')).toEqual(content);
 });
 
 describe('the cut bytes', () => {
   test('are kept for the operator, readable by the owner alone', async () => {
     const { content, ends } = numbered(2);
-    await using folder = await DataFolder.create(content);
+    await using directory = await DataDirectory.create(content);
 
-    const outcome = await folder.cut(1n);
+    const outcome = await directory.cut(1n);
 
     if (outcome.kind !== 'cut' || outcome.saved.kind !== 'saved') throw new Error('not saved');
     expect(new Uint8Array(await readFile(outcome.saved.path))).toEqual(
@@ -302,34 +305,34 @@ describe('the cut bytes', () => {
     expect((await stat(outcome.saved.path)).mode & 0o777).toBe(0o600);
   });
 
-  test('are kept of the newest five cuts', async () => {
+  test('are kept for the newest five cuts', async () => {
     const { content } = numbered(7);
-    await using folder = await DataFolder.create(content);
+    await using directory = await DataDirectory.create(content);
 
     for (let committedTo = 6n; committedTo >= 0n; committedTo -= 1n) {
-      await writeFile(join(folder.path, 'binlog.000001'), content);
-      await writeFile(join(folder.path, 'binlog.index'), './binlog.000001\n');
-      await folder.cut(committedTo);
+      await writeFile(join(directory.path, 'binlog.000001'), content);
+      await writeFile(join(directory.path, 'binlog.index'), './binlog.000001\n');
+      await directory.cut(committedTo);
     }
 
-    expect(await folder.savedNames()).toHaveLength(5);
+    expect(await directory.savedNames()).toHaveLength(5);
   });
 
   test('that cannot be kept do not stop the cut', async () => {
     const { content } = numbered(2);
-    await using folder = await DataFolder.create(content);
-    await rm(join(folder.path, 'saved'), { recursive: true });
-    await writeFile(join(folder.path, 'saved'), 'a file where the folder should be');
-    await chmod(join(folder.path, 'saved'), 0o600);
+    await using directory = await DataDirectory.create(content);
+    await rm(join(directory.path, 'saved'), { recursive: true });
+    await writeFile(join(directory.path, 'saved'), 'a file where the folder should be');
+    await chmod(join(directory.path, 'saved'), 0o600);
 
-    expect(await folder.cut(1n)).toMatchObject({ kind: 'cut', saved: { kind: 'not-saved' } });
+    expect(await directory.cut(1n)).toMatchObject({ kind: 'cut', saved: { kind: 'not-saved' } });
   });
 
-  test('are not kept without a folder', async () => {
-    await using folder = await DataFolder.create(numbered(1).content);
+  test('are not kept if no directory is configured', async () => {
+    await using directory = await DataDirectory.create(numbered(1).content);
 
     const outcome = await cutBinlog({
-      dataDirectory: folder.path,
+      dataDirectory: directory.path,
       baseName: 'binlog',
       isCommitted: () => false,
       logged: compacted,
@@ -393,7 +396,7 @@ function withFlippedRow(content: Uint8Array, near: number): Uint8Array {
   return changed;
 }
 
-test('a file that cannot be opened for now is no reason to rebuild a server; one that is gone is', async () => {
+test('a file that temporarily cannot be opened causes no rebuild, but a missing file does', async () => {
   const readIndex = (): Promise<readonly string[]> => Promise.resolve(['binlog.000001']);
   const cutFailing = (code: string): Promise<CutOutcome> =>
     cutBinlog({

@@ -57,7 +57,7 @@ export class ModelledReplica {
   }
 }
 
-/** What happened in a period. */
+/** The measurements of one period. */
 export interface Period {
   readonly commitsBySecond: readonly number[];
   readonly commitsPerSecond: number;

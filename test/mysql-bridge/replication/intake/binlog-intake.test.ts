@@ -31,7 +31,7 @@ test('a GTID that the log holds is never proposed a second time: the server’s 
   expect(node.acks).toEqual([]);
 });
 
-test('nor is one that this intake has proposed already, committed or not', async () => {
+test('a GTID that this intake has already proposed is not proposed again, committed or not', async () => {
   const node = await leading(2);
 
   node.commitTransaction(1n);
@@ -41,7 +41,7 @@ test('nor is one that this intake has proposed already, committed or not', async
   expect(node.raft.status.lastIndex).toBe(1);
 });
 
-test('where the newest transaction ends that came to be proposed is told, acked or not', async () => {
+test('the end position of the last received transaction is reported, acked or not', async () => {
   const node = await leading(2);
   const before = node.intake.receivedEnd;
 
@@ -68,7 +68,7 @@ test('an ack goes out when the transaction is committed under the intake’s own
   expect(node.intake.unackedCount).toBe(0);
 });
 
-test('behind four uncommitted entries, transactions are gathered and proposed when those commit', async () => {
+test('after four uncommitted entries, transactions are batched and proposed when those commit', async () => {
   const node = await leading(2);
   const ends = [1n, 2n, 3n, 4n, 5n, 6n].map((number) => node.commitTransaction(number));
   const before = { lastIndex: node.raft.status.lastIndex, unacked: node.intake.unackedCount };
@@ -97,7 +97,7 @@ test('after a burst one proposal is in flight, until two writers have been alone
   expect(inFlight).toEqual([2, 3, 4, 1, 1, 1, 1, 1, 1, 1, 2, 2]);
 });
 
-test('what the server executed though no ack covered it is named, for as long as none does (G2, H11)', async () => {
+test('a transaction that the server executed without an ack is reported until it is acked (G2, H11)', async () => {
   const node = await leading(2);
   const executed = GtidSet.parse(`${serverUuid}:1-2`);
   node.commitTransaction(1n);
@@ -113,7 +113,7 @@ test('what the server executed though no ack covered it is named, for as long as
   expect(node.intake.passedWithoutAck(executed)).toBe(null);
 });
 
-test('acks that are held leave together, and count as waiting until then', async () => {
+test('withheld acks are sent as one, and count as unacked until then', async () => {
   const node = await leading(2);
   node.commitTransaction(1n);
   node.raft.commit();
@@ -144,7 +144,7 @@ test('an ack that is held when leadership ends is never sent (G7)', async () => 
   expect(node.acks).toEqual([]);
 });
 
-test('whoever takes commits for quorum rounds hears of one before its ack leaves, and only while this node leads (C8)', async () => {
+test('a commit confirms leadership before its ack is sent, and only while this node leads (C8)', async () => {
   const node = await leading(2);
   node.rounds.length = 0;
 
@@ -241,7 +241,7 @@ test('while Raft has too much in flight the socket is paused, and nothing is los
   expect(node.acks).toEqual(ends.slice(-1));
 });
 
-test('a leader that cannot propose because it hands over says so: its commits would wait for ever', async () => {
+test('a leader that cannot propose during a transfer reports it, so that its commits do not wait forever', async () => {
   const node = await leading(2);
   node.raft.refusal = new TransferringError();
 
@@ -275,7 +275,7 @@ test('the end of the dump is reported; an intake that was closed reports nothing
   expect(closed.lost).toEqual([]);
 });
 
-test('whoever measures is told of each transaction on its way, and of an ack before it leaves', async () => {
+test('the commit timings receive each transaction, and each ack before it is sent', async () => {
   const node = await leading(2);
   node.commitTransaction(1n);
   node.commitTransaction(2n);

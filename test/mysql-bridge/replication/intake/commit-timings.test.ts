@@ -38,7 +38,7 @@ class Bench {
   }
 }
 
-test('each stage takes what passed between its ends', () => {
+test('each stage of a commit is measured from its start to its end', () => {
   const { clock, timings, propose } = bound(new Bench());
   propose(1, { agoMs: 4 });
   clock.advance(8);
@@ -57,7 +57,7 @@ test('each stage takes what passed between its ends', () => {
   expect(within(quantileUs(binlogToBridge, 1), 4500)).toBe(true);
 });
 
-test('one mark covers all transactions up to its entry, and none twice', () => {
+test('one log index covers all transactions up to it, and none is counted twice', () => {
   const bench = new Bench();
   for (const index of [1, 3, 4, 9]) bench.propose(index, { connection: 100 + index });
   bench.timings.durable(logIndex(3));
@@ -70,7 +70,7 @@ test('one mark covers all transactions up to its entry, and none twice', () => {
   expect(bench.acked).toEqual([101, 103, 104]);
 });
 
-test('the commits of a group go on with the ack behind the last of them, not before', () => {
+test('the commits of a group count as acked only with the ack of the last one', () => {
   const bench = new Bench();
   bench.propose(1, { connection: 11 });
   bench.propose(2, { connection: 12, needsAck: false });
@@ -85,7 +85,7 @@ test('the commits of a group go on with the ack behind the last of them, not bef
   expect(bench.counts()).toEqual([4, 0, 4, 4]);
 });
 
-test('nothing is acked that no quorum holds, whatever is said', () => {
+test('a transaction without a quorum never counts as acked', () => {
   const bench = new Bench();
   bench.propose(1, { connection: 7 });
   bench.timings.acking(logIndex(5));
@@ -93,7 +93,7 @@ test('nothing is acked that no quorum holds, whatever is said', () => {
   expect(bench.counts()).toEqual([1, 0, 0, 0]);
 });
 
-test('a quorum may be faster than the own disk, which still gets its sample', () => {
+test('the local disk is still measured if the quorum is faster', () => {
   const bench = new Bench();
   bench.propose(1);
   bench.timings.committed(logIndex(1));
@@ -104,7 +104,7 @@ test('a quorum may be faster than the own disk, which still gets its sample', ()
   expect(within(quantileUs(proposeToDurable, 1), 500_000)).toBe(true);
 });
 
-test('a transaction whose events name no connection is acked without a word to anybody', () => {
+test('the ack of a transaction without a connection id notifies no listener', () => {
   const bench = new Bench();
   bench.propose(1, { connection: 0 });
   bench.timings.committed(logIndex(1));
@@ -113,7 +113,7 @@ test('a transaction whose events name no connection is acked without a word to a
   expect(bench.acked).toEqual([]);
 });
 
-test('more than it has room for are not followed; those behind them are, once there is room', () => {
+test('transactions are not measured while the ring is full, and are again once it has space', () => {
   const bench = new Bench(4);
   for (let index = 1; index <= 6; index += 1) bench.propose(index);
   bench.timings.durable(logIndex(6));
@@ -129,7 +129,7 @@ test('more than it has room for are not followed; those behind them are, once th
   expect(bench.counts()).toEqual([30, 28, 28, 28]);
 });
 
-test('a new leadership forgets what waited under the last', () => {
+test('a new leadership forgets the pending transactions of the previous one', () => {
   const bench = new Bench();
   bench.propose(5, { connection: 7 });
   bench.timings.begin();

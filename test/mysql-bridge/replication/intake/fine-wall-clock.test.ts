@@ -27,7 +27,7 @@ function errorAfter(steps: readonly number[], clock: CutClock, fine: FineWallClo
 
 const step = fc.double({ min: 0.01, max: 50, noNaN: true });
 
-test('it is never off by more than half a millisecond, and by less with each reading', () => {
+test('the clock is never off by more than half a millisecond, and improves with each reading', () => {
   fc.assert(
     fc.property(
       fc.tuple(fc.nat(1e6), anyShare).map(([whole, share]) => whole + share),
@@ -41,7 +41,7 @@ test('it is never off by more than half a millisecond, and by less with each rea
   );
 });
 
-test('a hundred readings at odd moments leave a few hundredths of a millisecond', () => {
+test('a hundred irregular readings reduce the error to a few hundredths of a millisecond', () => {
   const clock = new CutClock();
   clock.distanceMs = 1234.567;
   const steps = Array.from({ length: 100 }, (_, index) => 1 + (index % 97) / 97);

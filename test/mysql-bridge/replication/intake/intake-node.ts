@@ -20,7 +20,7 @@ import {
   piecesOf,
 } from '../../formats/binlog/stream-builder.ts';
 
-/** An array of entries that says no when told. */
+/** An in-memory log that refuses proposals on demand. */
 export class RefusingRaft extends ArrayRaft {
   refusal: Error | null = null;
 
@@ -38,9 +38,9 @@ export class IntakeNode {
   readonly reused: string[] = [];
   readonly logged: GtidSet = new GtidSet();
   readonly lost: string[] = [];
-  /** What its measurer was told, and the acks that had left by then. */
+  /** The calls to `IntakeTimings`, each with the acks sent by then. */
   readonly told: string[] = [];
-  /** What whoever takes commits for rounds was told, and the acks that had left by then. */
+  /** The calls to `IntakeRounds`, each with the acks sent by then. */
   readonly rounds: string[] = [];
   isPaused = false;
   isClosed = false;
@@ -72,8 +72,7 @@ export class IntakeNode {
   }
 
   /**
-   * The server commits: its events arrive, the last one asks for an ack. Answers the position
-   * behind them.
+   * Feeds the events of a commit, of which the last asks for an ack. Returns their end position.
    */
   commitTransaction(number: bigint, rowBytes = 10): bigint {
     const file = new FileBuilder(this.#offset).transaction(number, [rowBytes]);

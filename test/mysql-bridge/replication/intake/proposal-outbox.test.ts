@@ -13,7 +13,7 @@ import {
 } from '../../../../raft/errors.ts';
 import type { ProposalReceipt } from '../../../../raft/raft-api.ts';
 
-/** A log that takes proposals, or says no as told. */
+/** A log that accepts proposals, or refuses them on demand. */
 class Log {
   readonly taken: number[] = [];
   readonly batches: number[] = [];
@@ -52,7 +52,7 @@ test('all that waits goes in as one proposal, and each transaction gets the inde
   expect(outbox.bytes).toBe(0);
 });
 
-test('Raft is told where a transaction goes on, and of each place at which none does (G9)', () => {
+test('each proposal tells Raft whether it ends inside a transaction (G9)', () => {
   const log = new Log();
   const outbox = new ProposalOutbox(term(3), log.propose);
   outbox.add(payload(1));

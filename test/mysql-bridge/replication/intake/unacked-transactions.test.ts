@@ -32,7 +32,7 @@ test('an ack covers its transaction and all before it', () => {
   expect(unacked.oldestIn(all)).toBe(null);
 });
 
-test('places of the same offset in other files are other places', () => {
+test('the same offset in another file is a different position', () => {
   const unacked = received(1);
   unacked.received(gtid(2), end(1, 'binlog.000002'));
 

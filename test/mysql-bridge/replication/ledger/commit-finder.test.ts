@@ -53,7 +53,7 @@ class Scene {
   }
 }
 
-test('only a whole transaction of that connection, in that term and after the mark, counts', async () => {
+test('only a whole transaction of that connection, in that term and after the given index, counts', async () => {
   const scene = new Scene();
   const earlier = scene.write(1, 7);
   scene.write(1, 8);
@@ -92,7 +92,7 @@ test.each([
   expect(scene.verdicts).toEqual(['unknown']);
 });
 
-test('the outcome is unknown if the log was compacted past the mark', async () => {
+test('the outcome is unknown if the log was compacted past the given index', async () => {
   const scene = new Scene();
   const compacted = scene.write(1, 7);
   scene.elect();

@@ -12,10 +12,7 @@ export function gtidOf(number: number, serverUuid: string = serverA): Gtid {
   return { serverUuid, tag: '', number: BigInt(number) };
 }
 
-/**
- * What a random log is made of; `sent` of `fragments` fragments reach the log before something else
- * does.
- */
+/** One step of a random log. Only `sent` of a transaction's `fragments` reach the log. */
 export type Step =
   | { readonly kind: 'new-term' }
   | { readonly kind: 'transaction'; readonly server: string; readonly fragments: number }

@@ -24,7 +24,7 @@ import {
 
 const markEntries = 3;
 
-test('what is asked for in the order of the log is found, byte by byte, in any log (G9)', async () => {
+test('transactions that are looked up in log order are found byte by byte, in any log (G9)', async () => {
   const reach = mustReach({ found: 200 });
   await fc.assert(
     fc.asyncProperty(steps, fc.infiniteStream(fc.boolean()), async (plan, wanted) => {
@@ -48,7 +48,7 @@ test('what is asked for in the order of the log is found, byte by byte, in any l
   );
 });
 
-test('a transaction that the log has before the one asked for last is not behind it', async () => {
+test('a transaction that precedes the previous lookup is reported as out of order', async () => {
   const { raft, ledger } = await opened(buildLog(numbered(serverA, 9)));
   const walk = new LogWalk({ log: raft, ledger });
 
@@ -56,7 +56,7 @@ test('a transaction that the log has before the one asked for last is not behind
   expect(await walk.find(gtidOf(7, serverA))).toEqual({ kind: 'not-behind' });
 });
 
-test('what was committed since the walk came to the end is found', async () => {
+test('a transaction that commits after the walk has reached the end is found', async () => {
   const log = buildLog(numbered(serverA, 9));
   const { raft, ledger } = await opened(log, 8);
   const walk = new LogWalk({ log: raft, ledger });
@@ -70,7 +70,7 @@ test('what was committed since the walk came to the end is found', async () => {
   expect(await walk.find(gtidOf(9, serverA))).toMatchObject({ kind: 'found' });
 });
 
-test('a long stretch of others between two transactions is leapt over', async () => {
+test('a long range between two lookups is skipped', async () => {
   const others = numbered(serverB, 500);
   const plan = [...numbered(serverA, 2), ...others, ...numbered(serverA, 1)];
   const { raft, ledger } = await opened(buildLog(plan, payloadOf4KiB));
@@ -85,7 +85,7 @@ test('a long stretch of others between two transactions is leapt over', async ()
   expect(raft.readCount - readByLedger).toBeLessThan(64 + 2 * markEntries);
 });
 
-test('what is behind no mark that the log still holds is not compared', async () => {
+test('a transaction whose preceding mark was compacted is not compared', async () => {
   const { raft, ledger } = await opened(buildLog(numbered(serverA, 20)));
   raft.change({ firstIndex: logIndex(10) });
   const walk = new LogWalk({ log: raft, ledger });

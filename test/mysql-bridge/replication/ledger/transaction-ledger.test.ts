@@ -60,11 +60,11 @@ async function openLedger(
 }
 
 async function withFolder(run: (path: string) => Promise<void>): Promise<void> {
-  const folder = await mkdtemp(join(tmpdir(), 'ledger-'));
+  const directory = await mkdtemp(join(tmpdir(), 'ledger-'));
   try {
-    await run(join(folder, 'ledger.json'));
+    await run(join(directory, 'ledger.json'));
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   }
 }
 
@@ -140,7 +140,7 @@ test('holes in the executed set are found wherever they are', async () => {
   );
 });
 
-test('the first transaction that is missing is named, and a gap if one behind it is there (HAZARDS G6)', async () => {
+test('the first missing transaction is reported, as a gap if a later one is executed (G6)', async () => {
   await fc.assert(
     fc.asyncProperty(steps, fc.array(fc.boolean(), { minLength: 1 }), async (plan, choices) => {
       const log = buildLog(plan);
@@ -202,7 +202,7 @@ function logOf(count: number, fromNumber = 1): ArrayRaft {
   return raft;
 }
 
-test('an open with a checkpoint reads only what is behind it', async () => {
+test('a ledger with a checkpoint reads only the entries after it', async () => {
   await withFolder(async (checkpointPath) => {
     const raft = logOf(100);
     const first = await openLedger(raft, { checkpointPath });
@@ -259,7 +259,7 @@ test('a checkpoint is known to be committed even before Raft has learned so afte
     const second = await openLedger(raft, { checkpointPath });
 
     expect(second.hasTransaction(gtidOf(10))).toBe(true);
-    // What Raft is told never runs ahead of what Raft knows.
+    // The applied index never exceeds Raft's commit index.
     expect(await second.indexOfApplied(second.committed)).toBe(0);
     await second.close();
   });
@@ -324,7 +324,7 @@ test('a transaction that is executed and not in the log is errant (HAZARDS G5, H
   await ledger.close();
 });
 
-test('applied stops at the first missing transaction and moves with the executed set', async () => {
+test('the applied index stops at the first missing transaction, and follows the executed set', async () => {
   const raft = logOf(50);
   raft.commit();
   const ledger = await openLedger(raft);
@@ -341,7 +341,7 @@ test('applied stops at the first missing transaction and moves with the executed
   await ledger.close();
 });
 
-test('asking again costs only what was applied since', async () => {
+test('a repeated lookup of the applied index reads only the entries applied since', async () => {
   const raft = logOf(200);
   raft.commit();
   const ledger = await openLedger(raft);
@@ -351,12 +351,12 @@ test('asking again costs only what was applied since', async () => {
 
   await ledger.indexOfApplied(GtidSet.parse(`${serverA}:1-100`));
 
-  // One batch begins behind the last answer; it does not begin at the start of the log.
+  // The read begins after the last result, and not at the start of the log.
   expect(raft.readCount).toBeLessThanOrEqual(100);
   await ledger.close();
 });
 
-test('nobody waits for ever on a ledger that stops', async () => {
+test('a ledger that stops rejects all waiting calls', async () => {
   const raft = logOf(1);
   const ledger = await openLedger(raft);
   const waiting = ledger.caughtUpTo(logIndex(1));
@@ -371,7 +371,7 @@ test('nobody waits for ever on a ledger that stops', async () => {
   expect(raft.listenerCount).toBe(0);
 });
 
-test('an entry that is no payload stops the ledger and is reported', async () => {
+test('a malformed entry stops the ledger and is reported', async () => {
   const raft = new ArrayRaft();
   raft.append(1, Uint8Array.of(99));
   const failures: unknown[] = [];
@@ -402,7 +402,7 @@ async function pacedLedger(): Promise<{
   return { raft, ledger, clock, advances };
 }
 
-test('a commit that comes alone is followed at once, those behind it together', async () => {
+test('an isolated commit is read at once, and the following ones in a batch', async () => {
   const { raft, ledger, clock, advances } = await pacedLedger();
 
   raft.commit(1);
@@ -426,7 +426,7 @@ test('a commit that comes alone is followed at once, those behind it together', 
   await ledger.close();
 });
 
-test('who asks for a commit does not wait for a pause, nor for one that begins meanwhile', async () => {
+test('caughtUpTo does not wait for a pause, not even one that begins meanwhile', async () => {
   const { raft, ledger, advances } = await pacedLedger();
   raft.commit(1);
   await settle();
@@ -458,7 +458,7 @@ test('a ledger that is closed in a pause reads nothing more', async () => {
   expect(advances).toEqual([1]);
 });
 
-test('a ledger knows what its log has lost wherever it is compacted, and after a start too', async () => {
+test('a ledger knows the purged GTIDs wherever the log is compacted, also after a restart', async () => {
   const reach = mustReach({ kept: 10, purged: 10 });
   await fc.assert(
     fc.asyncProperty(steps, fc.nat(), async (plan, draw) => {
@@ -490,7 +490,7 @@ test('a ledger knows what its log has lost wherever it is compacted, and after a
   );
 });
 
-test('a ledger goes on from a snapshot that has taken the place of its log, with the hash of the others', async () => {
+test('a ledger continues from an installed snapshot, with the same log hash as the other nodes', async () => {
   const [whole, seeded] = [logOf(30), logOf(30)];
   const donor = await openLedger(whole);
   whole.commit(20);

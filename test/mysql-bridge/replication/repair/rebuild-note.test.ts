@@ -5,15 +5,15 @@ import { stateFile } from '../../../../base/state-file.ts';
 import { RebuildNote } from '../../../../mysql-bridge/replication/repair/rebuild-note.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
-test('what a server was rebuilt for is remembered for a month, by whoever runs next', async () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, 'note.json');
+test('the reason for a rebuild is remembered for a month, across restarts', async () => {
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'note.json');
   const day = 24 * 60 * 60_000;
   await new RebuildNote(stateFile(path)).add(['shop.orders', 'shop.items'], day);
-  const note = new RebuildNote(stateFile(path));
-  expect(await note.earlierOf(['a', 'shop.items'], 2 * day)).toBe('shop.items');
-  expect(await note.earlierOf(['a'], 2 * day)).toBeNull();
-  expect(await note.earlierOf(['shop.items'], 32 * day)).toBeNull();
+  const history = new RebuildNote(stateFile(path));
+  expect(await history.earlierOf(['a', 'shop.items'], 2 * day)).toBe('shop.items');
+  expect(await history.earlierOf(['a'], 2 * day)).toBeNull();
+  expect(await history.earlierOf(['shop.items'], 32 * day)).toBeNull();
   writeFileSync(path, 'no JSON');
-  await expect(note.earlierOf(['a'], 0)).rejects.toMatchObject({ kind: 'never' });
+  await expect(history.earlierOf(['a'], 0)).rejects.toMatchObject({ kind: 'never' });
 });

@@ -31,7 +31,7 @@ function turn(wish: Partial<Parameters<typeof rebuildTurn>[0]>): unknown {
   });
 }
 
-test('a server that runs is rebuilt only while two others have their data, or all there are', () => {
+test('a running server is rebuilt only while two other servers run, or all others if there are fewer', () => {
   const down = [other('n1'), other('n3', { isUp: false })];
   const silent = [other('n1'), other('n3', null)];
 
@@ -51,7 +51,7 @@ test('a server that runs is rebuilt only while two others have their data, or al
   }
 });
 
-test('nobody is rebuilt for what stopped another one that was', () => {
+test('no server is rebuilt for a transaction that a rebuilt server cannot apply either', () => {
   const alike = other('n3', { standstill: { gtid: stuckAt, isReplayed: true } });
   const notYet = other('n3', { standstill: { gtid: stuckAt, isReplayed: false } });
 
@@ -59,7 +59,7 @@ test('nobody is rebuilt for what stopped another one that was', () => {
   expect(turn({ others: [other('n1'), notYet] })).toEqual({ kind: 'go' });
 });
 
-test('a condemned server waits for whoever is under way or silent, and not for ever', () => {
+test('a server marked for rebuild waits a limited time for rebuilding or unreachable nodes', () => {
   const busy = [other('n1'), other('n3', { isUp: false, rebuild: 'under-way' })];
   const silent = [other('n1'), other('n3', null)];
 
@@ -72,11 +72,11 @@ test('a condemned server waits for whoever is under way or silent, and not for e
 });
 
 // Every order in which three nodes can publish, ask one another and decide.
-test('of nodes that want it at the same moment one after the other gets its turn', () => {
+test('nodes that want a rebuild at the same time get their turns one at a time', () => {
   const ids = ['n1', 'n2', 'n3'] as const;
   interface Node {
     readonly stage: RebuildStage;
-    /** What it was answered since it published. */
+    /** The replies that the node has received since it published its claim. */
     readonly heard: readonly RebuildStage[];
     readonly isAt: 'idle' | 'asking' | 'building' | 'done';
   }
@@ -126,7 +126,7 @@ test('of nodes that want it at the same moment one after the other gets its turn
   }
 });
 
-test('a condemned server has less patience while nobody can write', () => {
+test('a server marked for rebuild waits less while there is no primary', () => {
   expect(patienceMs([other('n1', { isPrimary: true }), other('n3', null)])).toBe(60_000);
   expect(patienceMs([other('n1'), other('n3', null)])).toBe(10_000);
 });

@@ -63,12 +63,12 @@ function run(cause: RepairCause, changes: Partial<RepairFacts> = {}) {
   return { machine, effects, kinds: effects.map(({ kind }) => kind) };
 }
 
-test('a server is condemned once, after its copies were distrusted and its claim was visible', () => {
+test('a server is marked for rebuild once, after its copies were distrusted and its claim was visible', () => {
   expect(run(outvoted).kinds).toEqual(['distrust-copies', 'look-again', 'look-again', 'condemn']);
 });
 
 test.for([outvoted, damaged, overruled, stuck(1032)])(
-  'a server that is $kind is kept without a copy, without room, and as the primary',
+  'a server that is $kind is kept without a copy, without free space, and as the primary',
   (cause) => {
     expect(run(cause).kinds).toContain('condemn');
     for (const facts of [
@@ -90,7 +90,7 @@ test.for([outvoted, damaged, stuck(1032), stuck(1032, true)])(
   },
 );
 
-test('data makes way for a clone only beside two other servers, or one if it is outdated', () => {
+test('data is deleted for a clone only while two other servers run, or one if it is outdated', () => {
   const small = { copy: noCopy, roomFault: 'no room', canDeleteData: true };
   const alone = { ...small, others: others({}, { isUp: false }) };
   const condemned = { kind: 'condemned' } as const;
@@ -105,7 +105,7 @@ test('data makes way for a clone only beside two other servers, or one if it is 
   expect(run(condemned, { ...small, isOutdated: true, others: nobody }).kinds).toEqual([]);
 });
 
-test('replicas that all stop are reseeded behind a barrier, unless they hold more than the primary', () => {
+test('replicas that all stop are reseeded with a replay barrier, unless they hold more than the primary', () => {
   const allStuck = { others: others({}, { appliedIndex: 4 }) };
 
   expect(run(stuck(1032, true), allStuck).effects[0]).toMatchObject({

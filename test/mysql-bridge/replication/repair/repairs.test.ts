@@ -19,7 +19,7 @@ async function opened(world: FakeWorld): Promise<Repairs> {
   return repairs;
 }
 
-test('others wait for a server that was rebuilt until it has had everything, and so long it counts as a replay', async () => {
+test('a rebuild blocks other rebuilds, and counts as a replay, until the server has caught up', async () => {
   const world = new FakeWorld();
   world.server.note = `${uuid}:1-5`;
   const repairs = await opened(world);
@@ -46,7 +46,7 @@ test('others wait for a server that was rebuilt until it has had everything, and
   expect([nextLife.current.stage, nextLife.isReplayed(`${uuid}:5`)]).toEqual(['none', false]);
 });
 
-test('a condemned server waits a minute for a node that does not answer, and no longer', async () => {
+test('a server marked for rebuild waits at most a minute for an unreachable node', async () => {
   const world = new FakeWorld();
   world.others = [
     { id: 'n2', server: healthy },

@@ -46,7 +46,7 @@ test.each([
   expect(() => parseDecision(text, sql)).toThrow(message);
 });
 
-test('any decision comes back from its log entry, whose events state their true lengths', () => {
+test('any decision round-trips through its log entry, whose events state their true lengths', () => {
   const text = fc.tuple(fc.string({ unit: 'grapheme' }), fc.nat(9000));
   const writer = { gtid: decisionGtid(1n), serverId: 7, serverVersion: 80_402, wallMs: 1e12 };
   fc.assert(
@@ -65,7 +65,7 @@ test('any decision comes back from its log entry, whose events state their true 
   );
 });
 
-test('other statements are no decisions', () => {
+test('other statements are not decisions', () => {
   expect(decisionIn('FLUSH OPTIMIZER_COSTS')).toBeNull();
   expect(decisionIn('FLUSH OPTIMIZER_COSTS /* binraft decision e30 */')).toBeNull();
 });

@@ -5,8 +5,8 @@ import { healthyPrimary } from '../repair/repair-peers.ts';
 import { FakeWorld, fakeOptions, settle } from './bridge-fakes.ts';
 import { replica, type TestNode } from './test-bridge.ts';
 
-// What becomes of a server whose applier stopped with an error. Goal: it keeps its data, and is
-// rebuilt once at most, when others allow it.
+// A server whose applier stopped with an error keeps its data. It is rebuilt at most once, and only
+// when the other nodes allow it.
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const gtid = `${uuid}:5`;
@@ -23,7 +23,7 @@ test.for([
   [1114, 'the table is full'],
   [1205, 'lock wait timeout'],
   [1118, 'row size too large'],
-] as const)('error %i %s costs neither the server nor its data', async ([number, error]) => {
+] as const)('error %i %s causes neither a restart nor a rebuild', async ([number, error]) => {
   await using node = await replica();
   stop(node, number, error);
 
@@ -36,7 +36,7 @@ test.for([
   expect(node.bridge.status.complaints).toEqual([expect.stringContaining(`cannot apply ${gtid}`)]);
 });
 
-test('a channel that refuses SQL is opened for it at once, and no standstill is shown', async () => {
+test('a rows-only channel that refuses SQL is reconfigured at once, and no replication stop is shown', async () => {
   await using node = await replica();
   stop(node, 3944);
 
@@ -55,7 +55,7 @@ test('a plug-in that is missing is installed before the next try', async () => {
   expect(node.world.calls.list).toEqual(['install-mysql_no_login', 'apply-again']);
 });
 
-test('a difference of data is cured by one rebuild, when its turn has come, and never by a second, restarts included', async () => {
+test('differing data is rebuilt once, in its turn, and never again, even after a restart', async () => {
   const node = await replica();
   const { world } = node;
   world.others = [
@@ -92,7 +92,7 @@ test('a difference of data is cured by one rebuild, when its turn has come, and 
   expect(complaints.join()).toContain('docs/operating/replication-stopped.md');
 });
 
-test('a leader that cannot apply the log makes way for a member that has more of it, and else stays', async () => {
+test('a leader that cannot apply the log abdicates only if another member has applied more', async () => {
   await using node = await replica();
   const { world } = node;
   world.admin.waitForExecuted = () => world.clock.delay(250).then(() => false);
@@ -113,7 +113,7 @@ test('a leader that cannot apply the log makes way for a member that has more of
   expect(world.calls.list).toContain('abdicate');
 });
 
-test('a server without room for a second one beside it is not touched', async () => {
+test('a server is not rebuilt without free space for a second copy', async () => {
   await using node = await replica();
   node.world.others = [{ id: 'n2', server: healthy }];
   node.world.server.roomFault = 'no room';

@@ -3,14 +3,14 @@ import { MySqlServerError } from '../../../../mysql-bridge/replication/server/er
 import { settle } from './bridge-fakes.ts';
 import { opened, primary, replica, TestNode } from './test-bridge.ts';
 
-// What becomes of a server that must never run again. Goal: the condemnation outlives the node (G2,
-// G5). Method: a bridge whose server keeps its mark as a data folder does.
+// The mark for a rebuild must survive a restart of the node (G2, G5). The fake server keeps its
+// mark as a data directory does.
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const errantOfOne = `errant transactions: ${uuid}:1 executed here, not in the log`;
 const mark = { reason: 'errant transactions: u:7', gtids: 'u:7', atMs: 5 };
 
-test('a condemnation is on disk, with its reason and transactions, before the server is rebuilt (G2, G5)', async () => {
+test('the rebuild mark is on disk, with its reason and GTIDs, before the server is rebuilt (G2, G5)', async () => {
   await using node = await replica();
   const { admin, server, calls } = node.world;
   admin.executed = `${uuid}:1`;
@@ -69,7 +69,7 @@ test.each([
   },
 );
 
-test('a node that finds its server condemned rebuilds it before it cuts or starts anything, and says why (G2, G5)', async () => {
+test('a node that finds a rebuild mark rebuilds before it cuts or starts anything, and says why (G2, G5)', async () => {
   const node = new TestNode();
   node.world.server.mark = mark;
   const rebuilding = Promise.withResolvers<void>();
@@ -95,7 +95,7 @@ test('a node that finds its server condemned rebuilds it before it cuts or start
   await node.bridge.close();
 });
 
-test('a data folder that is put back with its mark while the node runs is rebuilt, not started on (G5)', async () => {
+test('a marked data directory that is put back while the node runs is rebuilt, and not started (G5)', async () => {
   await using node = await opened();
   const { server, calls } = node.world;
   server.mark = mark;
@@ -132,7 +132,7 @@ test('a mark that cannot be written is tried again, and the server stays down me
   expect(node.world.calls.list.slice(0, 2)).toEqual(['condemn', 'rebuild']);
 });
 
-test('a node does not end in good order before its condemnation is on disk, however late it was found (G2)', async () => {
+test('a graceful stop waits until the rebuild mark is on disk, however late the fault was found (G2)', async () => {
   const unwritten = await replica();
   const late = await replica();
   unwritten.world.calls.fail('condemn', new Error('EIO'));
@@ -154,7 +154,7 @@ test('a node does not end in good order before its condemnation is on disk, howe
   expect(late.world.server.mark).toMatchObject({ gtids: `${uuid}:3` });
 });
 
-test('a stopping primary that turns out to hand out GTIDs again is killed, not stopped politely (G2, H2)', async () => {
+test('a stopping primary that reuses GTIDs is killed instead of shut down (G2, H2)', async () => {
   const node = await primary();
   const { gate, intake, calls } = node.world;
   gate.holdStatements = () => {

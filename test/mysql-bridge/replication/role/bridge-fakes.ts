@@ -27,7 +27,7 @@ import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
-/** What happened to all parts, in one order. */
+/** Records the calls to all fakes, in one sequence. */
 export class Calls {
   readonly list: string[] = [];
   readonly #failing = new Map<string, Error>();
@@ -37,7 +37,7 @@ export class Calls {
     this.#failing.set(name, error);
   }
 
-  /** It works again. */
+  /** Lets calls of this name succeed again. */
   mend(name: string): void {
     this.#failing.delete(name);
   }
@@ -53,7 +53,7 @@ export class Calls {
     this.list.push(name);
   }
 
-  /** What came since the last call of this. */
+  /** Returns the calls since the previous `taken`. */
   taken(): string[] {
     return this.list.splice(0);
   }
@@ -62,7 +62,7 @@ export class Calls {
 export class FakeAdmin implements ServerAdmin {
   executed = '';
   end: BinlogPosition = { file: 'binlog.000001', offset: 158n };
-  /** Of the next looks, one each. */
+  /** The semisync faults for the next polls, one list for each. */
   readonly semisync: (readonly string[])[] = [];
   semisyncBypasses: string[] = [];
   traces: StatementTrace[] = [];
@@ -70,7 +70,7 @@ export class FakeAdmin implements ServerAdmin {
   replica: string[] = [];
   failure: ApplierFailure | null = null;
   probes: boolean[] = [];
-  /** Nothing is applied while there are some. */
+  /** The applier makes no progress while this has any session. */
   inTheWay: readonly SessionInTheWay[] = [];
   onProbe: () => void = () => undefined;
   isClosed = false;
@@ -181,9 +181,9 @@ export class FakeAdmin implements ServerAdmin {
 export class FakeIntake implements Intake {
   unackedCount = 0;
   receivedEnd: BinlogPosition | null = null;
-  /** By an errant write. */
+  /** Set by an errant write. */
   isShut = false;
-  /** Never covered by an ack. */
+  /** The transactions that no ack has covered. */
   unacked: readonly Gtid[] = [];
   lost: (reason: string) => void = () => undefined;
   errant: (gtid: Gtid) => void = () => undefined;
@@ -310,7 +310,7 @@ class FakeLedger implements Ledger {
   indexOfApplied: Ledger['indexOfApplied'] = () => Promise.resolve(logIndex(0));
   missing: MissingTransaction | null = null;
   gaps: Gaps = { unrecorded: new GtidSet(), unexplained: null };
-  /** Whose statements each search for gaps allowed to be unrecorded. */
+  /** The `writer` argument of each search for gaps. */
   readonly writers: (string | null)[] = [];
 
   hasTransaction(gtid: Gtid): boolean {

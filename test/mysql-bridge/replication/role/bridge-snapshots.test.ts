@@ -8,7 +8,7 @@ import type { SnapshotCopy } from '../../../../mysql-bridge/replication/snapshot
 import { madeSnapshot } from '../snapshot/made-snapshot.ts';
 import { FakeWorld, fakeOptions, settle } from './bridge-fakes.ts';
 
-// What a bridge does with the snapshots of its server.
+// Tests how the bridge rebuilds its server from snapshots.
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const copy = madeSnapshot({}, { gtids: `${uuid}:1-5` });
@@ -80,7 +80,7 @@ test('only data that has just come from a snapshot may lack the statements of an
   expect(writers).toEqual([expect.any(String), null]);
 });
 
-test('a copy that does not know all transactions of its place is given up for the whole log', async () => {
+test('a snapshot that lacks GTIDs of its log index is replaced by a rebuild from the whole log', async () => {
   const { state, built, asked, distrusted } = await rebuilt('');
 
   expect(built).toEqual([7, null]);

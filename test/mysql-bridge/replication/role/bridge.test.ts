@@ -28,7 +28,7 @@ test('no server starts before the log has decided; then cut, start, connect, att
   expect(node.bridge.status.state.kind).toBe('replica');
 });
 
-test('a leader starts no server while its log holds what an earlier life of it proposed (G5, H4)', async () => {
+test('a leader starts no server while proposals of its previous mysqld are uncommitted (G5, H4)', async () => {
   await using node = await opened();
   node.world.calls.taken();
 
@@ -47,7 +47,7 @@ test('a promotion proposes before it is writable, and opens the gate last', asyn
   await using node = await primary();
 
   expect(node.world.calls.taken()).toEqual([
-    // Before it catches up, and for whoever came since.
+    // Readers are ended before the catch-up, and again for those that connected since.
     'end-read-only',
     'end-read-only',
     'stop-following',
@@ -88,7 +88,7 @@ test('a promotion ends the sessions that its applier waits for, wherever they ca
   expect(node.bridge.status.state.kind).toBe('primary');
 });
 
-test('a deposed primary closes its gate and stops acks within the call that says so (G7, H16)', async () => {
+test('a deposed primary closes its gate and stops acks synchronously (G7, H16)', async () => {
   await using node = await primary();
   node.world.calls.taken();
 
@@ -133,7 +133,7 @@ test('a server that lacks something committed is not made writable (G3)', async 
   expect(node.world.calls.taken()).not.toContain('writable');
 });
 
-test('a server that starts says what it has executed no later than how far it applied the log', async () => {
+test('a starting server reports gtid_executed no later than its applied index', async () => {
   await using node = await opened();
   node.world.ledger.committed = GtidSet.parse(`${uuid}:1-5`);
   node.world.admin.executed = `${uuid}:1-5`;
@@ -163,7 +163,7 @@ test('statements that only the binlog knew of count as executed before the serve
   expect(node.bridge.status.gtidExecuted).toBe(`${uuid}:1-4`);
 });
 
-test('a server with any other gap is condemned before it applies anything (G6)', async () => {
+test('a server with an unexplained GTID gap is marked for rebuild before it applies anything (G6)', async () => {
   await using node = await opened();
   const { ledger, admin, calls, server } = node.world;
   ledger.committed = GtidSet.parse(`${uuid}:1-5`);
@@ -196,7 +196,7 @@ test('a server is synced once for all that it has applied, and for nothing beyon
   expect(world.calls.taken()).toEqual(['sync']);
 });
 
-test('a server rebuilt has applied nothing yet, whatever the one before it had (G5)', async () => {
+test('a rebuild resets the applied index (G5)', async () => {
   await using node = await opened();
   const { world, bridge } = node;
   world.ledger.indexOfApplied = (executed) => Promise.resolve(logIndex(Number(executed.count)));
@@ -215,7 +215,7 @@ test('a server rebuilt has applied nothing yet, whatever the one before it had (
   expect([after.state.kind, after.appliedIndex, after.gtidExecuted]).toEqual(['replica', 0, '']);
 });
 
-test('what a server executed and the log here has not heard of waits for a leader before it is called errant (G5)', async () => {
+test('a GTID that the local log lacks counts as errant only after a leader has confirmed the log (G5)', async () => {
   await using node = await opened();
   const { ledger, raft, admin, calls } = node.world;
   ledger.committed = GtidSet.parse(`${uuid}:1-4`);
@@ -240,7 +240,7 @@ test('what a server executed and the log here has not heard of waits for a leade
   expect(node.bridge.status.state.kind).toBe('replica');
 });
 
-test('what a leader does not know either is errant at a start, and the server is rebuilt (G5)', async () => {
+test('a GTID that the leader lacks too is errant at a start, and the server is rebuilt (G5)', async () => {
   await using node = await opened();
   node.world.admin.executed = `${uuid}:1-5`;
 
@@ -274,7 +274,7 @@ test('GTIDs that vanish from a running server make the node rebuild it (G6, N8)'
   expect(node.world.calls.list).toContain('rebuild');
 });
 
-test('GTIDs that vanish with the dump are missed at the next start: the server is rebuilt once, and goes on (G6, N8)', async () => {
+test('a GTID reset that ends the dump is detected at the next start, and causes one rebuild (G6, N8)', async () => {
   await using node = await replica();
   const { ledger, intake, calls } = node.world;
   ledger.committed = GtidSet.parse(`${uuid}:1-5`);
@@ -315,7 +315,7 @@ test('a gap in what a server has executed, seen three times, makes the node rebu
   expect(calls.list).toContain('rebuild');
 });
 
-test('a replica that has not executed the end of the log is let be, whatever its binlog', async () => {
+test('a replica that only lags is not rebuilt, whatever its binlog position', async () => {
   await using node = await replica();
   const { ledger, intake, calls } = node.world;
   calls.taken();
@@ -326,7 +326,7 @@ test('a replica that has not executed the end of the log is let be, whatever its
   expect(calls.list).toEqual([]);
 });
 
-test('a primary that misses what it committed is rebuilt if its binlog ends in front of what it sent, and let be if it does not (G6, N8)', async () => {
+test('a primary that lacks a committed GTID is rebuilt only if its binlog ends before what it has sent (G6, N8)', async () => {
   await using node = await primary();
   const { ledger, intake, admin, calls } = node.world;
   calls.taken();
@@ -359,11 +359,11 @@ test('a bypassed semisync closes the gate to clients, then drains, then rebuilds
   expect(node.world.calls.list).toContain('rebuild');
 });
 
-test('a bypass is not forgotten when leadership ends while what was answered gets its chance to commit (G2, H9)', async () => {
+test('a semisync bypass still causes a rebuild if leadership ends during the drain (G2, H9)', async () => {
   await using node = await primary();
   node.world.calls.taken();
   node.world.admin.semisyncBypasses = ['status is OFF'];
-  // In the engine, and not in the log: of a leader that is cut off, it never will be.
+  // The commit is in InnoDB, and will never reach the log of a partitioned leader.
   node.world.admin.executed = `${uuid}:6`;
   await node.pass(400);
   const draining = node.world.calls.taken();
@@ -381,7 +381,7 @@ test('a bypass is not forgotten when leadership ends while what was answered get
   );
 });
 
-test('a commit that no ack of ours has covered got past semisync, though nothing that is counted shows it (G2, H11)', async () => {
+test("a commit without this node's ack counts as a semisync bypass, even if no counter shows it (G2, H11)", async () => {
   await using node = await primary();
   const gtid = { serverUuid: uuid, tag: '', number: 6n };
   node.world.intake.unacked = [gtid];
@@ -397,7 +397,7 @@ test('a commit that no ack of ours has covered got past semisync, though nothing
   expect(node.world.calls.list).toContain('rebuild');
 });
 
-test('an errant write that waits for its ack is killed and cut; one that got past is rebuilt away (G2, G5)', async () => {
+test('an errant write that waits for its ack is cut, and one that has committed causes a rebuild (G2, G5)', async () => {
   await using waiting = await replica();
   await using passed = await replica();
   passed.world.admin.executed = `${uuid}:7`;
@@ -430,7 +430,7 @@ test('an errant write that comes just before a server is made writable fences it
   expect(node.world.calls.list).toEqual(expect.arrayContaining(['abdicate', 'kill', 'cut']));
 });
 
-test('an errant write that waits for its ack is no pardon for what its server wrote without a binlog before (G2, G5)', async () => {
+test('a server with an earlier unlogged write is rebuilt, even if its errant write still waits for an ack (G2, G5)', async () => {
   await using node = await replica();
   node.world.calls.taken();
   node.world.admin.traces = [
@@ -445,7 +445,7 @@ test('an errant write that waits for its ack is no pardon for what its server wr
 });
 
 test.for(['primary', 'replica'] as const)(
-  'a %s whose server hands out a GTID of the log again is rebuilt: a cut would take it for the other (G6, H10)',
+  'a %s that reuses a GTID of the log is rebuilt, because a cut would keep the new transaction (G6, H10)',
   async (role) => {
     await using node = role === 'primary' ? await primary() : await replica();
     const gtid = { serverUuid: uuid, tag: '', number: 3n };
@@ -473,7 +473,7 @@ test('a replica that was only stopped is started again, and never rebuilt', asyn
   expect(node.world.calls.list).not.toContain('rebuild');
 });
 
-test('a leader whose replication stands still while it catches up gives leadership away (C10)', async () => {
+test('a leader whose replication stops during its catch-up abdicates (C10)', async () => {
   await using node = await replica();
   node.world.admin.waitForExecuted = () => node.world.clock.delay(250).then(() => false);
   node.world.lead(3);
@@ -545,7 +545,7 @@ test('a planned transfer makes the server read-only, hands over, and follows wit
   ]);
 });
 
-test('a stopping primary ends politely only when it was made read-only with nothing un-acked (H2)', async () => {
+test('a primary shuts down gracefully only if it is read-only and has no unacked transaction (H2)', async () => {
   const quiet = await primary();
   const waiting = await primary();
   waiting.world.intake.unackedCount = 1;
@@ -615,7 +615,7 @@ test('a start that fails is tried again, and nothing is left unhandled', async (
   expect(node.world.calls.list.filter((call) => call === 'start').length).toBeGreaterThan(1);
 });
 
-test('a broken invariant in a role task is no failure to try again: it leaves the bridge uncaught', async () => {
+test('a failed assertion in a role task is not retried, and escapes the bridge uncaught', async () => {
   const uncaught: (() => void)[] = [];
   const queued = vi.spyOn(globalThis, 'queueMicrotask');
   queued.mockImplementation((callback) => uncaught.push(callback));

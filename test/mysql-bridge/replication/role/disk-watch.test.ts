@@ -3,7 +3,7 @@ import { DiskWatch } from '../../../../mysql-bridge/replication/role/disk-watch.
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { settle } from './bridge-fakes.ts';
 
-test('the disk is asked every second, and each answer is passed on', async () => {
+test('the disk is probed every second, and each result is reported', async () => {
   await using watch = new Watch();
   watch.answers = [null, 'full', null];
 
@@ -12,7 +12,7 @@ test('the disk is asked every second, and each answer is passed on', async () =>
   expect(watch.heard).toEqual([null, 'full', null]);
 });
 
-test('while no server runs nothing is asked', async () => {
+test('the disk is not probed while no server runs', async () => {
   await using watch = new Watch();
   watch.isWanted = false;
 
@@ -21,7 +21,7 @@ test('while no server runs nothing is asked', async () => {
   expect(watch.asked).toBe(0);
 });
 
-test('an answer about a server that ended meanwhile means nothing', async () => {
+test('a result is ignored if the server has exited meanwhile', async () => {
   await using watch = new Watch();
   watch.answers = ['hangs'];
   watch.onAsk = () => {
@@ -33,7 +33,7 @@ test('an answer about a server that ended meanwhile means nothing', async () => 
   expect(watch.heard).toEqual([]);
 });
 
-test('after a pause of this whole process the disk is asked once more (N5, H29)', async () => {
+test('the disk is probed again after a pause of the whole process (N5, H29)', async () => {
   await using watch = new Watch();
   watch.answers = ['hangs', null];
   watch.onAsk = () => {

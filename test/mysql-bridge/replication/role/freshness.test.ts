@@ -124,7 +124,7 @@ test('a reader gets the moment of its request once the server has applied the co
   expect(replica.freshAsOfMs).toBe(1200);
 });
 
-test('what a server said before it restarted proves nothing', async () => {
+test("a result from before the server's restart is ignored", async () => {
   const replica = new Replica();
   await replica.pass(200);
   replica.commitIndex = 6;

@@ -4,7 +4,7 @@ import { ServerMonitor } from '../../../../mysql-bridge/replication/role/server-
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { Calls, FakeAdmin, settle } from './bridge-fakes.ts';
 
-test('a server that answers neither a question nor its probe is reported', async () => {
+test('a server that answers neither the poll nor the probe is reported', async () => {
   await using watch = new Watch();
   watch.admin.bypasses = never;
   const probe = Promise.withResolvers<boolean>();
@@ -27,7 +27,7 @@ test('a server whose probe fails at once is not said to have hung', async () => 
   expect(watch.said).toEqual([expect.stringContaining('unresponsive: mysqld closed')]);
 });
 
-test('a server that answers is not probed, and one that takes its time is heard all the same', async () => {
+test('a responsive server is not probed, and a slow response is still evaluated', async () => {
   await using watch = new Watch();
   let probes = 0;
   watch.admin.onProbe = () => {
@@ -90,7 +90,7 @@ test('a session that turned the binlog off is found in the next poll, before any
   ]);
 });
 
-test('settings are looked at every ten polls; one that is unsafe is reported (H10)', async () => {
+test('settings are checked every ten polls, and an unsafe one is reported (H10)', async () => {
   await using watch = new Watch();
   await watch.polls(1);
   watch.admin.settings = ['sync_binlog is 0'];
@@ -103,7 +103,7 @@ test('settings are looked at every ten polls; one that is unsafe is reported (H1
   expect(watch.said.at(-1)).toBe('restart: sync_binlog is 0');
 });
 
-test('what touched semisync between two looks of a poll is a bypass, also when it has gone again (G2, H10, H11)', async () => {
+test('a semisync fault that disappears between two readings counts as a bypass (G2, H10, H11)', async () => {
   for (const [bypassedBehind, again] of [
     [['clients is 2'], ['clients is 2']],
     [[], []],
@@ -119,7 +119,7 @@ test('what touched semisync between two looks of a poll is a bypass, also when i
   }
 });
 
-test('a binlog turned off behind the first question of a poll is found before the fence that would forget it (H10)', async () => {
+test('a binlog that is turned off during a poll is detected before fencing erases the evidence (H10)', async () => {
   await using watch = new Watch();
   watch.admin.settings = ['super_read_only is OFF'];
   const off = { text: 'SET `sql_log_bin` = ?', program: null, account: null, at: null };
@@ -131,7 +131,7 @@ test('a binlog turned off behind the first question of a poll is found before th
   expect(watch.said.at(-1)).toMatch(/^rebuild: MYSQL_BINLOG_OFF/);
 });
 
-test('that nobody is attached is unsafe, and no bypass', async () => {
+test('a missing semisync replica is unsafe, but is not a bypass', async () => {
   await using watch = new Watch();
   watch.admin.semisync.push(['clients is 0'], ['clients is 0']);
 
@@ -140,7 +140,7 @@ test('that nobody is attached is unsafe, and no bypass', async () => {
   expect(watch.said.at(-1)).toBe('restart: clients is 0');
 });
 
-test('an answer about a server that was replaced meanwhile means nothing', async () => {
+test('a result is ignored if the server was replaced meanwhile', async () => {
   await using watch = new Watch();
   watch.admin.bypasses = never;
   watch.admin.probes = [false];
@@ -154,7 +154,7 @@ test('an answer about a server that was replaced meanwhile means nothing', async
   expect(watch.said).toEqual([]);
 });
 
-test('a question that fails is a complaint, not the end of the watch', async () => {
+test('a failed query is reported, and the monitor continues', async () => {
   await using watch = new Watch();
   watch.admin.bypasses = () => Promise.reject(new Error('no answer'));
   await watch.polls(1);
@@ -199,7 +199,7 @@ class Watch implements AsyncDisposable {
       if (this.#running === null) this.#running = this.#monitor.run(() => this.admin);
       else this.clock.advance(200);
       await settle();
-      // As long as a question may be without an answer before the server is probed.
+      // A query may take this long before the server is probed.
       this.clock.advance(100);
       await settle();
     }

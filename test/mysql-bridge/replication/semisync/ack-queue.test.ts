@@ -24,7 +24,7 @@ describe('an ack is sent for what is committed, and for nothing else (G1)', () =
     expect(queue.pendingCount).toBe(0);
   });
 
-  test('a transaction that arrives behind its commit is acked at once', () => {
+  test('a transaction that is reported after its commit is acked at once', () => {
     const queue = newQueue();
     queue.step(committed(7));
 
@@ -47,7 +47,7 @@ describe('an ack is sent for what is committed, and for nothing else (G1)', () =
     expect(queue.step(committed(1))).toEqual([]);
   });
 
-  test('a transaction nobody waits for still holds back those behind it', () => {
+  test('a transaction that needs no ack still holds back later ones', () => {
     const queue = newQueue();
     queue.step(received(9, { needsAck: false }));
     queue.step({ ...received(3), position: at('binlog.000002', 4) });
@@ -141,7 +141,7 @@ test('any history gives the acks of a naive model', () => {
   );
 });
 
-/** Looks at the whole history again at every step. */
+/** A naive model, which reads the whole history at every step. */
 function naiveAcks(history: readonly AckQueueInput[]): AckEffect[][] {
   let lastAcked: BinlogPosition | null = null;
   return history.map((_, now) => {

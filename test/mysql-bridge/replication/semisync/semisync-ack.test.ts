@@ -14,7 +14,7 @@ test('an ack is the magic, the offset, and the file name', () => {
   );
 });
 
-test('every position comes back', () => {
+test('every position round-trips', () => {
   fc.assert(
     fc.property(
       fc.stringMatching(/^[a-z0-9.-]{1,60}$/),
@@ -26,7 +26,7 @@ test('every position comes back', () => {
   );
 });
 
-test('any other bytes are no ack', () => {
+test('other bytes are not decoded as an ack', () => {
   expect(decodeSemisyncAck(new Uint8Array())).toBeNull();
   expect(decodeSemisyncAck(Uint8Array.of(0xef, 1, 2))).toBeNull();
   expect(decodeSemisyncAck(Uint8Array.of(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10))).toBeNull();

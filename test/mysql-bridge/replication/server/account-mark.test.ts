@@ -6,9 +6,9 @@ import {
 } from '../../../../mysql-bridge/replication/server/account-mark.ts';
 import { temporaryFolder } from './fixtures.ts';
 
-test('an account with another password is taken for ours only if we know which it had', async () => {
-  await using folder = await temporaryFolder();
-  const { path } = folder;
+test('an internal account with another password is accepted only if that is a known former password', async () => {
+  await using directory = await temporaryFolder();
+  const { path } = directory;
   const judge = (password: string, formerPassword: string | null = null): Promise<string> =>
     judgeAccount(path, { directory: path, account: { user: 'u', password, formerPassword } });
 

@@ -15,88 +15,88 @@ const mark = {
 };
 const markName = 'binraft-condemned.json';
 
-test('a mark says what was written, to its owner alone, and leaves nothing else behind', async () => {
-  using folder = temporaryFolder();
-  const before = await readCondemnedMark(folder.path);
+test('a rebuild mark round-trips, is readable only by its owner, and leaves no other file', async () => {
+  using directory = temporaryFolder();
+  const before = await readCondemnedMark(directory.path);
 
-  await writeCondemnedMark(folder.path, mark);
+  await writeCondemnedMark(directory.path, mark);
 
   expect(before).toBeNull();
-  expect(await readCondemnedMark(folder.path)).toEqual(mark);
-  expect(await readdir(folder.path)).toEqual([markName]);
-  expect((await stat(join(folder.path, markName))).mode & 0o777).toBe(0o600);
+  expect(await readCondemnedMark(directory.path)).toEqual(mark);
+  expect(await readdir(directory.path)).toEqual([markName]);
+  expect((await stat(join(directory.path, markName))).mode & 0o777).toBe(0o600);
 });
 
-test('the mark goes where the data goes, and a new data folder has none (G2)', async () => {
-  using folder = temporaryFolder();
-  const data = join(folder.path, 'data');
+test('the mark moves with the data, and a new data directory has none (G2)', async () => {
+  using directory = temporaryFolder();
+  const data = join(directory.path, 'data');
   await mkdir(data);
   await writeCondemnedMark(data, mark);
 
-  await rename(data, join(folder.path, 'data.previous'));
+  await rename(data, join(directory.path, 'data.previous'));
   await mkdir(data);
 
   expect(await readCondemnedMark(data)).toBeNull();
-  expect(await readCondemnedMark(join(folder.path, 'data.previous'))).toEqual(mark);
+  expect(await readCondemnedMark(join(directory.path, 'data.previous'))).toEqual(mark);
 });
 
-test('without a data folder there is nothing to condemn, and a folder that cannot be written is an error', async () => {
-  using folder = temporaryFolder();
-  const file = join(folder.path, 'file');
+test('a missing data directory needs no mark, and an unwritable one is an error', async () => {
+  using directory = temporaryFolder();
+  const file = join(directory.path, 'file');
   await writeFile(file, '');
 
-  await writeCondemnedMark(join(folder.path, 'data'), mark);
+  await writeCondemnedMark(join(directory.path, 'data'), mark);
 
-  expect(await readdir(folder.path)).toEqual(['file']);
+  expect(await readdir(directory.path)).toEqual(['file']);
   await expect(writeCondemnedMark(file, mark)).rejects.toMatchObject({ code: 'ENOTDIR' });
 });
 
-test('a mark cut off at any length, one with a flipped bit, and an unfinished one condemn all the same', async () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, markName);
-  await writeCondemnedMark(folder.path, mark);
+test('a truncated, corrupted or unfinished mark still counts', async () => {
+  using directory = temporaryFolder();
+  const path = join(directory.path, markName);
+  await writeCondemnedMark(directory.path, mark);
   const whole = await readFile(path);
   const unread = { reason: expect.stringContaining('condemns all the same'), gtids: '' };
 
   for (let length = 0; length < whole.length - 1; length += 7) {
     await writeFile(path, whole.subarray(0, length));
-    expect(await readCondemnedMark(folder.path)).toMatchObject(unread);
+    expect(await readCondemnedMark(directory.path)).toMatchObject(unread);
   }
   await writeFile(
     path,
     Uint8Array.from(whole, (byte, at) => (at === 30 ? byte ^ 1 : byte)),
   );
-  expect(await readCondemnedMark(folder.path)).toMatchObject(unread);
+  expect(await readCondemnedMark(directory.path)).toMatchObject(unread);
   await rm(path);
   await writeFile(`${path}.unfinished`, whole.subarray(0, 10));
-  expect(await readCondemnedMark(folder.path)).toMatchObject(unread);
+  expect(await readCondemnedMark(directory.path)).toMatchObject(unread);
 });
 
 test.each(['a folder', 'too large', 'of another version'])(
-  'something %s in the place of a mark condemns',
+  'a mark that is %s still counts',
   async (what) => {
-    using folder = temporaryFolder();
-    const path = join(folder.path, markName);
+    using directory = temporaryFolder();
+    const path = join(directory.path, markName);
     if (what === 'a folder') await mkdir(path);
     else if (what === 'too large') await writeFile(path, new Uint8Array(2 * 1024 * 1024));
     else await writeFile(path, '{"version":2}\n2596996162\n');
 
-    expect(await readCondemnedMark(folder.path)).toMatchObject({
+    expect(await readCondemnedMark(directory.path)).toMatchObject({
       reason: expect.stringContaining('condemns all the same'),
     });
   },
 );
 
-test('a condemnation found after one that was only half written replaces it', async () => {
-  using folder = temporaryFolder();
-  await writeFile(join(folder.path, `${markName}.unfinished`), 'half');
+test('a new mark replaces a half-written one', async () => {
+  using directory = temporaryFolder();
+  await writeFile(join(directory.path, `${markName}.unfinished`), 'half');
 
-  await writeCondemnedMark(folder.path, mark);
-  await writeCondemnedMark(folder.path, { ...mark, reason: 'x'.repeat(100_000) });
+  await writeCondemnedMark(directory.path, mark);
+  await writeCondemnedMark(directory.path, { ...mark, reason: 'x'.repeat(100_000) });
 
-  const found = await readCondemnedMark(folder.path);
+  const found = await readCondemnedMark(directory.path);
   expect(found?.reason).toHaveLength(64 * 1024);
-  expect(await readdir(folder.path)).toEqual([markName]);
+  expect(await readdir(directory.path)).toEqual([markName]);
 });
 
 test('a refused start says since when, why, and what must happen', () => {

@@ -15,57 +15,57 @@ import { FakeClock } from '../../../support/fake-clock.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 test('a disk that takes writes has no fault, and the probe keeps its size', async () => {
-  using folder = temporaryFolder();
-  const disk = new DataDisk({ directory: folder.path, clock: new FakeClock() });
+  using directory = temporaryFolder();
+  const disk = new DataDisk({ directory: directory.path, clock: new FakeClock() });
 
   const faults = [await disk.fault(5000), await disk.fault(5000)];
 
   expect(faults).toEqual([null, null]);
-  expect(readFileSync(join(folder.path, diskProbeFile)).length).toBe(512);
+  expect(readFileSync(join(directory.path, diskProbeFile)).length).toBe(512);
 });
 
-test('a disk with little room is full only if a write finds none, and is left as it was (N7)', async () => {
-  using folder = temporaryFolder();
-  const options = { directory: folder.path, clock: new FakeClock() };
+test('a disk with little free space is full only if a write fails, and the probe frees its space again (N7)', async () => {
+  using directory = temporaryFolder();
+  const options = { directory: directory.path, clock: new FakeClock() };
   const disk = new DataDisk({ ...options, freeBytesMin: Number.MAX_SAFE_INTEGER });
 
   expect(await disk.fault(5000)).toBeNull();
-  expect(readFileSync(join(folder.path, diskProbeFile)).length).toBe(512);
+  expect(readFileSync(join(directory.path, diskProbeFile)).length).toBe(512);
 });
 
-test('a disk on which a write finds no room is full (N7)', async () => {
-  using folder = temporaryFolder();
-  const options = { directory: folder.path, clock: new FakeClock() };
+test('a disk on which a write fails with ENOSPC is full (N7)', async () => {
+  using directory = temporaryFolder();
+  const options = { directory: directory.path, clock: new FakeClock() };
   const disk = new DataDisk({ ...options, freeBytesMin: Number.MAX_SAFE_INTEGER });
   // The device that is always full.
-  symlinkSync('/dev/full', join(folder.path, diskProbeFile));
+  symlinkSync('/dev/full', join(directory.path, diskProbeFile));
 
-  expect(await disk.fault(5000)).toBe(`${folder.path}: the disk is full`);
+  expect(await disk.fault(5000)).toBe(`${directory.path}: the disk is full`);
 });
 
 test('a directory that was deleted under a running server is a fault', async () => {
-  using folder = temporaryFolder();
-  const disk = new DataDisk({ directory: join(folder.path, 'data'), clock: new FakeClock() });
+  using directory = temporaryFolder();
+  const disk = new DataDisk({ directory: join(directory.path, 'data'), clock: new FakeClock() });
 
-  expect(await disk.fault(5000)).toBe(`${folder.path}/data: the directory is gone`);
+  expect(await disk.fault(5000)).toBe(`${directory.path}/data: the directory is gone`);
 });
 
-test('what stands in the way of a write is named', async () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, 'data');
+test('the error of a failed write is reported', async () => {
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'data');
   writeFileSync(path, 'no folder');
   const disk = new DataDisk({ directory: path, clock: new FakeClock() });
 
   expect(await disk.fault(5000)).toMatch(/: the disk takes no write: ENOTDIR/);
 });
 
-test('a write that hangs is given up in time, is not begun a second time, and ends the fault when it ends (N7)', async () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, diskProbeFile);
+test('a hanging write times out, is not started twice, and clears the timeout fault when it returns (N7)', async () => {
+  using directory = temporaryFolder();
+  const path = join(directory.path, diskProbeFile);
   // Opening a pipe to write waits in the kernel until somebody reads.
   execFileSync('mkfifo', [path]);
   const clock = new FakeClock();
-  const disk = new DataDisk({ directory: folder.path, clock });
+  const disk = new DataDisk({ directory: directory.path, clock });
 
   const first = disk.fault(5000);
   clock.advance(5000);
@@ -77,7 +77,7 @@ test('a write that hangs is given up in time, is not begun a second time, and en
   closeSync(reader);
   rmSync(path);
 
-  const hangs = `${folder.path}: the disk did not take a write for 5000 ms`;
+  const hangs = `${directory.path}: the disk did not take a write for 5000 ms`;
   expect(said).toEqual([hangs, hangs]);
   // A pipe has no positions: it is this one write that came back.
   expect(released).toMatch(/: the disk takes no write: ESPIPE/);

@@ -13,7 +13,7 @@ import {
 } from '../../../../mysql-bridge/replication/server/replay-note.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
-/** A data folder that says which one it is. */
+/** Creates a data directory with a file that identifies it. */
 function makeData(directory: string, content: string): string {
   const data = dataDirectoryOf(directory);
   mkdirSync(data);
@@ -25,9 +25,9 @@ function keptIn(directory: string): string {
   return readFileSync(join(directory, 'data.previous', 'content'), 'utf8');
 }
 
-test('of all that is moved aside the newest that was ever complete is kept, and one copy at most', async () => {
-  using folder = temporaryFolder();
-  const { path } = folder;
+test('only one old data directory is kept: the newest that was ever complete', async () => {
+  using directory = temporaryFolder();
+  const { path } = directory;
 
   makeData(path, 'first');
   await moveDataFolderAside(path);
@@ -48,27 +48,27 @@ test('of all that is moved aside the newest that was ever complete is kept, and 
   expect(existsSync(join(path, 'data.discarded'))).toBe(false);
 });
 
-test('there is room for a server as large as the old one, or both sizes are named', async () => {
-  using folder = temporaryFolder();
-  const data = makeData(folder.path, 'small');
+test('a rebuild needs as much free space as the old data, and a shortage names both sizes', async () => {
+  using directory = temporaryFolder();
+  const data = makeData(directory.path, 'small');
 
-  expect(await rebuildFaultOf(folder.path)).toBeNull();
-  expect(await rebuildFaultOf(folder.path, { bytesOf: () => Promise.resolve(2 ** 60) })).toMatch(
-    new RegExp(`^${folder.path} has \\d+ MiB free, and .* takes 1099511627776 MiB`),
+  expect(await rebuildFaultOf(directory.path)).toBeNull();
+  expect(await rebuildFaultOf(directory.path, { bytesOf: () => Promise.resolve(2 ** 60) })).toMatch(
+    new RegExp(`^${directory.path} has \\d+ MiB free, and .* takes 1099511627776 MiB`),
   );
   expect(existsSync(data)).toBe(true);
 });
 
-test('what a server was built from is remembered, and a damaged note is told from none', async () => {
-  using folder = temporaryFolder();
+test('the target of a rebuild is remembered, and a damaged file is distinguished from a missing one', async () => {
+  using directory = temporaryFolder();
   const note = { gtids: '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee:1-5', atMs: 1_000_000_000_000 };
 
-  const before = await readReplayNote(folder.path);
-  await writeReplayNote(folder.path, { ...note, gtids: '' });
-  await writeReplayNote(folder.path, note);
-  const after = await readReplayNote(folder.path);
-  writeFileSync(join(folder.path, 'replayed.json'), '{"version":1}\n5\n');
+  const before = await readReplayNote(directory.path);
+  await writeReplayNote(directory.path, { ...note, gtids: '' });
+  await writeReplayNote(directory.path, note);
+  const after = await readReplayNote(directory.path);
+  writeFileSync(join(directory.path, 'replayed.json'), '{"version":1}\n5\n');
 
   expect([before, after]).toEqual([null, note]);
-  await expect(readReplayNote(folder.path)).rejects.toThrow(/replayed\.json cannot be read/);
+  await expect(readReplayNote(directory.path)).rejects.toThrow(/replayed\.json cannot be read/);
 });

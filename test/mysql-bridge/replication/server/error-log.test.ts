@@ -13,15 +13,15 @@ import { FakeClock } from '../../../support/fake-clock.ts';
 import { temporaryFolder } from './fixtures.ts';
 
 test('each start has a log of its own, and five earlier ones are kept', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'mysqld.log');
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'mysqld.log');
 
   for (let run = 1; run <= 8; run += 1) {
     await rotateErrorLog(path);
     await writeFile(path, `run ${run}`);
   }
 
-  expect((await readdir(folder.path)).sort()).toEqual(
+  expect((await readdir(directory.path)).sort()).toEqual(
     ['', '.1', '.2', '.3', '.4', '.5'].map((end) => `mysqld.log${end}`),
   );
   expect(await readFile(path, 'utf8')).toBe('run 8');
@@ -29,9 +29,9 @@ test('each start has a log of its own, and five earlier ones are kept', async ()
   expect(await readFile(`${path}.5`, 'utf8')).toBe('run 3');
 });
 
-test('errors and crashes explain an end, notes and warnings do not', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'mysqld.log');
+test('errors and crashes explain an exit, but notes and warnings do not', async () => {
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'mysqld.log');
   const lines = [
     '2026-01-01T00:00:00Z 0 [System] [MY-010931] [Server] /x/mysqld: ready for connections.',
     '2026-01-01T00:00:01Z 0 [Warning] [MY-010069] [Server] something',
@@ -42,12 +42,12 @@ test('errors and crashes explain an end, notes and warnings do not', async () =>
   await writeFile(path, `${lines.join('\n')}\n`);
 
   expect(await lastErrorsOf(path)).toEqual(lines.slice(2));
-  expect(await lastErrorsOf(join(folder.path, 'missing'))).toEqual([]);
+  expect(await lastErrorsOf(join(directory.path, 'missing'))).toEqual([]);
 });
 
 test('of a huge log only the end is read, at most twenty lines of bounded length', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'mysqld.log');
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'mysqld.log');
   const line = (number: number): string => `[ERROR] ${number} ${'x'.repeat(900)}\n`;
   await writeFile(path, Array.from({ length: 3000 }, (_, index) => line(index)).join(''));
 
@@ -58,12 +58,12 @@ test('of a huge log only the end is read, at most twenty lines of bounded length
   expect(Math.max(...errors.map(({ length }) => length))).toBe(500);
 });
 
-test('the log of a run that goes on is emptied in place once it is large', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'mysqld.log');
+test('the error log of a running server is truncated in place once it is large', async () => {
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'mysqld.log');
   await writeFile(path, 'small');
   await trimErrorLog(path);
-  expect(await readdir(folder.path)).toEqual(['mysqld.log']);
+  expect(await readdir(directory.path)).toEqual(['mysqld.log']);
 
   await truncate(path, 17 * 1024 * 1024);
   await trimErrorLog(path);
@@ -73,8 +73,8 @@ test('the log of a run that goes on is emptied in place once it is large', async
 });
 
 test('new lines are copied whole and once, also after a trim, and a flood is cut short', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'mysqld.log');
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'mysqld.log');
   const clock = new FakeClock();
   const lines: string[] = [];
   const note = (event: string, fields?: LogFields): void =>

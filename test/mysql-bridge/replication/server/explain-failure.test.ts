@@ -19,6 +19,6 @@ test.each([
   });
 });
 
-test('other errors have no cause that could be told', () => {
+test('other errors have no fatal cause', () => {
   expect(fatalCauseOf(['[ERROR] unknown variable (errno: 130)', ''], '/srv/db')).toBeNull();
 });

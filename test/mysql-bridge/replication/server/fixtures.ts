@@ -2,7 +2,7 @@ import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** A folder that is gone after the test. */
+/** A directory that is removed after the test. */
 export interface TemporaryFolder extends AsyncDisposable {
   readonly path: string;
 }

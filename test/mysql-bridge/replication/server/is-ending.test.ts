@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { isCrashing, isEnding } from '../../../../mysql-bridge/replication/server/is-ending.ts';
 
-test('a child that was killed is seen to end before its parent hears of it; one that runs is not', async () => {
+test('a killed child is recognized before its exit event, and a running child is not', async () => {
   const child = spawn('sleep', ['600']);
   await once(child, 'spawn');
   const { pid = 0 } = child;
@@ -15,7 +15,7 @@ test('a child that was killed is seen to end before its parent hears of it; one 
     hasExited = true;
   });
   process.kill(pid, 'SIGKILL');
-  // Within this turn nothing is heard of the end, whenever it comes.
+  // The exit event cannot arrive within this turn of the event loop.
   while (!isEnding(pid));
 
   expect(hasExited).toBe(false);

@@ -9,7 +9,7 @@ import {
 
 const clock = new SystemClock();
 
-/** A process that ignores polite signals and carries `argument` on its command line. */
+/** A process that ignores catchable signals, and has `argument` on its command line. */
 async function stubborn(argument: string): Promise<ChildProcess> {
   const script = 'trap "" TERM; echo ready; read line';
   const child = spawn('sh', ['-c', script, 'mysqld', argument], {
@@ -19,13 +19,13 @@ async function stubborn(argument: string): Promise<ChildProcess> {
   return child;
 }
 
-test('a server left behind on our data folder is killed, and one of another folder is not', async () => {
-  const folder = `/nowhere/${process.pid}/data`;
-  const ours = await stubborn(dataDirectoryArgument(folder));
-  const others = await stubborn(dataDirectoryArgument(`${folder}-of-another`));
+test('an orphaned server on this data directory is killed, and one on another directory is not', async () => {
+  const directory = `/nowhere/${process.pid}/data`;
+  const ours = await stubborn(dataDirectoryArgument(directory));
+  const others = await stubborn(dataDirectoryArgument(`${directory}-of-another`));
   const exits = once(ours, 'exit');
 
-  const killed = await killLeftBehind([folder], clock);
+  const killed = await killLeftBehind([directory], clock);
 
   expect(killed).toEqual([ours.pid]);
   expect((await exits)[1]).toBe('SIGKILL');
@@ -34,6 +34,6 @@ test('a server left behind on our data folder is killed, and one of another fold
   others.kill('SIGKILL');
 });
 
-test('with nothing left behind nothing is done', async () => {
+test('nothing is killed if there is no orphaned server', async () => {
   expect(await killLeftBehind([`/nowhere/${process.pid}/other`], clock)).toEqual([]);
 });

@@ -29,12 +29,12 @@ test.each([
   ['a schema change behind LOCK INSTANCE FOR BACKUP', 'INTENTION_EXCLUSIVE', 'SHARED', true],
   ['one change beside another', 'INTENTION_EXCLUSIVE', 'INTENTION_EXCLUSIVE', false],
   ['a type that a later server has', 'SHARED_ODD', 'SHARED_READ', true],
-])('%s: in the way or not', (_name, wanted, held, isInTheWay) => {
+])('%s: whether it blocks the applier', (_name, wanted, held, isInTheWay) => {
   const found = connectionsInTheWay([waiting(wanted), lock(held)]);
   expect([...found]).toEqual(isInTheWay ? [reader] : []);
 });
 
-test('who waits for a whole table in front of the applier is in its way, who reads there is not', () => {
+test('a pending table lock ahead of the applier blocks it, but a reader of that table does not', () => {
   const locks = [
     lock('SHARED_READ', { connectionId: 8 }),
     lock('EXCLUSIVE', { isGranted: false }),
@@ -43,7 +43,7 @@ test('who waits for a whole table in front of the applier is in its way, who rea
   expect([...connectionsInTheWay(locks)]).toEqual([reader]);
 });
 
-test('nobody is in the way on another object, or while no applier waits, and no applier is', () => {
+test('locks on other objects and locks of appliers do not block, nor any while no applier waits', () => {
   const other = waiting('EXCLUSIVE', { object: 'TABLE.shop.carts' });
   const applier = waiting('SHARED_WRITE', { connectionId: 6, isGranted: true });
   expect([...connectionsInTheWay([other, lock('SHARED_READ')])]).toEqual([]);

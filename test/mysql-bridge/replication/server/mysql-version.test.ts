@@ -36,13 +36,13 @@ test('MariaDB is recognised by its name, whatever program it is called by', () =
 });
 
 test.each(['', 'command not found', 'Ver', 'mysqld Ver nine', '\u0000\u0001', '9.7.4'])(
-  'an answer without a version is no product: %j',
+  'output without a version is an unknown product: %j',
   (output) => {
     expect(parseServerProduct(output).kind).toBe('unknown');
   },
 );
 
-test('what a program answers is never shown at full length', () => {
+test('the output of an unknown program is truncated', () => {
   const product = parseServerProduct('x'.repeat(100_000));
 
   expect(product.kind === 'unknown' && product.text.length).toBe(200);

@@ -9,18 +9,18 @@ import { fakeProgram, temporaryFolder } from './fixtures.ts';
 const help = 'echo "plugin-dir      /built/in/"';
 
 test('a server that loads the semisync plugin needs no options', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const lines = [help, 'echo "rpl-semi-sync-source-enabled  FALSE"'];
 
-  expect(await pluginOptions(await fakeProgram(join(folder.path, 'bin/mysqld'), lines))).toEqual(
+  expect(await pluginOptions(await fakeProgram(join(directory.path, 'bin/mysqld'), lines))).toEqual(
     [],
   );
 });
 
 test('a server with a wrong plugin directory gets the one beside it, or is refused with the cause', async () => {
-  await using folder = await temporaryFolder();
-  const mysqld = await fakeProgram(join(folder.path, 'bin/mysqld'), [help]);
-  const plugins = join(folder.path, 'lib/plugin');
+  await using directory = await temporaryFolder();
+  const mysqld = await fakeProgram(join(directory.path, 'bin/mysqld'), [help]);
+  const plugins = join(directory.path, 'lib/plugin');
 
   await expect(pluginOptions(mysqld)).rejects.toThrow('semisync_source.so from /built/in/');
   mkdirSync(plugins, { recursive: true });

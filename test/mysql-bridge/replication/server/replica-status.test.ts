@@ -27,7 +27,7 @@ test('a replica that receives and applies has no fault', () => {
   expect(replicaFaultsOf(status)).toEqual([]);
 });
 
-test('errors of both halves are told with their numbers', () => {
+test('errors of the receiver and the applier are reported with their numbers', () => {
   const status = replicaStatusOf({
     ...running,
     Replica_IO_Running: 'Connecting',
@@ -47,7 +47,7 @@ test('errors of both halves are told with their numbers', () => {
   expect(replicaFaultsOf(status).map(isApplierError)).toEqual([false, true]);
 });
 
-test('a receiver that connects for the first time is no fault, one that stopped is', () => {
+test('a receiver that connects for the first time is not a fault, but a stopped one is', () => {
   const connecting = replicaStatusOf({ ...running, Replica_IO_Running: 'Connecting' });
   const stopped = replicaStatusOf({ ...running, Replica_IO_Running: 'No' });
 

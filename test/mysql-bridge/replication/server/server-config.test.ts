@@ -49,13 +49,16 @@ function parsed(text: string): ReadonlyMap<string, string> {
   return new Map(lines);
 }
 
-test.each([oldest, newest])('what is generated passes the check, as a replica: %o', (version) => {
-  const file = parsed(serverConfig(optionsWith({}, version)));
-  const shown = new Map([...file, ['log_bin', 'ON']]);
+test.each([oldest, newest])(
+  'the generated configuration passes the check for a replica: %o',
+  (version) => {
+    const file = parsed(serverConfig(optionsWith({}, version)));
+    const shown = new Map([...file, ['log_bin', 'ON']]);
 
-  expect(file.get('log_bin')).toBe('binlog');
-  expect(checkSettings({ variables: shown, role: 'replica', version })).toEqual([]);
-});
+    expect(file.get('log_bin')).toBe('binlog');
+    expect(checkSettings({ variables: shown, role: 'replica', version })).toEqual([]);
+  },
+);
 
 test('a version is given only the settings it has', () => {
   const old = parsed(serverConfig(optionsWith({}, oldest)));
@@ -129,7 +132,7 @@ test.each([
   expect(String(thrown)).toContain('allowed: ');
 });
 
-test('options that break no promise are passed on, after the defaults so that they win', () => {
+test('safe options are passed on after the defaults, so that they override them', () => {
   const file = parsed(
     serverConfig(
       optionsWith({
@@ -178,7 +181,7 @@ test('each required setting refuses something, in the role of a replica', () => 
   }
 });
 
-test('what the server ships and does no harm can be loaded; components come by an init file', () => {
+test('allowed plugins can be loaded, and components are installed by an init file', () => {
   const asked = optionsWith({
     'plugin-load-add': 'x=ddl_rewriter.so;component_query_attributes',
   });

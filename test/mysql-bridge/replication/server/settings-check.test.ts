@@ -79,7 +79,7 @@ test('a setting the server does not know is a fault, not a pass', () => {
   expect(formatFaults(faults)).toContain('sync_binlog is missing, allowed: 1');
 });
 
-test('semisync is in order with one client and nothing let through (HAZARDS G7, H11)', () => {
+test('semisync is healthy with one replica and no unacked commit (G7, H11)', () => {
   const fine = { isWaiting: true, clients: 1, unacknowledged: 0, waitingSessions: 3 };
 
   expect(checkSemisync(fine)).toEqual([]);

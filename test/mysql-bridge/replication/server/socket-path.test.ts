@@ -9,11 +9,11 @@ import {
 } from '../../../../mysql-bridge/replication/server/socket-path.ts';
 import { temporaryFolder } from './fixtures.ts';
 
-test('the socket lies in the server’s folder while its path fits', () => {
+test('the socket is in the server’s directory if its path is short enough', () => {
   expect(socketPathFor('/srv/db')).toBe('/srv/db/run/mysqld.sock');
 });
 
-test('a long folder gets a short socket of its own, the same each time', () => {
+test('a long directory gets its own short socket path, the same each time', () => {
   const long = `/srv/${'ä'.repeat(50)}`;
   const path = socketPathFor(long);
 
@@ -23,9 +23,9 @@ test('a long folder gets a short socket of its own, the same each time', () => {
   expect(socketPathFor(`${long}x`)).not.toBe(path);
 });
 
-test('a socket folder that others can write to is refused', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'run/mysqld.sock');
+test('a socket directory that others can write to is refused', async () => {
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'run/mysqld.sock');
   await makeSocketFolder(path);
   await makeSocketFolder(path);
   await chmod(dirname(path), 0o777);
@@ -33,9 +33,9 @@ test('a socket folder that others can write to is refused', async () => {
   await expect(makeSocketFolder(path)).rejects.toMatchObject({ code: 'DATA_NOT_WRITABLE' });
 });
 
-test('a socket folder that Kubernetes has opened to its fsGroup is made private again', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'run/mysqld.sock');
+test('a socket directory that Kubernetes has opened to its fsGroup is made private again', async () => {
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'run/mysqld.sock');
   await makeSocketFolder(path);
   await chmod(dirname(path), 0o2770);
 
@@ -44,15 +44,15 @@ test('a socket folder that Kubernetes has opened to its fsGroup is made private 
   expect((await stat(dirname(path))).mode & 0o777).toBe(0o700);
 });
 
-test('what a killed server leaves is removed, and nothing else', async () => {
-  await using folder = await temporaryFolder();
-  await mkdir(join(folder.path, 'run'));
+test('the socket and lock file of a killed server are removed, and nothing else', async () => {
+  await using directory = await temporaryFolder();
+  await mkdir(join(directory.path, 'run'));
   for (const name of ['mysqld.sock', 'mysqld.sock.lock', 'other']) {
-    await writeFile(join(folder.path, 'run', name), '');
+    await writeFile(join(directory.path, 'run', name), '');
   }
 
-  await removeSocketFiles(join(folder.path, 'run/mysqld.sock'));
-  await removeSocketFiles(join(folder.path, 'run/mysqld.sock'));
+  await removeSocketFiles(join(directory.path, 'run/mysqld.sock'));
+  await removeSocketFiles(join(directory.path, 'run/mysqld.sock'));
 
-  expect(await readdir(join(folder.path, 'run'))).toEqual(['other']);
+  expect(await readdir(join(directory.path, 'run'))).toEqual(['other']);
 });

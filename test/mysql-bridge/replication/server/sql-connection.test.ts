@@ -26,7 +26,7 @@ function connectionTo(port: number): SqlConnection {
   return new SqlConnection({ user: 'u', password: 'p', endpoint: { kind: 'port', port } }, clock);
 }
 
-test('a server that says nothing costs no more than the deadline, each time', async () => {
+test('each statement to a silent server fails at its deadline', async () => {
   await using server = await silentServer();
   const connection = connectionTo(server.port);
 
@@ -39,7 +39,7 @@ test('a server that says nothing costs no more than the deadline, each time', as
   connection.close();
 });
 
-test('closing answers what waits, at once, and refuses what comes later', async () => {
+test('closing rejects waiting statements at once, and refuses later ones', async () => {
   await using server = await silentServer();
   const connection = connectionTo(server.port);
   const waiting = connection.query('DO 1', { timeoutMs: 60_000 });

@@ -14,7 +14,7 @@ INSERT INTO time_zone_transition_type (Time_zone_id, Transition_type_id, Offset,
 `;
 }
 
-test('the zones become four statements, without copies and whatever is no zone', () => {
+test('the time zones become four statements, without duplicate zones and other lines', () => {
   const moments = '(@time_zone_id, -9, 1)\n,(@time_zone_id, 7, 0)';
   const utc = "(@time_zone_id, 0, 0, 0, 'UTC')";
   const printed = [

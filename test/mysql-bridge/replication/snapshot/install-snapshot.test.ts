@@ -18,9 +18,9 @@ const gtids = '83e5dba5-e55d-11f1-b697-02fc00000001:1-7';
 const files = { 'empty/': '', ibdata1: 'system', 'shop/': '', 'shop/a.ibd': 'rows' };
 const account = { user: 'binraft', password: 'of now' };
 
-test('a server gets the data, the password of root, and a note of where both are from', async () => {
-  using folder = temporaryFolder();
-  const server = folder.path;
+test("a server gets the snapshot's data, its root password, and a record of their origin", async () => {
+  using directory = temporaryFolder();
+  const server = directory.path;
 
   await installSnapshot(madeSnapshot(files, { gtids }), { directory: server, account });
 
@@ -34,28 +34,28 @@ test('a server gets the data, the password of root, and a note of where both are
 });
 
 test('a damaged snapshot gives no data at all', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryFolder();
   const copy = {
     ...madeSnapshot({ ...files, 'shop/a.ibd': 'rowz' }),
     note: madeSnapshot(files).note,
   };
 
-  await expect(installSnapshot(copy, { directory: folder.path, account })).rejects.toThrow(
+  await expect(installSnapshot(copy, { directory: directory.path, account })).rejects.toThrow(
     'shop/a.ibd of snapshot 7 is damaged',
   );
 
-  expect(readdirSync(folder.path)).toEqual([]);
+  expect(readdirSync(directory.path)).toEqual([]);
 });
 
-test('data that the whole log made has no origin, and that of a damaged note is built on no more', async () => {
-  using folder = temporaryFolder();
-  expect(await originOf(folder.path)).toBeNull();
-  writeFileSync(join(folder.path, 'binraft-snapshot.json'), '{"index"');
-  expect(await originOf(folder.path)).toMatchObject({ index: 0, gtids: '' });
+test('data from the whole log has no origin, and a damaged origin counts as older than any snapshot', async () => {
+  using directory = temporaryFolder();
+  expect(await originOf(directory.path)).toBeNull();
+  writeFileSync(join(directory.path, 'binraft-snapshot.json'), '{"index"');
+  expect(await originOf(directory.path)).toMatchObject({ index: 0, gtids: '' });
 });
 
 test.each(['../evil', '/etc/passwd', 'a/../../b', 'a//b', '.', ''])(
-  'a note that lists the file %j is refused',
+  'a manifest that lists the file %j is refused',
   (path) => {
     const noteWith = (name: string): string => encodeNote(madeSnapshot({ [name]: '' }).note);
 
@@ -65,10 +65,12 @@ test.each(['../evil', '/etc/passwd', 'a/../../b', 'a//b', '.', ''])(
 );
 
 test('a snapshot with right file checksums and a damaged page is neither verified nor installed', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryFolder();
   const copy = madeSnapshot({ 'old.ibd': 'x'.repeat(16_384) });
   const refusal = 'page 0 of old.ibd of snapshot 7 is damaged';
 
   await expect(verifyFiles(copy, new AbortController().signal)).rejects.toThrow(refusal);
-  await expect(installSnapshot(copy, { directory: folder.path, account })).rejects.toThrow(refusal);
+  await expect(installSnapshot(copy, { directory: directory.path, account })).rejects.toThrow(
+    refusal,
+  );
 });

@@ -17,7 +17,7 @@ export function madeSnapshot(
     bytes: text.length,
     crc32: crc32(utf8(text)),
   }));
-  const note: SnapshotNote = {
+  const manifest: SnapshotNote = {
     version: 2,
     index: 7,
     reachesAtMost: fields.index ?? 7,
@@ -33,7 +33,7 @@ export function madeSnapshot(
   };
   const reads: [number, number][] = [];
   return {
-    note,
+    note: manifest,
     reads,
     async *read(file, from) {
       reads.push([file, from]);

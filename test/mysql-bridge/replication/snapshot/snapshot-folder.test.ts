@@ -18,8 +18,8 @@ function noteOf(index: number): SnapshotNote {
   return madeSnapshot(contents, { index }).note;
 }
 
-function take(folder: SnapshotFolder, index: number): Promise<void> {
-  return folder.fetch(madeSnapshot(contents, { index }), order);
+function take(directory: SnapshotFolder, index: number): Promise<void> {
+  return directory.fetch(madeSnapshot(contents, { index }), order);
 }
 
 async function reopened(directory: string): Promise<SnapshotFolder> {
@@ -36,7 +36,7 @@ async function reopened(directory: string): Promise<SnapshotFolder> {
   return folder;
 }
 
-/** A folder in which a fetch of snapshot 7 ended behind five bytes. */
+/** A directory in which a fetch of snapshot 7 ended after five bytes. */
 async function interrupted(directory: string): Promise<SnapshotFolder> {
   let left = 5;
   const onPiece = (): void => {
@@ -49,26 +49,26 @@ async function interrupted(directory: string): Promise<SnapshotFolder> {
   return await reopened(directory);
 }
 
-test('a fetch goes on behind a restart at the byte where it was', async () => {
+test('a fetch resumes after a restart at the byte where it stopped', async () => {
   using temporary = temporaryFolder();
-  const folder = await interrupted(temporary.path);
-  expect(folder).toMatchObject({ held: [], begun: noteOf(7) });
+  const directory = await interrupted(temporary.path);
+  expect(directory).toMatchObject({ held: [], begun: noteOf(7) });
   const copy = madeSnapshot(contents);
 
-  await folder.fetch(copy, order);
+  await directory.fetch(copy, order);
 
   expect(copy.reads).toEqual([[1, 2]]);
   expect(readFileSync(join(temporary.path, '7', 'data', 'mysql.ibd'), 'utf8')).toBe('defgh');
-  expect(folder).toMatchObject({ held: [noteOf(7)], begun: null });
+  expect(directory).toMatchObject({ held: [noteOf(7)], begun: null });
 });
 
 test('a file that a loss of power has spoilt is fetched again, and nothing else', async () => {
   using temporary = temporaryFolder();
-  const folder = await interrupted(temporary.path);
+  const directory = await interrupted(temporary.path);
   writeFileSync(join(temporary.path, 'fetching', 'data', 'ibdata1'), '\0\0\0');
   const copy = madeSnapshot(contents);
 
-  await folder.fetch(copy, order);
+  await directory.fetch(copy, order);
 
   expect(copy.reads).toEqual([
     [0, 0],
@@ -78,10 +78,10 @@ test('a file that a loss of power has spoilt is fetched again, and nothing else'
 
 test('a snapshot of another node at the same index is fetched from its start', async () => {
   using temporary = temporaryFolder();
-  const folder = await interrupted(temporary.path);
+  const directory = await interrupted(temporary.path);
   const copy = madeSnapshot(contents, { takenBy: 'n3' });
 
-  await folder.fetch(copy, order);
+  await directory.fetch(copy, order);
 
   expect(copy.reads).toEqual([
     [0, 0],
@@ -101,7 +101,7 @@ test('snapshots that somebody has removed are no longer held', async () => {
   expect(folder.held).toEqual([]);
 });
 
-test('what was finished is found again, oldest first, and says the same of itself', async () => {
+test('finished snapshots are found again, oldest first, with the same manifests', async () => {
   using temporary = temporaryFolder();
   const directory = join(temporary.path, 'snapshots');
   const folder = await reopened(directory);
@@ -126,7 +126,7 @@ test('what a crash left unfinished is removed at the next start, and before the 
   expect(readdirSync(directory).toSorted()).toEqual(['7', '9']);
 });
 
-test('only what is to be kept stays, and nothing that cannot be read', async () => {
+test('only the snapshots to keep stay, and unreadable ones are removed', async () => {
   using temporary = temporaryFolder();
   const directory = temporary.path;
   const folder = await reopened(directory);
@@ -144,7 +144,7 @@ test('only what is to be kept stays, and nothing that cannot be read', async () 
   expect(readdirSync(directory)).toEqual(['2']);
 });
 
-test('files are listed with size and checksum, empty folders too', async () => {
+test('files are listed with size and checksum, and so are empty directories', async () => {
   using temporary = temporaryFolder();
   const directory = temporary.path;
   const large = new Uint8Array(300_000).fill(7);

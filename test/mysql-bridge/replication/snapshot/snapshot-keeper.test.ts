@@ -15,10 +15,10 @@ import { eventually } from '../../../support/eventually.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';
 
 /**
- * A keeper over a server that copies one small file, or waits until its statement is killed. The
- * state of the others is set by hand.
+ * A manager whose server copies one small file, or waits until its statement is killed. The test
+ * sets the state of the other nodes.
  */
-async function keeperOf(directory: string, how: { copies: 'at once' | 'never' }) {
+async function managerOf(directory: string, how: { copies: 'at once' | 'never' }) {
   const clock = new SystemClock();
   const statements: string[] = [];
   const listeners: ((state: RoleState) => void)[] = [];
@@ -123,16 +123,16 @@ async function keeperOf(directory: string, how: { copies: 'at once' | 'never' })
   return { keeper: new SnapshotKeeper(options), node, become, statements };
 }
 
-async function over(keeper: SnapshotKeeper): Promise<void> {
+async function over(manager: SnapshotKeeper): Promise<void> {
   await eventually(
-    () => Promise.resolve(keeper.status.isTaking ? null : true),
+    () => Promise.resolve(manager.status.isTaking ? null : true),
     'the snapshot is over',
   );
 }
 
-test('an order copies the server at the place of the ledger, and the two newest copies stay', async () => {
-  using folder = temporaryFolder();
-  const { keeper, node } = await keeperOf(folder.path, { copies: 'at once' });
+test("a request takes a snapshot at the ledger's index, and the two newest snapshots stay", async () => {
+  using directory = temporaryFolder();
+  const { keeper, node } = await managerOf(directory.path, { copies: 'at once' });
   keeper.open();
 
   for (const index of [5, 5, 60, 700]) {
@@ -151,12 +151,12 @@ test('an order copies the server at the place of the ledger, and the two newest 
     { index: 60, bytes: 3 },
     { index: 700, bytes: 3 },
   ]);
-  expect(readdirSync(join(folder.path, 'snapshots')).toSorted()).toEqual(['60', '700']);
+  expect(readdirSync(join(directory.path, 'snapshots')).toSorted()).toEqual(['60', '700']);
 });
 
-test('a replica that is to lead kills its copy, and nothing of it stays', async () => {
-  using folder = temporaryFolder();
-  const { keeper, become, statements } = await keeperOf(folder.path, { copies: 'never' });
+test('a replica that is promoted kills its snapshot in progress, and removes its files', async () => {
+  using directory = temporaryFolder();
+  const { keeper, become, statements } = await managerOf(directory.path, { copies: 'never' });
   keeper.open();
   keeper.order();
   await eventually(
@@ -169,7 +169,7 @@ test('a replica that is to lead kills its copy, and nothing of it stays', async 
 
   expect(statements).toContain('KILL QUERY 7');
   expect(keeper.status).toMatchObject({ held: [], fault: expect.stringContaining('catching-up') });
-  expect(readdirSync(join(folder.path, 'snapshots'))).toEqual([]);
+  expect(readdirSync(join(directory.path, 'snapshots'))).toEqual([]);
   expect(keeper.order()).toMatchObject({ outcome: 'refused' });
   await keeper.close();
 });

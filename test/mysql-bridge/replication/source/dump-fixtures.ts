@@ -39,7 +39,7 @@ import { serverA } from '../ledger/log-arbitrary.ts';
 
 export const sourceServerId = 900;
 
-/** Of a server's binlog file: behind its format and the GTIDs of earlier files. */
+/** The offset in a binlog file after FORMAT_DESCRIPTION and PREVIOUS_GTIDS. */
 const firstTransactionOffset = 157;
 
 export const formatDescription: Uint8Array = encodeEvent({
@@ -106,7 +106,7 @@ export function transactionEvents(gtid: Gtid, rowBytes = 300): Uint8Array[] {
   });
 }
 
-/** A fragment of a transaction with real events, cut anywhere behind the GTID event. */
+/** A fragment of a transaction with real events, cut anywhere after the GTID event. */
 export function eventPayload(
   gtid: Gtid,
   part: { readonly fragment: number; readonly fragments: number } = { fragment: 0, fragments: 1 },
@@ -126,7 +126,7 @@ export function eventPayload(
   });
 }
 
-/** What a replica makes of the wire bytes. */
+/** Decodes the wire bytes of a dump as a replica does. */
 export class DumpReader {
   readonly #framer = new PacketFramer();
   readonly #collector = new PacketCollector({ payloadBytesMax: 1024 * 1024 * 1024 });

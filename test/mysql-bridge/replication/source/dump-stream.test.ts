@@ -107,7 +107,7 @@ test('a consumer gets a commit during the pause of the ledger, unless it has jus
   await ledger.close();
 });
 
-test('a file is as old as its first transaction, so that --stop-datetime does not end before it', async () => {
+test('a file has the timestamp of its first transaction, so that --stop-datetime does not end before it', async () => {
   const raft = new ArrayRaft();
   raft.append(1, eventPayload(gtidOf(1)));
   raft.append(2, eventPayload(gtidOf(1, serverB)));
@@ -153,7 +153,7 @@ test('a client that asks for one file gets the whole log as that file', async ()
   await ledger.close();
 });
 
-test('a client without GTIDs goes on from any place that an event named: what follows, and a transaction that it had in part', async () => {
+test('a client without GTIDs resumes at any event position, and gets a partly received transaction again', async () => {
   await fc.assert(
     fc.asyncProperty(steps, fc.nat(), async (plan, at) => {
       const { entries } = buildLog(plan, eventPayload);
@@ -189,7 +189,7 @@ test('a client without GTIDs goes on from any place that an event named: what fo
   );
 });
 
-test('a place that the log does not have is refused', async () => {
+test('a position that the log does not have is refused', async () => {
   const raft = new ArrayRaft();
   raft.append(1, eventPayload(gtidOf(1)));
   raft.commit();
@@ -227,7 +227,7 @@ function expectAscendingClock(reader: DumpReader): void {
   });
 }
 
-test('what commits later follows without being asked for, and nothing before it commits', async () => {
+test('later transactions are streamed as they commit, and never before', async () => {
   const raft = new ArrayRaft();
   const ledger = await ledgerOf(raft);
   const { reader, abort } = startDump({ raft, ledger, clock: new FakeClock() });
@@ -281,7 +281,7 @@ test('fragments of a leader that lost its term are never sent', async () => {
   await ledger.close();
 });
 
-test('a replica that waits hears a heartbeat per period, at the position it has counted', async () => {
+test('an idle replica receives one heartbeat per period, at the position that it has counted', async () => {
   const raft = new ArrayRaft();
   raft.append(1, eventPayload(gtidOf(1)));
   raft.commit();

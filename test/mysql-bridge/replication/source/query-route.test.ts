@@ -15,11 +15,14 @@ test.each([
   ['FLUSH BINARY LOGS', 'source'],
   ['SHOW  MASTER\nSTATUS', 'end-of-log'],
   ['show /* tool */ grants for current_user()', 'primary-instead'],
-])('statement %# of a tool goes to whoever has the right answer', (sql, kind) => {
-  expect(routeOf(sql).kind).toBe(kind);
-});
+])(
+  'statement %# of a tool is routed to the binlog port or the primary, as it requires',
+  (sql, kind) => {
+    expect(routeOf(sql).kind).toBe(kind);
+  },
+);
 
-test('among other variables too, the source says that it has the updates of all servers', () => {
+test('log_replica_updates reads as on, also in a query with other variables', () => {
   expect(routeOf('SELECT @@global.log_bin,\n @@GLOBAL.log_slave_updates')).toEqual({
     kind: 'primary-instead',
     sql: 'SELECT @@global.log_bin,\n 1 AS `@@GLOBAL.log_slave_updates`',

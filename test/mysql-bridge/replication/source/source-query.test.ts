@@ -116,7 +116,7 @@ test.each([
   expect(rowOf(sql)).toMatchObject({ kind: 'err', err: { number } });
 });
 
-test('no text makes it throw or take long (HAZARDS S1)', () => {
+test('no statement text causes an exception or takes long (S1)', () => {
   const words = fc.constantFrom(
     'SELECT ',
     'SET ',
@@ -150,6 +150,6 @@ test('no text makes it throw or take long (HAZARDS S1)', () => {
   ]) {
     answerQuery(hostile, facts, new Map());
   }
-  // Of the processor, and not of the clock on the wall: others run here too.
+  // Measure CPU time, because other processes share the machine.
   expect(process.cpuUsage(before).user / 1000).toBeLessThan(500);
 });

@@ -59,7 +59,7 @@ async function startServer(options: Partial<SourceServerOptions> = {}): Promise<
   };
 }
 
-/** What a socket got until it was closed by the other side. */
+/** Collects the bytes of a socket until the other side closes it. */
 function received(socket: Socket): {
   readonly bytes: () => Buffer;
   readonly closed: Promise<void>;
@@ -90,7 +90,7 @@ async function openDump(running: Running, replicaUuid: string): Promise<DumpClie
   });
 }
 
-test('several replicas get everything; of two with one UUID, the older is told and ends', async () => {
+test('several replicas get everything, and the older of two with one UUID ends with an error', async () => {
   await using running = await startServer();
   const uuids = ['replica-1', 'replica-2', 'replica-1'];
   const ends: { readonly at: number; readonly error: unknown }[] = [];
@@ -132,7 +132,7 @@ test('the status names the end of the log, as numbers and text, once everything 
 
   await waitFor(async () => {
     const [[end]] = await client.query<RowDataPacket[]>('SHOW BINARY LOG STATUS');
-    // The transaction that is not complete is behind it.
+    // The incomplete transaction comes after that position.
     expect(end).toMatchObject({
       File: 'binraft.000000000002',
       Position: 4,
@@ -143,7 +143,7 @@ test('the status names the end of the log, as numbers and text, once everything 
   client.destroy();
 });
 
-test('a dump is put off while the format of the binlog is not known', async () => {
+test('a dump is refused with a retryable error while the format description is unknown', async () => {
   await using running = await startServer({ formatDescription: () => null });
   await using client = await openDump(running, 'replica-1');
 
@@ -155,7 +155,7 @@ test('a dump is put off while the format of the binlog is not known', async () =
   expect(end).toMatchObject({ serverErrorNumber: 1053 });
 });
 
-test('a connection past the maximum is told so, and one that leaves makes room (HAZARDS S6)', async () => {
+test('a connection beyond the maximum gets an error, and a closed one frees its slot (S6)', async () => {
   await using running = await startServer({ limits: { sessionsMax: 2 } });
   const login = { host: '127.0.0.1', port: running.port, ...account };
   const open = [await createConnection(login), await createConnection(login)];
@@ -177,7 +177,7 @@ test('a connection past the maximum is told so, and one that leaves makes room (
   open[1]?.destroy();
 });
 
-test('a log-in that takes too long is cut (HAZARDS N12)', async () => {
+test('a login that takes too long is disconnected (N12)', async () => {
   const clock = new FakeClock();
   await using running = await startServer({ clock, limits: { loginTimeoutMs: 3000 } });
   const socket = connect(running.port, '127.0.0.1');
@@ -191,7 +191,7 @@ test('a log-in that takes too long is cut (HAZARDS N12)', async () => {
   expect(bytes(), 'nothing follows the greeting').toHaveLength(greetingBytes);
 });
 
-test('a session that asks nothing for too long is cut (HAZARDS N12)', async () => {
+test('a session that is idle for too long is disconnected (N12)', async () => {
   const clock = new FakeClock();
   await using running = await startServer({ clock, limits: { idleTimeoutMs: 3000 } });
   await using connection = await MySqlConnection.open({
@@ -203,7 +203,7 @@ test('a session that asks nothing for too long is cut (HAZARDS N12)', async () =
   clock.advance(2000);
   await connection.query('SELECT 1');
   clock.advance(2000);
-  // The first question began the time anew.
+  // The first query has restarted the idle timer.
   await connection.query('SELECT 1');
 
   clock.advance(3000);
@@ -239,7 +239,7 @@ test('a closed server has no session left', async () => {
   await client.close();
 });
 
-/** Its one text has both. */
+/** One PEM text has both the certificate and the key. */
 const shown = { certificate: testServerIdentity.pem, key: testServerIdentity.pem };
 
 test('with a certificate, clients get in with TLS and without, and only with their password', async () => {
@@ -261,7 +261,7 @@ test('with a certificate, clients get in with TLS and without, and only with the
   }
 });
 
-test('a client that asks for TLS and then speaks something else, or nothing, is let go', async () => {
+test('a client that asks for TLS and then sends something else, or nothing, is disconnected', async () => {
   const clock = new FakeClock();
   await using running = await startServer({ clock, limits: { loginTimeoutMs: 1000 } });
   running.server.setCertificate(shown);
@@ -282,7 +282,7 @@ test('a client that asks for TLS and then speaks something else, or nothing, is 
   expect(silent.bytes()).toHaveLength(0);
 });
 
-test('other hosts cannot take the room that the server of the node needs', async () => {
+test("other hosts cannot take the sessions that are reserved for the node's own server", async () => {
   await using running = await startServer({ limits: { sessionsMax: 3 } });
   const greet = async (localAddress: string): Promise<string> => {
     const socket = connect({ host: '127.0.0.1', port: running.port, localAddress });

@@ -71,7 +71,7 @@ function ask(session: SourceSession, command: Command): readonly SourceEffect[] 
   return session.receive({ payload: writeCommand(command, 0), sequence: 0 }, 0);
 }
 
-/** `ok`, `err 1045`, `more`, …: the shape of what is sent, and what else is ordered. */
+/** Summarizes the sent packets (`ok`, `err 1045`, `more`, …) and the other effects. */
 function summary(effects: readonly SourceEffect[]): string[] {
   return effects.flatMap((effect) => {
     if (effect.kind !== 'send') return [effect.kind];
@@ -83,7 +83,7 @@ function summary(effects: readonly SourceEffect[]): string[] {
   });
 }
 
-test('a client that proves the password is in, the fast way', () => {
+test('a client with the right password logs in by fast authentication', () => {
   const effects = newSession().receive({ payload: response(), sequence: 1 }, 0);
 
   expect(summary(effects)).toEqual(['2 header 1', '3 ok', 'logged-in']);
@@ -135,7 +135,7 @@ test('nothing is served before the log-in', () => {
   expect(summary(effects)).toEqual(['1 err 1835', 'close']);
 });
 
-test('a replica is taken from its questions to its dump', () => {
+test('a replica gets answers to its queries, and then its dump', () => {
   const session = loggedIn();
   const set = "SET @source_heartbeat_period= 2000000000, @replica_uuid='uuid-of-replica'";
   const register: Command = {
@@ -184,7 +184,7 @@ test('a dump by file and position is refused for good', () => {
   expect(summary(ask(loggedIn(), dump))).toEqual(['1 err 1236']);
 });
 
-test('a dump of a whole file that ends with the log, as mysqlbinlog asks for it, is one of everything', () => {
+test('a one-shot dump of a whole file, as mysqlbinlog requests it, covers the whole log', () => {
   const whole: Command = { kind: 'binlog-dump', flags: 1, serverId: 7, file: 'f', offset: 4 };
   const session = loggedIn();
   ask(session, { kind: 'query', sql: "SET @source_binlog_checksum = 'NONE'" });
@@ -238,7 +238,7 @@ test('variables are bounded', () => {
   expect(count).toBe(64);
 });
 
-test('no bytes at any stage make it throw (HAZARDS S1)', () => {
+test('no bytes at any stage make the session throw (S1)', () => {
   const valid = fc.constantFrom(response(), utf8('\x03SELECT 1'));
   const packets = fc.array(fc.oneof(anyBytes(valid, 80), valid), { maxLength: 4 });
   const reach = mustReach({ answered: 100, closed: 30 });

@@ -90,7 +90,7 @@ test('a masked password, longer than the nonce too, comes back under the same no
   );
 });
 
-test('what does not end with its one zero byte is no password', () => {
+test('a password that does not end with its only zero byte is refused', () => {
   expect(unmaskPassword(nonce, nonce)).toBeNull();
   expect(unmaskPassword(new Uint8Array(3), nonce)).toBeNull();
   expect(unmaskPassword(new Uint8Array(0), nonce)).toBeNull();

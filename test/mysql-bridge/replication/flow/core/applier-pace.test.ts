@@ -37,7 +37,7 @@ class Polled {
   }
 }
 
-test('a replica that has applied everything could take over at once, and does not stand still', () => {
+test('a replica that has applied everything could take over at once, and is not stalled', () => {
   const replica = new Polled().commit(50).run(10, { applies: 1000 });
 
   expect(replica.seconds).toBe(0);
@@ -95,7 +95,7 @@ test('a restarted server begins its ALTER again', () => {
   expect(replica.run(0.2).seconds).toBeCloseTo(100);
 });
 
-test('an unexplained standstill is expected to last as long again', () => {
+test('an unexplained stall is expected to last as long again', () => {
   expect(new Polled().commit(1).run(8).seconds).toBeCloseTo(8);
 });
 

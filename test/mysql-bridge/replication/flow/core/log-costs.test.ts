@@ -58,7 +58,7 @@ test('memory is bounded for any log, and the total stays exact', () => {
   );
 });
 
-test('a long statement keeps its place and duration under hours of later commits', () => {
+test('a long statement keeps its log index and duration under hours of later commits', () => {
   const rows = (count: number): ApplyCost[] => Array.from({ length: count }, () => small);
 
   const costs = costsOf([...rows(1000), alter, ...rows(200_000)], 0, 256);

@@ -7,7 +7,7 @@ import {
 const gtid = '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee:5';
 const place = `Worker 1 failed executing transaction '${gtid}' at source log binraft.000000000002, end_log_pos 1881; `;
 
-test('what MySQL 9.7 says of a statement is taken apart', () => {
+test('the applier error of MySQL 9.7 for a statement is parsed', () => {
   const message = `${place}Error 'Plugin 'mysql_no_login' is not loaded' on query. Default database: ''. Query: 'CREATE USER 'owner'@'%' IDENTIFIED WITH 'mysql_no_login''`;
 
   const failure = applierFailureOf({ gtid, number: 1524, message });
@@ -30,7 +30,7 @@ test.each(['source log ', 'master log binraft.000000000014'])(
   },
 );
 
-test('what it says of rows is taken apart, and what has another form is kept whole', () => {
+test('the applier error for a row event is parsed, and an unknown form is kept whole', () => {
   const rows = `${place}Could not execute Delete_rows event on table shop.t; Can't find record in 't', Error_code: 1032; handler error HA_ERR_KEY_NOT_FOUND; the event's source log FIRST, end_log_pos 1881`;
 
   expect(applierFailureOf({ gtid, number: 1032, message: rows })).toEqual({

@@ -14,7 +14,7 @@ function failure(number: number, error = 'why', gtid = `${uuid}:5`): ApplierFail
   return { gtid, number, error, statement: 'INSERT' };
 }
 
-/** What follows as the same failure is seen every two seconds. */
+/** The remedies when the same failure is reported every two seconds. */
 function remedies(
   policy: ApplierPolicy,
   seen: ApplierFailure,
@@ -29,7 +29,7 @@ function remedies(
   return all.filter(([, remedy]) => remedy !== 'wait');
 }
 
-test('what passes is tried again at once, then ever more rarely, for ever', () => {
+test('a transient error is retried at once, and then indefinitely with growing pauses', () => {
   const tries = remedies(new ApplierPolicy(), failure(1205), { seconds: 600 });
 
   expect(new Set(tries.map(([, remedy]) => remedy))).toEqual(new Set(['try-again']));
@@ -37,7 +37,7 @@ test('what passes is tried again at once, then ever more rarely, for ever', () =
   expect(tries.at(-1)?.[0]).toBeGreaterThan(600 - pauseMsMax / 1000);
 });
 
-test('a full disk is not filled again before there is more room', () => {
+test('a full disk is not retried before its free space has grown', () => {
   const policy = new ApplierPolicy();
 
   const full = remedies(policy, failure(1114), { seconds: 300 });
@@ -47,7 +47,7 @@ test('a full disk is not filled again before there is more room', () => {
   expect(freed).toEqual([[0, 'try-again']]);
 });
 
-test('a refusal counts as lasting after two retries have failed, and a passing error never does', () => {
+test('a refusal counts as lasting after two failed retries, and a transient error never does', () => {
   const isLasting = (number: number, seconds: number): boolean => {
     const policy = new ApplierPolicy();
     remedies(policy, failure(number), { seconds });
@@ -58,7 +58,7 @@ test('a refusal counts as lasting after two retries have failed, and a passing e
   expect(isLasting(1205, 600)).toBe(false);
 });
 
-test('another transaction, or the same one on another server, begins anew', () => {
+test('the retries start over for another transaction, or on a new server', () => {
   const policy = new ApplierPolicy();
   remedies(policy, failure(1205), { seconds: 60 });
   const next = failure(1205, 'why', `${uuid}:6`);
@@ -70,7 +70,7 @@ test('another transaction, or the same one on another server, begins anew', () =
   expect(remedies(policy, next, { seconds: 0, fromMs: 60_200 })).toEqual([[0, 'try-again']]);
 });
 
-test('status says what, why, and what ends it', () => {
+test('the status text names the transaction, the error and the remedy', () => {
   const text = (number: number, isReplayed: boolean, waitsFor: string | null): string => {
     const policy = new ApplierPolicy();
     remedies(policy, failure(number), { seconds: 0, isReplayed });

@@ -57,14 +57,14 @@ test.each([
     ],
     ['', '', ''],
   ],
-] as const)('what a server forgot: %s (G6, N8)', (_seen, looks, expected) => {
+] as const)('vanished GTIDs: %s (G6, N8)', (_seen, looks, expected) => {
   const memory = new ExecutedMemory<GtidSet>();
   const forgotten = looks.map(([executed, life]) => memory.look(setOf(executed), life).toString());
 
   expect(forgotten).toEqual(expected.map((intervals) => setOf(intervals).toString()));
 });
 
-test('of new data nothing was seen', () => {
+test('no GTID counts as vanished after the data was replaced', () => {
   const memory = new ExecutedMemory<GtidSet>();
   memory.look(setOf('1-5'), same);
   memory.forget();

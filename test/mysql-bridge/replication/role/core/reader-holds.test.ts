@@ -4,7 +4,7 @@ import { ReaderHolds } from '../../../../../mysql-bridge/replication/role/core/r
 const reader = { connectionId: 7, user: 'app', object: 'TABLE.shop.orders' };
 const other = { ...reader, connectionId: 8 };
 
-test('a reader has its time from when the applier first waited for it', () => {
+test("a reader's time counts from when it first blocked the applier", () => {
   const holds = new ReaderHolds();
   expect(holds.look([reader], { nowMs: 1000, holdMs: 500 })).toEqual([]);
   expect(holds.look([reader, other], { nowMs: 1499, holdMs: 500 })).toEqual([]);
@@ -13,7 +13,7 @@ test('a reader has its time from when the applier first waited for it', () => {
   ]);
 });
 
-test('who leaves the way and comes back begins anew', () => {
+test('the time starts over for a reader that stops blocking and blocks again', () => {
   const holds = new ReaderHolds();
   holds.look([reader], { nowMs: 0, holdMs: 500 });
   holds.look([], { nowMs: 400, holdMs: 500 });
@@ -21,6 +21,6 @@ test('who leaves the way and comes back begins anew', () => {
   expect(holds.all).toEqual([{ ...reader, sinceMs: 600 }]);
 });
 
-test('without any patience a reader ends when it is first seen', () => {
+test('with a hold time of 0, a blocking reader is ended at once', () => {
   expect(new ReaderHolds().look([reader], { nowMs: 0, holdMs: 0 })).toHaveLength(1);
 });

@@ -20,9 +20,9 @@ export class RoleHarness {
   openTerm: number | null = null;
   /** Tasks begun and not yet reported as ended, oldest first. */
   readonly running: Map<number, RoleTask> = new Map();
-  /** The condemnation that is being made durable. */
+  /** The rebuild mark that is being written. */
   condemning: Condemnation | null = null;
-  /** The mark is in the data folder. */
+  /** The mark is in the data directory. */
   isMarked = false;
 
   give(input: RoleInput): readonly RoleEffect[] {

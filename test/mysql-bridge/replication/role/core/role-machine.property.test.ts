@@ -5,9 +5,8 @@ import type { RoleEffect } from '../../../../../mysql-bridge/replication/role/co
 import { mustReach } from '../../../../support/must-reach.ts';
 import { RoleHarness, words } from './role-harness.ts';
 
-// Whatever happens in whatever order, the safety rules of the role hold. Goal: no sequence of facts
-// opens the gate, starts or promotes a server when it must not. Method: random facts against a
-// machine whose tasks end or fail at random.
+// No sequence of inputs may open the gate, or start or promote a server, when that is unsafe. The
+// machine gets random inputs, and its tasks succeed or fail at random.
 
 type Move =
   | {
@@ -72,7 +71,7 @@ const move: fc.Arbitrary<Move> = fc.oneof(
 const minima = { rebuild: 20, open: 20, writable: 20, fence: 20, start: 20, promotion: 20 };
 type Reach = (name: keyof typeof minima) => void;
 
-test('no order of facts breaks a rule of the role (G1, G5, G7, H4, H16)', () => {
+test('no sequence of inputs breaks an invariant of the role machine (G1, G5, G7, H4, H16)', () => {
   const reach = mustReach(minima);
   fc.assert(
     fc.property(fc.array(move, { maxLength: 120 }), (moves) => {

@@ -193,7 +193,7 @@ const errant = {
   gtids: 'u:7',
 } as const;
 
-test('errant transactions condemn the server: marked, killed, moved aside, rebuilt (G5)', () => {
+test('a server with errant transactions is marked, killed, moved aside and rebuilt (G5)', () => {
   const node = new RoleHarness();
   node.becomeReplica();
 
@@ -217,7 +217,7 @@ test('errant transactions condemn the server: marked, killed, moved aside, rebui
   expect(words(rebuilt)).toEqual(['set-electable', 'cut-binlog']);
 });
 
-test('nothing is done about a condemned server but to keep it down before its mark is durable (G2, G5)', () => {
+test('until its rebuild mark is durable, a server is only kept down (G2, G5)', () => {
   const node = new RoleHarness();
   node.becomePrimary(2);
   node.give(errant);
@@ -260,7 +260,7 @@ test('a mark that cannot be written is tried again, and until then the server st
   expect(words(node.condemned())).toEqual(['rebuild']);
 });
 
-test('a server that an earlier life of the node condemned is rebuilt before anything else, whatever the log says (G2, G5)', () => {
+test('a server that was marked before the node restarted is rebuilt first, whatever the log says (G2, G5)', () => {
   const node = new RoleHarness();
 
   const found = node.give({ ...errant, kind: 'condemned' });
@@ -273,7 +273,7 @@ test('a server that an earlier life of the node condemned is rebuilt before anyt
   expect(words(rebuilt)).toEqual(['set-electable', 'cut-binlog']);
 });
 
-test('a data folder that comes back with its mark while the node runs is not started on (G5)', () => {
+test('no server starts on a marked data directory that is put back while the node runs (G5)', () => {
   const node = new RoleHarness();
   node.follow(1);
   node.finish('cut-binlog');
@@ -308,7 +308,7 @@ test('an old mark that is found while a new one is written does not begin the re
   expect(words(written)).toEqual(['rebuild']);
 });
 
-test('a rebuild that fails is tried again, and the server stays condemned', () => {
+test('a failed rebuild is retried, and the server stays marked', () => {
   const node = new RoleHarness();
   node.give({ ...errant, kind: 'condemned' });
 

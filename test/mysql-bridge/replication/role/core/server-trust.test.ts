@@ -11,7 +11,7 @@ import {
   type Trust,
 } from '../../../../../mysql-bridge/replication/role/core/server-trust.ts';
 
-// Each rule once: what was seen of a server, and what follows. Names are of
+// One case for each rule: an observation, and its result. The identifiers are those of
 // docs/internals/hazards.md.
 
 const off = { text: 'SET sql_log_bin = 0', program: null, account: 'root@localhost', at: null };
@@ -152,7 +152,7 @@ test.each(rules)('%s', (_seen, trust, expected) => {
   expect(textOf(trust)).toBe(expected);
 });
 
-/** With the transactions to blame in brackets. */
+/** The result as text, with the offending GTIDs in brackets. */
 function textOf(trust: Trust): string {
   if (trust.kind === 'fine') return 'fine';
   if (trust.kind === 'restart') return `restart: ${trust.reason}`;

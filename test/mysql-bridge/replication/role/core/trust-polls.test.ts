@@ -25,7 +25,7 @@ test.each([
   expect(looks.map((missing) => polls.look(missing, server))).toEqual(expected);
 });
 
-test('replication that stands still for three polls is started anew, and then gets its time again', () => {
+test('replication that is stopped for three polls causes a restart, and the count starts over', () => {
   const polls = new StandstillPolls();
   const looks = [stopped, stopped, [], stopped, stopped, ['receiver stopped'], stopped];
 
@@ -36,7 +36,7 @@ test('replication that stands still for three polls is started anew, and then ge
   ]);
 });
 
-test('what no start cures is left alone, and counts for the time when one may', () => {
+test('a fault that a restart cannot fix causes none, but its polls are counted', () => {
   const polls = new StandstillPolls();
   for (let poll = 0; poll < 5; poll += 1) {
     expect(polls.judge(stopped, { isCurable: false }).kind).toBe('fine');
@@ -48,7 +48,7 @@ test('what no start cures is left alone, and counts for the time when one may', 
   });
 });
 
-test('in another role the count begins anew', () => {
+test('a role change resets the count of polls', () => {
   const polls = new StandstillPolls();
   polls.judge(stopped, mayHelp);
   polls.judge(stopped, mayHelp);

@@ -42,11 +42,11 @@ test.each([
   "INSERT INTO t VALUES ('SET sql_log_bin = 0')",
   'PREPARE SET `sql_log_bin` = ?',
   '',
-])('does not: %s', (text) => {
+])('does not turn the binlog off: %s', (text) => {
   expect(turnsBinlogOff(text)).toBe(false);
 });
 
-test('any text gives an answer', () => {
+test('no statement text causes an exception', () => {
   const piece = fc.constantFrom(...'\'"`(),=:/*#-\\\n @?a1', 'sql_log_bin', '/*!', '*/');
   fc.assert(
     fc.property(fc.string({ unit: piece }), (text) => {
@@ -55,7 +55,7 @@ test('any text gives an answer', () => {
   );
 });
 
-test('wherever it stands among other assignments it is found', () => {
+test('sql_log_bin is found anywhere in a list of assignments', () => {
   const other = fc.constantFrom('a = 1', '@b = (1, 2)', "c = ',)('", '@@session.d = DEFAULT');
   const others = fc.array(other, { maxLength: 4 });
   fc.assert(
@@ -79,7 +79,7 @@ test('the reason names the statement, and when it was last seen', () => {
   );
 });
 
-test('a session that is still there is named rather than the form of its statement', () => {
+test('a trace that names its session is preferred to a digest', () => {
   const named = {
     text: 'SET sql_log_bin = 0',
     program: 'd.p',
@@ -92,14 +92,14 @@ test('a session that is still there is named rather than the form of its stateme
   );
 });
 
-test('what MySQL ships does it around temporary tables alone, and counts for nothing', () => {
+test('the procedures of the sys schema may turn the binlog off', () => {
   const shipped = { ...form, text: 'SET sql_log_bin = 0', program: 'sys.diagnostics' };
 
   expect(unloggedWrite([shipped])).toBeNull();
   expect(unloggedWrite([{ ...shipped, program: 'sys.mine' }])).not.toBeNull();
 });
 
-test('no trace is no reason, and a long statement is cut', () => {
+test('there is no finding without a trace, and a long statement is truncated', () => {
   expect(unloggedWrite([])).toBeNull();
   expect(
     unloggedWrite([{ ...form, text: `SET sql_log_bin = 0${' '.repeat(5000)}` }])?.length,

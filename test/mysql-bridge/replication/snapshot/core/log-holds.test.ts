@@ -98,7 +98,7 @@ test('a member that catches up holds the log through ten minutes without network
   expect(looks.at(-1)).toEqual([]);
 });
 
-test('a member that kept up under load, or stood still, is bound by the limit once it is away', () => {
+test('the byte limit applies to an absent member that had kept up under load, or had stalled', () => {
   const keptUp = new MemberHolds();
   keptUp.look([toldPeer('n2', 39)], log);
   keptUp.look([toldPeer('n2', 89)], { ...log, commitIndex: 90 });
@@ -109,7 +109,7 @@ test('a member that kept up under load, or stood still, is bound by the limit on
     expect(holds.look(away, log)).toMatchObject([{ isUnlimited: false }]);
 });
 
-test('a snapshot holds the log until its receiver has installed it, also while it tells of no transfer', () => {
+test('a snapshot holds the log until its recipient has installed it, even while it reports no download', () => {
   const holds = new MemberHolds();
   const fetching = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
   const heldAt = (index: number) =>
@@ -119,7 +119,7 @@ test('a snapshot holds the log until its receiver has installed it, also while i
   expect([heldAt(0), heldAt(0), heldAt(35)]).toEqual([[0, 30], [0, 30], [35]]);
 });
 
-test('past the limit the log is kept only for who moves, and on a full disk for nobody', () => {
+test('beyond the byte limit the log is kept only for members that make progress, and on a full disk for none', () => {
   const claim = { by: 'n2', index: 1, isUnlimited: false };
 
   expect(isHeeded(claim, { ...sizes, bytes: 10 })).toBe(true);
@@ -128,7 +128,7 @@ test('past the limit the log is kept only for who moves, and on a full disk for 
   expect(isHeeded({ ...claim, isUnlimited: true }, { ...sizes, budgetBytes: 10 })).toBe(false);
 });
 
-test('the newest word of a reader counts, for three days', () => {
+test('the newest position of a reader counts for three days', () => {
   const at = (day: number) => ({
     name: 'replica 7',
     index: day,

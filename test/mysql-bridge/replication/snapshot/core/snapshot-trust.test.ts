@@ -21,14 +21,14 @@ test('a whole log is preferred to snapshots that may have the fault', () => {
   expect(startingSnapshot(sound, { ...fault, builtFrom: 10 })).toBeNull();
 });
 
-test('a compacted log makes no server by itself', () => {
+test('a compacted log alone cannot rebuild a server', () => {
   expect(startingSnapshot(sound, { ...fault, isLogWhole: false, isFresh: false })).toEqual(
     label(20),
   );
   expect(startingSnapshot([], { ...fault, isLogWhole: false })).toBe('none-fits');
 });
 
-test('a suspicion covers the snapshots of one node up to its time, and the latest stands', () => {
+test("a node's snapshots are untrusted up to the latest time that was reported for it", () => {
   const suspicions = joinSuspicions([{ n2: label(1).takenAt }, { n2: '2029-01-01T00:00:00.000Z' }]);
 
   expect(isSuspect(label(10), suspicions)).toBe(true);
