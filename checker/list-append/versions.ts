@@ -3,8 +3,8 @@ import { IntList, intAt, itemAt } from './numbers.ts';
 import { isFailed, isOk, type List, type Transactions } from './transactions.ts';
 
 /**
- * In which order the appends of each key took effect. A list shows its own history, so the longest
- * list read of a key is the order of its appends, and every other read should be a beginning of it
+ * The version order of the appends to each key. A list shows its own history, so the longest
+ * list read of a key is the order of its appends, and every other read should be a prefix of it
  * (Kingsbury & Alvaro, *Elle*, VLDB 2020).
  *
  * The *slots* of a key are the different elements of its longest read, in order. A *version* of a

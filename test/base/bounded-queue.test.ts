@@ -9,7 +9,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'clear' as const }) },
 );
 
-test('it behaves as an array that refuses to grow past its maximum', () => {
+test('the queue behaves like an array that refuses to grow past its maximum', () => {
   const reach = mustReach({ pushed: 50, shifted: 20 });
   fc.assert(
     fc.property(

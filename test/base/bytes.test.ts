@@ -23,7 +23,7 @@ test('numbers are little-endian, whatever their width', () => {
   ]);
 });
 
-test('what is written is read again', () => {
+test('every written value is read back unchanged', () => {
   fc.assert(
     fc.property(
       fc.nat(0xffffffff),
@@ -67,7 +67,7 @@ test.each([
   expect(new ByteReader(bytes).lengthEncodedInteger()).toBe(value);
 });
 
-test('text behind its length is UTF-8, however long it is and wherever it leaves ASCII', () => {
+test('length-encoded text is UTF-8, for any length and any mix of characters', () => {
   fc.assert(
     fc.property(
       fc.nat(70),
@@ -113,7 +113,7 @@ test('no input makes a read go past its end, hang, or throw anything but BytesEr
   );
 });
 
-test('a length that claims more than there is is refused before memory is taken for it', () => {
+test('a length beyond the input is refused before memory is allocated', () => {
   const claim = new ByteWriter().lengthEncodedInteger(2n ** 63n).finish();
   expect(() => new ByteReader(claim).lengthEncodedBytes()).toThrow('bytes claimed, 0 left');
   expect(() => new ByteReader(Uint8Array.of(0xfb)).lengthEncodedBytes()).toThrow('NULL');
@@ -127,7 +127,7 @@ test('a view on part of a buffer reads that part', () => {
   expect(() => reader.u8()).toThrow(BytesError);
 });
 
-test('joining and comparing agree with text', () => {
+test('bytes are concatenated and compared like strings', () => {
   fc.assert(
     fc.property(fc.array(fc.string({ unit: 'grapheme' })), (parts) => {
       const joined = concatBytes(parts.map(utf8));

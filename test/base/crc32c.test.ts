@@ -23,7 +23,7 @@ test('equals the bit-by-bit definition for any bytes', () => {
   );
 });
 
-test('equals it for long views at any alignment, which the processor takes in blocks', () => {
+test('equals the definition for long views at any alignment', () => {
   const bytes = Uint8Array.from({ length: 70_000 }, (_, index) => (index * index) % 251);
   for (let from = 0; from < 9; from += 1) {
     const view = bytes.subarray(from, bytes.length - from * 8191);
@@ -31,7 +31,7 @@ test('equals it for long views at any alignment, which the processor takes in bl
   }
 });
 
-test('can be continued at any cut', () => {
+test('can be continued from any split point', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), (bytes, cut) => {
       expect(crc32c(bytes.subarray(cut), crc32c(bytes.subarray(0, cut)))).toBe(crc32c(bytes));

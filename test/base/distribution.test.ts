@@ -4,7 +4,7 @@ import { countOf, cumulative, distributionOf, pooled } from '../../base/distribu
 
 const values = fc.array(fc.integer({ min: 0, max: 50 }), { minLength: 1, maxLength: 60 });
 
-test('nothing has no curve', () => {
+test('an empty distribution has no points', () => {
   expect(cumulative([], 10)).toEqual([]);
 });
 

@@ -24,13 +24,13 @@ test('one address has one text, however it is written', () => {
   expect(plainHost('FE80::1%eth0')).toBe('fe80::1%eth0');
 });
 
-test('who listens on every address is reached on loopback, in the same family', () => {
+test('a wildcard listener is reached on the loopback address of the same family', () => {
   expect(['0.0.0.0', '::', '0::0', '::1', 'db-1'].map(ownAddress)).toEqual([
     ...['127.0.0.1', '::1', '::1', '::1', 'db-1'],
   ]);
 });
 
-test('an IPv6 address stands in brackets before its port', () => {
+test('an IPv6 address is written in brackets before its port', () => {
   expect(addressText('::1', 7104)).toBe('[::1]:7104');
   expect(addressText('10.0.0.1', 7104)).toBe('10.0.0.1:7104');
 });

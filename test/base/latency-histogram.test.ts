@@ -86,7 +86,7 @@ test('a sum goes on beyond 32 bits', () => {
   expect(histogram.snapshot()).toMatchObject({ count: 5, sumUs: 5 * hourUs });
 });
 
-test('two on one memory are one', () => {
+test('two histograms on the same memory share their counts', () => {
   const buffer = new SharedArrayBuffer(8 + LatencyHistogram.bytes);
   new LatencyHistogram(buffer, 8).recordMs(3);
   expect(new LatencyHistogram(buffer, 8).snapshot().count).toBe(1);

@@ -31,7 +31,7 @@ test('values come in ascending order, those within a step as one', () => {
   expect(recorder.distribution.map(([, count]) => count)).toEqual([2, 1, 1]);
 });
 
-test('a latency of nothing is counted as a very short one', () => {
+test('a latency of zero is counted as a very short one', () => {
   const recorder = new LatencyRecorder();
   recorder.add(0);
 

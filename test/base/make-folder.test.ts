@@ -4,27 +4,27 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { makeFolder } from '../../base/make-folder.ts';
 
-let folder = '';
+let directory = '';
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'binraft-folder-'));
+  directory = mkdtempSync(join(tmpdir(), 'binraft-folder-'));
 });
 
 afterEach(() => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
-test('a folder is made with all above it, for its owner alone, and again without a change', () => {
-  const path = join(folder, 'one', 'two');
+test('a directory and its parents are created with mode 0700, and a second call changes nothing', () => {
+  const path = join(directory, 'one', 'two');
   makeFolder(path);
   makeFolder(path);
   expect(statSync(path).isDirectory()).toBe(true);
   expect(statSync(path).mode & 0o777).toBe(0o700);
-  expect(statSync(join(folder, 'one')).mode & 0o777).toBe(0o700);
+  expect(statSync(join(directory, 'one')).mode & 0o777).toBe(0o700);
 });
 
-test('a file in the way is an error, also above the folder', () => {
-  const file = join(folder, 'file');
+test('a file in place of the directory or of a parent is an error', () => {
+  const file = join(directory, 'file');
   writeFileSync(file, '');
   expect(() => makeFolder(file)).toThrow(expect.objectContaining({ code: 'EEXIST' }));
   expect(() => makeFolder(join(file, 'below'))).toThrow(

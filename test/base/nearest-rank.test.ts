@@ -29,6 +29,6 @@ test('the 99th percentile of fifty values is their maximum, of a hundred the las
   expect(nearestRank(once(100), 0.99)).toBe(99);
 });
 
-test('nothing has no quantile', () => {
+test('an empty distribution has no quantile', () => {
   expect(nearestRank([], 0.5)).toBeNull();
 });

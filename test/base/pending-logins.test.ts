@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { PendingLogins } from '../../base/pending-logins.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
-test('the busiest client gives way at the limit, and the deadline spares who has logged in', async () => {
+test('the busiest client loses a connection at the limit, and a login ends the deadline', async () => {
   const clock = new FakeClock();
   const pending = new PendingLogins(clock, { connectionsMax: 4, deadlineMs: 1000 });
   await using server = createServer((socket) => pending.add(socket)).listen(0, '127.0.0.1');

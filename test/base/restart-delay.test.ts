@@ -3,7 +3,7 @@ import { RestartDelay } from '../../base/restart-delay.ts';
 
 const healthyRunMs = 60_000;
 
-test('each quick death doubles the wait, up to ten seconds', () => {
+test('each early crash doubles the wait, up to ten seconds', () => {
   const delay = new RestartDelay();
   const waits = Array.from({ length: 8 }, () => delay.after(100));
   expect(waits).toEqual([200, 400, 800, 1600, 3200, 6400, 10_000, 10_000]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { unlessAborted } from '../../base/unless-aborted.ts';
 
-test('work that ends first is answered, well or not', async () => {
+test('work that ends before the abort returns its result or its error', async () => {
   const { signal } = new AbortController();
 
   await expect(unlessAborted(signal, Promise.resolve(7))).resolves.toBe(7);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { withinDeadline } from '../../base/within-deadline.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
-test('work that is done in time is told from work that hangs', async () => {
+test('the result is true for work that ends in time, and false for work that hangs', async () => {
   const clock = new FakeClock();
   expect(await withinDeadline(Promise.resolve(), 15_000, clock)).toBe(true);
 
@@ -16,7 +16,7 @@ test('work that fails in time fails as it would alone', async () => {
   await expect(failing).rejects.toThrow('why');
 });
 
-test('work that fails too late is heard by nobody', async () => {
+test('a failure after the deadline is ignored', async () => {
   const clock = new FakeClock();
   const work = Promise.withResolvers<void>();
   const answer = withinDeadline(work.promise, 15_000, clock);

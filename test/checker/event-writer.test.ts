@@ -46,7 +46,7 @@ const { value: values } = fc.letrec<{ value: HistoryValue }>((tie) => ({
   ),
 }));
 
-test('what is written is read again, in both forms', () => {
+test('written events are read back unchanged, in EDN and in JSON', () => {
   fc.assert(
     fc.property(values, (value) => {
       for (const [write, format] of [

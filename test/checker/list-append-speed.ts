@@ -7,7 +7,7 @@ import { readHistory } from '../../checker/parse/read-history.ts';
 import { isArray } from '../../checker/values.ts';
 import { runStore } from './list-append/store.ts';
 
-// How long it takes to read and judge 100,000 transactions. Run by hand:
+// Measures the time to read and check 100,000 transactions:
 // node test/checker/list-append-speed.ts [transactions] [clients] [appends per key]
 
 const transactionCount = Number(process.argv[2] ?? 100_000);
@@ -86,7 +86,7 @@ function inPieces(text: string): () => string | null {
   };
 }
 
-/** By the clock, and by the processor, where others use the machine too. */
+/** Reports both elapsed and processor time, because the machine may be shared. */
 function measure(work: () => void): string {
   const usedBefore = process.cpuUsage();
   const startedAt = performance.now();

@@ -24,7 +24,7 @@ async function reportOn(text: string): Promise<Report> {
   return { file: 'run<1>.edn', history, ...(await checkHistory(history)) };
 }
 
-test('a person reads the verdict, the anomaly, the operations it takes with their lines, and the counts', async () => {
+test('the text report has the verdict, the anomaly, its operations with their lines, and the counts', async () => {
   expect(textReport(await reportOn(stale), { hasColours: false })).toBe(
     [
       'NOT VALID',
@@ -41,7 +41,7 @@ test('a person reads the verdict, the anomaly, the operations it takes with thei
   );
 });
 
-test('a program reads the same as JSON', async () => {
+test('the JSON report has the same content as the text report', async () => {
   expect(JSON.parse(jsonReport(await reportOn(stale)))).toMatchObject({
     file: 'run<1>.edn',
     model: 'register',
@@ -57,7 +57,7 @@ test('a program reads the same as JSON', async () => {
   });
 });
 
-test('what could not be decided says why, in each form', async () => {
+test('every report format gives the reason for an undecided verdict', async () => {
   const report = await reportOn('');
   expect(report.verdict.kind).toBe('undecided');
   expect(textReport(report, { hasColours: false })).toContain('no operation of a client');
@@ -65,7 +65,7 @@ test('what could not be decided says why, in each form', async () => {
   expect(htmlReport(report)).toContain('no operation of a client');
 });
 
-test('the page stands by itself, escapes what the history holds, and marks the operations of the anomaly', async () => {
+test('the HTML report is self-contained, escapes the history, and marks the operations of the anomaly', async () => {
   const page = htmlReport(await reportOn(stale));
   expect(page).not.toMatch(/(?:src|href)=|@import|https?:/);
   expect(page.match(/<script>/g)).toHaveLength(1);
@@ -94,7 +94,7 @@ test('elements of the page are closed in the order in which they were opened', a
   expect(open).toEqual([]);
 });
 
-test('of a long history the page shows what is around the anomaly, and its size has a maximum', () => {
+test('the HTML report of a long history shows only the operations around the anomaly', () => {
   const calm = Array.from({ length: 20_000 }, (_, index) => write(index));
   const operations = sequence(...calm);
   const told = operations.slice(9000, 9002);

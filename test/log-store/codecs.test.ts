@@ -30,7 +30,7 @@ const entries = fc.record({
   payload: fc.uint8Array({ maxLength: 200 }),
 });
 
-test('a record gives back its entry and its place in the chain', () => {
+test('a record decodes to its entry and its checksums', () => {
   fc.assert(
     fc.property(entries, checksums, (entry, previousChecksum) => {
       const { pieces, checksum } = encodeRecord(entry, previousChecksum);
@@ -58,7 +58,7 @@ test('a record with any bit flipped or any part cut off is damaged, with a reaso
   );
 });
 
-test('any bytes are answered, never thrown at', () => {
+test('no input makes a decoder throw', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       expect(decodeRecord(bytes, logIndex(1)).kind).toBe('damaged');

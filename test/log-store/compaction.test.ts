@@ -15,13 +15,13 @@ import {
   withEngine,
 } from './support.ts';
 
-// Goal: what was compacted away leaves the disk in pieces, and nothing depends on how far that has
-// come. Method: the engine's own keys, looked at and changed while no store has it open.
+// Compacted entries are deleted from LevelDB in chunks, and nothing may depend on how far that has
+// come. The tests read and change LevelDB's keys while no store has it open.
 
 const clock = new SystemClock();
 
-/** A clock by which the background work never begins its next piece. */
-const standingClock = {
+/** A clock with which the background work never begins its next chunk. */
+const stoppedClock = {
   monotonicMs: () => clock.monotonicMs(),
   wallMs: () => clock.wallMs(),
   every: () => () => {},
@@ -54,7 +54,7 @@ async function compactedLog(options: LevelLogStoreOptions): Promise<void> {
 async function untilSwept(directory: string): Promise<string[]> {
   for (;;) {
     const store = await openLevelLogStore(levelOptions(directory));
-    // A store that is closed ends at the next piece: each of these brings it forward.
+    // Closing a store stops the sweep at its next chunk, so each round makes some progress.
     await clock.delay(20);
     await store.close();
     const keys = await keysOf(directory);
@@ -76,7 +76,7 @@ test('entries and terms that were compacted away leave the disk, and only those'
 
 test('a store that ended before its sweeping opens as if it had been swept', async () => {
   await using directory = await temporaryDirectory();
-  await compactedLog({ ...levelOptions(directory.path), clock: standingClock });
+  await compactedLog({ ...levelOptions(directory.path), clock: stoppedClock });
   expect(await keysOf(directory.path)).toContain(hex(entryKey(logIndex(2600))));
   // The terms go first: a crash a moment earlier would have left them as well.
   const run = { term: term(1), firstIndex: logIndex(1) };
@@ -84,7 +84,7 @@ test('a store that ended before its sweeping opens as if it had been swept', asy
     engine.put(termRunKey(run.firstIndex), encodeTermRun(run)),
   );
 
-  const store = await openLevelLogStore({ ...levelOptions(directory.path), clock: standingClock });
+  const store = await openLevelLogStore({ ...levelOptions(directory.path), clock: stoppedClock });
 
   expect(store.opened).toMatchObject({ firstIndex: 2601, lastIndex: 3000 });
   expect(store.opened.termRuns).toEqual([{ term: 2, firstIndex: 2601 }]);
@@ -92,9 +92,9 @@ test('a store that ended before its sweeping opens as if it had been swept', asy
   await store.close();
 });
 
-test('a snapshot of a later state may leave the old log lying there for a while', async () => {
+test('the old log may stay on disk for a while after a later snapshot has replaced it', async () => {
   await using directory = await temporaryDirectory();
-  const options = { ...levelOptions(directory.path), clock: standingClock };
+  const options = { ...levelOptions(directory.path), clock: stoppedClock };
   const before = await openLevelLogStore(options);
   await before.write(batch({ entries: entries(1, 2000, 1) }));
   await before.write(batch({ snapshot: snapshot(1_000_000_000, 3) }));
@@ -114,7 +114,7 @@ test.each([
   ['of another entry', 2599],
 ] as const)('a log whose snapshot record is %s is refused (R16)', async (_case, index) => {
   await using directory = await temporaryDirectory();
-  await compactedLog({ ...levelOptions(directory.path), clock: standingClock });
+  await compactedLog({ ...levelOptions(directory.path), clock: stoppedClock });
   await withEngine(directory.path, async (engine) => {
     if (index === null) await engine.del(snapshotKey);
     else await engine.put(snapshotKey, Uint8Array.from([1, 2, 3]));
@@ -128,11 +128,11 @@ test.each([
   });
 });
 
-test('a first entry that was written behind another log than the compacted one is refused', async () => {
+test('a first entry that does not continue the compacted checksum chain is refused', async () => {
   await using directory = await temporaryDirectory();
   await using other = await temporaryDirectory();
-  await compactedLog({ ...levelOptions(directory.path), clock: standingClock });
-  const store = await openLevelLogStore({ ...levelOptions(other.path), clock: standingClock });
+  await compactedLog({ ...levelOptions(directory.path), clock: stoppedClock });
+  const store = await openLevelLogStore({ ...levelOptions(other.path), clock: stoppedClock });
   await store.write(batch({ entries: [...entries(1, 10, 1), ...entries(11, 2601, 2)] }));
   await store.close();
   const key = entryKey(logIndex(2601));

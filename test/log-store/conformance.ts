@@ -7,9 +7,9 @@ import type { LogStore } from '../../raft/log-store.ts';
 import { checkAgainstModel } from './model.ts';
 import { batch, entries, entry, hardState, readAll, rejection, snapshot } from './support.ts';
 
-/** A place where a store lives, opened again and again. */
+/** The storage of a log, which a test opens repeatedly. */
 export interface StorePlace extends AsyncDisposable {
-  /** A new store on what the earlier ones left; they are closed by then. */
+  /** Opens a new store on the data of the earlier ones, which must be closed. */
   open(): Promise<LogStore>;
 }
 
@@ -45,7 +45,7 @@ function describeContent(makePlace: () => Promise<StorePlace>): void {
     await store.close();
   });
 
-  test('what was written is found by the next to open', async () => {
+  test('written data is found at the next open', async () => {
     await using place = await makePlace();
     const written = [
       entry(1, 1, new Uint8Array(0)),
@@ -154,7 +154,7 @@ function describeWrites(makePlace: () => Promise<StorePlace>): void {
     await after.close();
   });
 
-  test('a truncation behind the end removes nothing', async () => {
+  test('a truncation past the end removes nothing', async () => {
     await using place = await makePlace();
     const store = await place.open();
     await store.write(batch({ entries: entries(1, 2) }));
@@ -230,7 +230,7 @@ function describeWrites(makePlace: () => Promise<StorePlace>): void {
 }
 
 function describeCompaction(makePlace: () => Promise<StorePlace>): void {
-  test('a log goes on behind what was compacted away, also after a restart', async () => {
+  test('a log continues after its compacted entries, also after a restart', async () => {
     await using place = await makePlace();
     const before = await place.open();
     await before.write(batch({ entries: [...entries(1, 4, 1), ...entries(5, 9, 2)] }));
@@ -256,7 +256,7 @@ function describeCompaction(makePlace: () => Promise<StorePlace>): void {
     await after.close();
   });
 
-  test('what was compacted away is refused by name from the call on, while it is still written too', async () => {
+  test('a read of compacted entries is refused as soon as the compaction is accepted', async () => {
     await using place = await makePlace();
     const store = await place.open();
     await store.write(batch({ entries: entries(1, 5) }));

@@ -22,8 +22,8 @@ import {
   temporaryDirectory,
 } from './support.ts';
 
-// What was durable and is damaged must be refused by name, never dropped, cut or repaired (HAZARDS
-// R16, H25, N7). These logs have their entries in LevelDB; `segment-damage.test.ts` has the others.
+// Damage to durable data must be reported, and never dropped or repaired (HAZARDS R16, H25, N7).
+// These logs have their entries in LevelDB; `segment-damage.test.ts` has the others.
 
 test.each([
   ['a flipped bit in a payload', 4, flipBit(4, 40), /log entry 4 .*checksum/],
@@ -120,7 +120,7 @@ test('the end of the write-ahead log cut off is not taken for a crash', async ()
   });
 });
 
-test('an unfinished write behind what was reported durable is a crash, and is dropped', async () => {
+test('an unfinished write after the last acknowledged one is dropped', async () => {
   await using directory = await temporaryDirectory();
   await writeLog(directory.path);
   const { path } = await newestWriteAheadLog(directory.path);
@@ -135,7 +135,7 @@ test('an unfinished write behind what was reported durable is a crash, and is dr
   expect(store.opened).toMatchObject({ lastIndex: 9, hardState: hardState(7, 'n2') });
 });
 
-test('a batch lost in the middle of the write-ahead log is found by what it leaves', async () => {
+test('a batch that is lost in the middle of the write-ahead log is detected', async () => {
   await using directory = await temporaryDirectory();
   await writeLog(directory.path);
   const { path } = await newestWriteAheadLog(directory.path);
@@ -150,7 +150,7 @@ test('a batch lost in the middle of the write-ahead log is found by what it leav
   expect(await rejection(opening)).toMatchObject({ code: 'LOG_STORE_CORRUPT' });
 });
 
-test('an old copy of the engine folder is refused (R12)', async () => {
+test('an old copy of the LevelDB directory is refused (R12)', async () => {
   await using directory = await temporaryDirectory();
   const options = levelOptions(directory.path);
   const level = join(directory.path, 'level');
@@ -176,7 +176,7 @@ test.each([
   ["the engine's list of tables", (path: string) => rm(join(path, 'level', 'CURRENT'))],
   ['the durable mark', (path: string) => rm(join(path, 'durable-mark'))],
   ['the content of the durable mark', (path: string) => truncate(join(path, 'durable-mark'), 0)],
-])('a folder without %s is refused', async (_case, damage) => {
+])('a log directory without %s is refused', async (_case, damage) => {
   await using directory = await temporaryDirectory();
   await writeLog(directory.path);
   await damage(directory.path);
@@ -186,7 +186,7 @@ test.each([
   expect(await rejection(opening)).toMatchObject({ code: 'LOG_STORE_CORRUPT' });
 });
 
-test('tables whose list is lost are not deleted for a new log, even without the mark', async () => {
+test('tables whose manifest is lost are not deleted, even without the durable mark', async () => {
   await using directory = await temporaryDirectory();
   await writeLog(directory.path);
   await rm(join(directory.path, 'level', 'CURRENT'));
@@ -199,7 +199,7 @@ test('tables whose list is lost are not deleted for a new log, even without the 
   expect(await filesOf(directory.path)).toEqual(expect.arrayContaining(before));
 });
 
-test('one torn mark of two does not matter', async () => {
+test('one torn slot of the durable mark is harmless', async () => {
   await using directory = await temporaryDirectory();
   await writeLog(directory.path);
   const path = join(directory.path, 'durable-mark');
@@ -212,7 +212,7 @@ test('one torn mark of two does not matter', async () => {
   expect(store.opened.lastIndex).toBe(9);
 });
 
-test('a folder whose making was cut short is made again', async () => {
+test('a directory whose creation was interrupted is created again', async () => {
   await using directory = await temporaryDirectory();
   const options = levelOptions(directory.path);
   const store = await openLevelLogStore(options);
@@ -262,7 +262,7 @@ test('damage that nobody reads is found in the background', async () => {
   expect(await rejection(write)).toMatchObject({ code: 'LOG_STORE_CORRUPT' });
 });
 
-test('a damaged table is named before the engine reads it, which it would not survive', async () => {
+test('a damaged table is reported before LevelDB reads it and crashes', async () => {
   await using directory = await temporaryDirectory();
   await writeLongLog(directory.path, []);
   const level = join(directory.path, 'level');
@@ -280,7 +280,7 @@ test('a damaged table is named before the engine reads it, which it would not su
   });
 });
 
-test('a table that a killed process left unfinished is no damage', async () => {
+test('a table that a killed process left unfinished does not count as damage', async () => {
   await using directory = await temporaryDirectory();
   await writeLog(directory.path);
   await writeFile(join(directory.path, 'level', '000999.ldb'), 'half a table');
@@ -356,7 +356,7 @@ const smallBuffer = { writeBufferBytes: 64 * 1024 };
 const stoppedClock = {
   monotonicMs: () => 0,
   wallMs: () => 0,
-  // The background check rests for ever, or until it is told to end.
+  // The background check pauses until it is aborted.
   delay: (_ms: number, options: { readonly signal?: AbortSignal } = {}) =>
     new Promise<void>((_resolve, reject) => {
       options.signal?.addEventListener('abort', () => reject(options.signal?.reason));
@@ -364,10 +364,7 @@ const stoppedClock = {
   every: () => () => {},
 };
 
-/**
- * A log whose beginning is in tables, with damage where open looks at samples only. Answers with
- * the damaged indexes.
- */
+/** Writes a log with damage in tables that open does not check. Returns the damaged indexes. */
 async function writeLongLog(
   directory: string,
   damaged: readonly number[],
@@ -423,7 +420,7 @@ function copyRecord(from: number, to: number): (db: Raw) => Promise<void> {
   };
 }
 
-/** A whole record that fits the one before it, of an entry that the log does not hold any more. */
+/** Plants an intact record of a replaced entry, which fits the record before it. */
 function replace(stale: Entry): (db: Raw) => Promise<void> {
   return (db) =>
     change(db, stale.index, (bytes) => {

@@ -20,8 +20,8 @@ import {
   withEngine,
 } from './support.ts';
 
-// The journal of release 0.2.0, which this release reads and does not write. `e2e/released-data`
-// opens one that the release itself left behind.
+// Version 0.2.0 wrote a journal, which this version only reads. `e2e/released-data` opens one that
+// the release itself has written.
 
 const blockBytes = 4096;
 const journalBytes = 8 * blockBytes;
@@ -36,7 +36,7 @@ test('batches that are only in the journal are there after a crash, with term an
   expect(await readAll(store, 1, 4)).toEqual(entries(1, 4));
 });
 
-test('the journal stays for the way back, and its frames do not undo later writes', async () => {
+test('the journal is kept for a downgrade, and its frames do not undo later writes', async () => {
   await using directory = await crashedLog();
   const before = await openLevelLogStore(levelOptions(directory.path));
   await before.write(batch({ truncateFrom: 3, entries: entries(3, 3, 2) }));

@@ -28,7 +28,7 @@ describeLogStore('LevelLogStore', async () => {
   };
 });
 
-test('a second opener is told that the log is in use, and does no harm', async () => {
+test('a second open is refused because the log is in use, and does no harm', async () => {
   await using directory = await temporaryDirectory();
   await using store = await openLevelLogStore(levelOptions(directory.path));
 
@@ -94,7 +94,7 @@ test.each([
   expect(again.opened).toMatchObject({ firstIndex: 5, lastIndex: 9 });
 });
 
-test('a folder of another format is refused for that, even where its state cannot be read', async () => {
+test('an unknown format is reported as such, even if the state cannot be read', async () => {
   await using directory = await temporaryDirectory();
   const store = await openLevelLogStore(levelOptions(directory.path));
   await store.close();
@@ -109,7 +109,7 @@ test('a folder of another format is refused for that, even where its state canno
   expect(foreign).toMatchObject({ code: 'DATA_FOREIGN' });
 });
 
-test('a data folder that is a file is refused with the reason', async () => {
+test('a file in place of the directory is refused with the reason', async () => {
   await using directory = await temporaryDirectory();
   const path = join(directory.path, 'file');
   await writeFile(path, '');
@@ -119,7 +119,7 @@ test('a data folder that is a file is refused with the reason', async () => {
   expect(await rejection(opening)).toMatchObject({ code: 'LOG_STORE_FAILED' });
 });
 
-test.skipIf(process.getuid?.() === 0)('a folder without write access is refused', async () => {
+test.skipIf(process.getuid?.() === 0)('a directory without write access is refused', async () => {
   await using directory = await temporaryDirectory();
   const path = join(directory.path, 'locked');
   await mkdir(path);

@@ -50,7 +50,7 @@ test('an outline equals an array of terms after any appends and truncations', ()
   );
 });
 
-test('a truncation answers with the runs it ends, an append with the run it begins', () => {
+test('a truncation returns the term runs that it ends, and an append the one that it begins', () => {
   const outline = new LogOutline(emptyOutline);
   const begun = [1, 1, 2, 3].map((entryTerm, at) =>
     outline.append({ term: term(entryTerm), index: logIndex(at + 1) }),

@@ -32,7 +32,7 @@ test('a batch is refused whole when too much waits for the disk, and can be trie
   expect(store.disk.lastIndex).toBe(fitting + 1);
 });
 
-test('a write that fails after close() is still told to its caller', async () => {
+test('a write that fails after close() still rejects', async () => {
   const store = new MemoryLogStore();
   store.failNextWrite();
   const write = rejection(store.write(batch({ entries: entries(1, 1) })));
@@ -58,7 +58,7 @@ test('a failed write is final, for what waits and for every later call (R17)', a
   expect(store.disk.hardState).toEqual(hardState(0));
 });
 
-test('a full disk is told apart from other failures', async () => {
+test('a full disk is distinguished from other failures', async () => {
   const store = new MemoryLogStore();
   store.failNextWrite(new Error('ENOSPC: no space left on device, write'));
 

@@ -15,7 +15,7 @@ import { batch, entry, hardState, snapshot } from './support.ts';
  */
 const membershipShare = 59;
 
-/** The log as an array that begins behind `snapshot`, or with entry 1. */
+/** The log as an array that begins after `snapshot`, or with entry 1. */
 interface Model {
   snapshot: SnapshotMeta | null;
   entries: readonly Entry[];
@@ -28,15 +28,13 @@ interface Real {
   store: LogStore;
 }
 
-/** What a write does, before it is known where the log ends: positions are shares of the log. */
+/** A write whose positions are fractions of the log, because its length is not known yet. */
 interface WritePlan {
   readonly truncateShare: number | null;
   readonly sizes: readonly number[];
   readonly termStep: number;
   readonly votes: boolean;
-  /**
-   * Where a snapshot ends that takes the place of what is before: above 1 past the end of the log.
-   */
+  /** The end of the snapshot. A value above 1 is past the end of the log. */
   readonly snapshotShare: number | null;
 }
 
@@ -170,7 +168,7 @@ function applyToModel(model: Model, plan: WritePlan): LogBatch {
   const truncateAt = plan.truncateShare === null ? null : Math.floor(plan.truncateShare * length);
   const truncateFrom = truncateAt === null ? undefined : baseOf(model) + 1 + truncateAt;
   model.entries = model.entries.slice(0, truncateAt ?? length);
-  // A truncation makes room for a newer term, as in Raft; so two versions of an entry differ.
+  // As in Raft, a truncation comes with a new term, so two versions of an entry differ.
   const term = model.hardState.term + plan.termStep + (truncateFrom === undefined ? 0 : 1);
   const taken = compactModel(model, plan, term);
   const added = plan.sizes.map((size, offset) => {

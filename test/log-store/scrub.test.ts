@@ -3,8 +3,8 @@ import type { Clock } from '../../base/clock.ts';
 import { scrubRecords } from '../../log-store/scrub.ts';
 import { logIndex } from '../../raft/core/types.ts';
 
-/** A clock on which each piece takes `pieceMs`; `rests` is how long the check slept behind each. */
-function measuredClock(pieceMs: number): {
+/** A clock on which each chunk takes `chunkMs`. `rests` records the pause after each. */
+function measuredClock(chunkMs: number): {
   readonly clock: Clock;
   readonly rests: number[];
   work(): void;
@@ -25,13 +25,13 @@ function measuredClock(pieceMs: number): {
     clock,
     rests,
     work: () => {
-      nowMs += pieceMs;
+      nowMs += chunkMs;
     },
   };
 }
 
-async function restsOf(isWritten: boolean, pieceMs: number): Promise<readonly number[]> {
-  const { clock, rests, work } = measuredClock(pieceMs);
+async function pausesOf(isWritten: boolean, chunkMs: number): Promise<readonly number[]> {
+  const { clock, rests, work } = measuredClock(chunkMs);
   const last = logIndex(1000);
   await scrubRecords({
     clock,
@@ -50,17 +50,17 @@ async function restsOf(isWritten: boolean, pieceMs: number): Promise<readonly nu
 }
 
 test('the background check takes a tenth of the time of a node that is idle', async () => {
-  const rests = await restsOf(false, 2);
+  const rests = await pausesOf(false, 2);
   expect(new Set(rests)).toEqual(new Set([18]));
 });
 
 test('the background check takes a hundredth of the time while the log is written to', async () => {
-  const rests = await restsOf(true, 2);
+  const rests = await pausesOf(true, 2);
   expect(rests.length).toBeGreaterThan(1);
   expect(new Set(rests)).toEqual(new Set([198]));
 });
 
-test('the background check goes on within five seconds, however long a piece took', async () => {
-  const rests = await restsOf(true, 1000);
+test('the background check continues within five seconds, however long a chunk took', async () => {
+  const rests = await pausesOf(true, 1000);
   expect(new Set(rests)).toEqual(new Set([5000]));
 });

@@ -19,8 +19,7 @@ import {
   withEngine,
 } from './support.ts';
 
-// What was durable in a segment and is damaged must be refused by name, never dropped, cut or
-// repaired (HAZARDS R16, H25).
+// Damage to a durable segment must be reported, and never dropped or repaired (HAZARDS R16, H25).
 
 const never = Number.POSITIVE_INFINITY;
 const content = {

@@ -182,7 +182,7 @@ test('no file is removed before the checkpoint is durable, and the next start re
   expect(await readAll(store, store.opened.firstIndex, 7)).toEqual(entries(5, 7));
 });
 
-test('the size behind an entry counts both LevelDB and the segments', async () => {
+test('the size of the log after an entry counts both LevelDB and the segments', async () => {
   await using directory = await temporaryDirectory();
   const large = (index: number) =>
     batch({ entries: [entry(index, 1, new Uint8Array(100 * kibibyte))] });
@@ -256,7 +256,7 @@ test('the batches of another log are not replayed', async () => {
   expect(store.opened.lastIndex).toBe(0);
 });
 
-test('a log keeps its format until it is told to start segments', async () => {
+test('a log keeps its format until startSegments is called', async () => {
   await using directory = await temporaryDirectory();
   const formats: unknown[] = [];
   for (const isTold of [false, true]) {

@@ -45,7 +45,7 @@ export function batch(parts: {
   };
 }
 
-/** What takes the place of the entries up to `index`. */
+/** The metadata of a snapshot up to `index`. */
 export function snapshot(
   index: number,
   lastTerm = 1,
@@ -106,7 +106,7 @@ export async function withEngine<Result>(
   }
 }
 
-/** The error a promise rejects with; a promise that settles is the failure of the test. */
+/** Returns the error that a promise rejects with, and fails the test if it resolves. */
 export async function rejection(promise: Promise<unknown>): Promise<unknown> {
   try {
     await promise;

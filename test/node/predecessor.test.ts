@@ -26,7 +26,7 @@ const secret = 'the secret of the old cluster';
 const dataDirectory = mkdtempSync(join(tmpdir(), 'binraft-predecessor-'));
 afterAll(() => rmSync(dataDirectory, { recursive: true }));
 
-/** Of the cluster `old`, made from its node n3. */
+/** The record of the cluster `old`, as recovered from its node n3. */
 function predecessorAt(adminPort: number): Predecessor {
   const members = [{ id: 'n1', host, adminPort }];
   return { clusterId: 'old', node: 'n3', secret, oldSecret: null, members };
@@ -52,7 +52,7 @@ function watchAt(
   };
 }
 
-/** The admin port of an n1, and the orders that it has taken. */
+/** Serves the admin port of an n1, and records the requests to retire. */
 async function serve(
   port: number,
   { clusterId = 'old', hasLeader = false, hasLeft = (_id: string): boolean => false } = {},
@@ -146,14 +146,14 @@ test('a web server at the address of a lost node is sent no request, and so no p
   expect(requests).toEqual([]);
 });
 
-test('a data folder that cannot be entered is not taken for a damaged file', () => {
+test('an inaccessible data directory is not reported as a damaged file', () => {
   const loop = join(dataDirectory, 'loop');
   symlinkSync(loop, loop);
 
   expect(readPredecessor(loop)).toBeNull();
 });
 
-test('the file is for its owner alone, and a damaged one is refused without a word of the secret', async () => {
+test('the file has mode 0600, and the error for a damaged one does not quote the secret', async () => {
   const path = join(dataDirectory, 'predecessor.json');
   expect(readPredecessor(dataDirectory)).toBeNull();
   await writePredecessor(dataDirectory, predecessorAt(1));

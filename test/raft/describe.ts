@@ -43,7 +43,7 @@ function describeMember({ id, kind, promotion }: Member): string {
   return kind === 'witness' ? `w:${id}` : id;
 }
 
-/** `entriesText` tells those of an append. */
+/** `entriesText` formats the entries of an append. */
 export function describeMessage(
   message: Message,
   entriesText: (entries: readonly Entry[]) => string = describeEntries,
@@ -91,7 +91,7 @@ export function describeMessage(
   }
 }
 
-/** For traces, which are long: of the entries of an append only their number, as `+2`. */
+/** The short form for traces, which gives only the number of entries, as `+2`. */
 export function describeBriefly(message: Message): string {
   return describeMessage(message, (entries) => `+${entries.length}`);
 }

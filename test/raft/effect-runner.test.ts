@@ -132,7 +132,7 @@ test('an answer about entries that are cut off before they are written is never 
   expect(transport.sent.map(({ message }) => message)).toEqual([claim(2), claim(3)]);
 });
 
-test('what waits for nothing is sent in parallel with the disk write', () => {
+test('an unconditional message is sent in parallel with the disk write', () => {
   const { runner, store, transport } = bench();
 
   runner.run([persist(1, entries(1, 2)), sendEntries(1, 2)]);
@@ -141,7 +141,7 @@ test('what waits for nothing is sent in parallel with the disk write', () => {
   expect(appendsOf(transport)).toEqual([[1, 2]]);
 });
 
-test('what waits for a write that is already durable is sent at once', async () => {
+test('a message that depends on an already durable write is sent at once', async () => {
   const { runner, store, transport } = bench();
   runner.run([persist(1)]);
   await store.finishWrite();
@@ -348,7 +348,7 @@ test('a read for a caller joins what is on disk and what is only in memory', asy
   expect(await found).toEqual(entries(2, 6));
 });
 
-test('everything that is no disk and no network is passed on in order', () => {
+test('effects other than writes and messages are passed on in order', () => {
   const { runner, notices } = bench();
   const committed = { kind: 'committed', commitIndex: logIndex(3) } as const;
   const ready = { kind: 'read-ready', readId: 1, index: logIndex(3) } as const;
@@ -358,15 +358,15 @@ test('everything that is no disk and no network is passed on in order', () => {
   expect(notices).toEqual([committed, ready]);
 });
 
-test('an observer hears what is durable, how long its write took, and of a commit before anything is sent', async () => {
-  const heard: string[] = [];
+test('the observer gets durable indexes and write times, and commits before anything is sent', async () => {
+  const observed: string[] = [];
   const clock = new FakeClock();
   const { runner, store, transport } = bench({
     clock,
     observer: {
-      wrote: (durationMs) => heard.push(`wrote in ${durationMs}`),
-      durable: (index) => heard.push(`durable ${index}`),
-      committed: (index) => heard.push(`committed ${index}, ${transport.sent.length} sent`),
+      wrote: (durationMs) => observed.push(`wrote in ${durationMs}`),
+      durable: (index) => observed.push(`durable ${index}`),
+      committed: (index) => observed.push(`committed ${index}, ${transport.sent.length} sent`),
     },
   });
 
@@ -378,6 +378,6 @@ test('an observer hears what is durable, how long its write took, and of a commi
   await store.finishWrite();
   runner.run([send(vote(1), null), { kind: 'committed', commitIndex: logIndex(2) }]);
 
-  expect(heard).toEqual(['wrote in 5', 'durable 2', 'committed 2, 0 sent']);
+  expect(observed).toEqual(['wrote in 5', 'durable 2', 'committed 2, 0 sent']);
   expect(transport.sent).toHaveLength(1);
 });

@@ -42,7 +42,7 @@ test('an entry that is not durable stays, however short memory is', () => {
   expect(cache.length).toBe(2);
 });
 
-test('what was compacted away leaves, durable or not, and the next entries may begin anywhere behind', () => {
+test('compacted entries leave, durable or not, and the next entries may begin at any later index', () => {
   const cache = new EntryCache({ bytesMax: 1_000_000 });
   cache.append(entries(1, 5));
 
@@ -79,7 +79,7 @@ test('a read is cut once enough payload bytes are found, after one entry at leas
   expect(cache.read({ first: 2, last: 3, bytesMax: everything })).toHaveLength(2);
 });
 
-test('whatever it holds is what an array of all entries holds there', () => {
+test('the cached entries always match an array of all entries', () => {
   const command = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), count: fc.nat(5) }),
     fc.record({ kind: fc.constant('truncate' as const), back: fc.integer({ min: 1, max: 6 }) }),

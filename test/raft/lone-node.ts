@@ -23,11 +23,11 @@ export interface LoneNodeOptions {
   readonly voters?: readonly string[];
   /** Instead of `voters`. */
   readonly members?: readonly Member[];
-  /** What the log on the disk begins behind; by default nothing. */
+  /** The last compacted entry of the initial log; by default there is none. */
   readonly behind?: EntryId;
-  /** On the disk at the start, behind those of `terms`. */
+  /** Membership entries in the initial log, after the entries of `terms`. */
   readonly memberships?: readonly Membership[];
-  /** Terms of the entries on the disk at the start, from index 1 or behind `behind`. */
+  /** The terms of the entries in the initial log. */
   readonly terms?: readonly number[];
   /** Default: that of the last entry. */
   readonly term?: number;
@@ -38,7 +38,7 @@ export interface LoneNodeOptions {
 
 export const config: typeof defaultRaftTimings = defaultRaftTimings;
 
-/** n1 alone on the bench: the test plays every other node by hand. */
+/** The Raft machine of n1 alone. The test plays all other nodes. */
 export class LoneNode {
   readonly #node: SimulatedNode;
   #sent: Sent[] = [];
@@ -98,14 +98,14 @@ export class LoneNode {
     return this.#node.entries.map((entry) => entry.term);
   }
 
-  /** What left since the last look. */
+  /** Returns the messages that were sent since the last call. */
   takeSent(): readonly Sent[] {
     const sent = this.#sent;
     this.#sent = [];
     return sent;
   }
 
-  /** The messages of one kind that left since the last look. */
+  /** Like `takeSent`, for messages of one kind. */
   takeSentOf<Kind extends Message['kind']>(kind: Kind): Extract<Message, { kind: Kind }>[] {
     return this.takeSent()
       .map(({ message }) => message)
@@ -175,7 +175,7 @@ export class LoneNode {
     this.step({ kind: 'change-membership', changeId, changes });
   }
 
-  /** Silence until it asks around. */
+  /** Ticks until the node asks for pre-votes. */
   campaign(): void {
     for (let ticks = 0; this.status.role === 'follower'; ticks += 1) {
       assert(ticks <= 2 * config.electionTicksMax, 'a silent follower campaigns');

@@ -79,7 +79,7 @@ test('§4.1 a leader that the configuration does not name is followed when no ot
   expect(node.status).toMatchObject({ term: 3, leaderId: 'n9', lastIndex: 1 });
 });
 
-test('§4.1 and whoever is named is believed before it', () => {
+test('§4.1 a leader that is a member is preferred to one that is not', () => {
   const node = new LoneNode();
   node.tick(config.electionTicksMin);
   node.receiveAppend('n9', { term: 3 });
@@ -90,7 +90,7 @@ test('§4.1 and whoever is named is believed before it', () => {
   expect(node.status).toMatchObject({ leaderId: 'n2', lastIndex: 0, refusedMessages: 1 });
 });
 
-test('§4.1 nobody that the configuration does not name is heeded while a leader is heard (I12)', () => {
+test('§4.1 non-members are ignored while a leader is alive (I12)', () => {
   const node = new LoneNode();
   node.receiveAppend('n2', { term: 1 });
   node.takeSent();
@@ -123,7 +123,7 @@ test('§4.1 only voters are counted, whoever else grants a vote (R3)', () => {
   expect(node.status.role).toBe('pre-candidate');
 });
 
-test('§4.1 an entry that claims to be a configuration and is none is refused (S1)', () => {
+test('§4.1 a malformed membership entry is refused (S1)', () => {
   const node = new LoneNode();
   const entry = { ...id(1, 1), kind: EntryKind.membership, payload: Uint8Array.of(1, 2, 3) };
 
@@ -148,7 +148,7 @@ test('§4.2.1 a learner and a node that waits to be added never campaign, and vo
   }
 });
 
-test('§4.2.1 what a learner holds commits nothing, and its word keeps no leader (I11)', () => {
+test('§4.2.1 a learner counts neither for commits nor for the quorum check (I11)', () => {
   const node = leaderWithLearner();
   const committed = node.status.commitIndex;
   node.propose('a');
@@ -222,7 +222,7 @@ test('§4.2.2 a leader that removed itself does not count itself', () => {
   expect(node.status).toMatchObject({ role: 'leader', commitIndex: 3, isRemoved: true });
 });
 
-test('§4.2.2 it steps down once that is committed, and prompts a successor that holds everything (R15)', () => {
+test('§4.2.2 a leader steps down once its removal is committed, and prompts an up-to-date successor (R15)', () => {
   const node = new LoneNode();
   node.leadReady();
   node.acknowledge('n3', 1);
@@ -263,7 +263,7 @@ test('§4.2.2 a node left out by a configuration that is not committed campaigns
   expect(node.status).toMatchObject({ role: 'leader', memberKind: null });
 });
 
-test('§4.2.2 once it is committed such a node never campaigns', () => {
+test('§4.2.2 a node whose removal is committed never campaigns', () => {
   const node = new LoneNode();
   const entries = [
     membershipEntry(joint([n2, n3], [n1, n2, n3]), id(1, 1)),
@@ -276,7 +276,7 @@ test('§4.2.2 once it is committed such a node never campaigns', () => {
   expect(node.status).toMatchObject({ role: 'follower', term: 1, isRemoved: true });
 });
 
-test('§4.2.3 a leader tells a node that campaigns and was removed, and keeps its term (R7)', () => {
+test('§4.2.3 a leader notifies a removed node that campaigns, and keeps its term (R7)', () => {
   const node = new LoneNode({ terms: [1], memberships: [voters(n1, n2)] });
   node.leadReady();
   const { term: before } = node.status;
@@ -292,7 +292,7 @@ test('§4.2.3 a leader tells a node that campaigns and was removed, and keeps it
   expect(node.status).toMatchObject({ role: 'leader', term: before, refusedMessages: 0 });
 });
 
-test('§4.2.3 followers tell as well: the leader may be none of those whom the removed node knows (R7)', () => {
+test('§4.2.3 followers also notify a removed node, which may not know the leader (R7)', () => {
   const node = new LoneNode({ terms: [1], memberships: [voters(n1, n2)] });
   const ask = (): void =>
     node.receive('n3', {
@@ -312,7 +312,7 @@ test('§4.2.3 followers tell as well: the leader may be none of those whom the r
   const notice = { kind: 'removed-notice', term: 1, member: 'n3', membershipIndex: 2 };
   expect(node.takeSent()).toEqual([{ to: 'n3', message: notice }]);
 
-  // Without a leader it is asked in earnest, and says both.
+  // Without a leader, it sends both the notice and its response.
   node.tick(config.electionTicksMin);
   node.takeSent();
   ask();
@@ -334,7 +334,7 @@ test('§4.2.3 no notice leaves before the term in it is durable (I8)', () => {
   expect(node.takeSentOf('removed-notice')).toMatchObject([{ term: 4 }]);
 });
 
-test('§4.2.3 a stranger that says this node was removed is not believed (S3)', () => {
+test('§4.2.3 a removal notice from a non-member is ignored (S3)', () => {
   const node = new LoneNode();
   node.campaign();
 
@@ -348,7 +348,7 @@ test('§4.2.3 a stranger that says this node was removed is not believed (S3)', 
   expect(node.status).toMatchObject({ isRemoved: false, refusedMessages: 1 });
 });
 
-test('§4.2.3 who is told so stops its campaigns until a newer configuration names it', () => {
+test('§4.2.3 a removal notice stops campaigns until a newer configuration lists the node', () => {
   const node = new LoneNode();
   node.campaign();
   node.receive('n2', {
@@ -370,7 +370,7 @@ test('§4.2.3 who is told so stops its campaigns until a newer configuration nam
   node.campaign();
 });
 
-test('§4.2.3 news that another node was removed, or that are old, change nothing (I12)', () => {
+test('§4.2.3 a removal notice that is old, or for another node, changes nothing (I12)', () => {
   const node = new LoneNode({ terms: [1], memberships: [voters(n1, n2)] });
   const notice = { kind: 'removed-notice', term: term(1) } as const;
 
@@ -421,7 +421,7 @@ test('§4.3 while joint, reads and the quorum check need a majority of each conf
   const round = node.status.readRound;
   const { commitIndex } = node.status;
 
-  // Of {n1 n2 n4} n4 makes a majority with n1; of {n1 n2 n3} it is nobody.
+  // n1 and n4 are a majority of {n1 n2 n4}, but not of {n1 n2 n3}.
   node.acknowledge('n4', commitIndex, round);
   expect(node.takeEffectsOf('read-ready')).toEqual([]);
   node.acknowledge('n3', commitIndex, round);
@@ -484,7 +484,7 @@ test('§4.3 one change at a time, and none while one is not committed (R5, I11)'
   ]);
 });
 
-test('§4.3 who asked for a change learns that its outcome is open when leadership is lost', () => {
+test('§4.3 the outcome of a change is reported as unknown when leadership is lost', () => {
   const node = new LoneNode();
   node.leadReady();
   node.acknowledge('n3', 1);
@@ -510,7 +510,7 @@ test('§4.3 voters that stay the same need no joint configuration', () => {
   });
 });
 
-test('§6.4.1 who became the only voter waits after a start, for whoever removed the others may hold a lease (R9)', () => {
+test('§6.4.1 a new sole voter waits after a start, because the removed leader may hold a lease (R9)', () => {
   const node = new LoneNode({
     terms: [1],
     memberships: [joint([n1], [n1, n2, n3]), voters(n1)],
@@ -523,7 +523,7 @@ test('§6.4.1 who became the only voter waits after a start, for whoever removed
   expect(node.status.role).toBe('leader');
 });
 
-test('a witness that leads serves nothing, and hands on to the best applied voter, never to a witness', () => {
+test('a witness that leads serves nothing, and transfers to the best voter, never to a witness', () => {
   const node = new LoneNode({ members: [witness(n1), ...voters(n2, n3).incoming, witness(n4)] });
   node.lead(['n2', 'n3']);
   node.persist();
@@ -595,7 +595,7 @@ test('a request of more changes than could ever be needed is refused', () => {
   ]);
 });
 
-test('§4.2.3 a removed node that restarts, and knows no commit yet, is told as well (R7)', () => {
+test('§4.2.3 a removed node that has lost its commit index in a restart is notified too (R7)', () => {
   const node = new LoneNode({
     terms: [1],
     memberships: [joint([n2, n3], [n1, n2, n3]), voters(n2, n3)],
@@ -631,7 +631,7 @@ test('a witness that leads tries the voters in turn: the best one may not be ele
   expect(offered).toEqual(['n2', 'n3', 'n2']);
 });
 
-test('a node that is being added and still reads the configurations from before was not removed', () => {
+test('a new node that replays configurations from before its addition does not count as removed', () => {
   const node = new LoneNode({ members: [] });
   const { incoming } = voters(n2, n3);
   const withLearner = { incoming: [...incoming, learner(n1)], outgoing: [] };
@@ -661,7 +661,7 @@ function commitAll(node: LoneNode): void {
   for (const peer of ['n2', 'n3', 'n4']) node.acknowledge(peer, node.status.lastIndex);
 }
 
-test('G9 both steps of a change wait for the rest of a proposal, and come right behind it', () => {
+test('G9 both steps of a change wait for the rest of a proposal, and come right after it', () => {
   const node = new LoneNode();
   node.leadReady();
   proposePart(node);
@@ -698,7 +698,7 @@ test('G9 a change that waits is refused when leadership ends', () => {
   ]);
 });
 
-test('G9 a learner is promoted behind the rest of a proposal', () => {
+test('G9 a learner is promoted after the rest of a proposal', () => {
   const node = leaderWithLearner('voter');
   proposePart(node);
   for (let tick = 0; tick < config.electionTicksMax; tick += 1) {

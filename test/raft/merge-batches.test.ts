@@ -14,10 +14,7 @@ interface Step {
   readonly cutBack: number | null;
   readonly count: number;
   readonly hardTerm: number | null;
-  /**
-   * Entries left by a compaction behind the truncation; below 0: a snapshot of a state past the
-   * end.
-   */
+  /** The entries that a compaction after the truncation leaves. Below 0, it is past the end. */
   readonly left: number | null;
 }
 

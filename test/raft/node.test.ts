@@ -22,8 +22,7 @@ import {
   settled,
 } from './shell-fakes.ts';
 
-// The node around a machine that does what each test says: what it does with effects, callers, time
-// and failures.
+// Tests `RaftNode` with a scripted state machine: its effects, callers, timers and failures.
 
 interface Bench {
   readonly node: RaftNode;
@@ -103,7 +102,7 @@ test('a refused proposal says why and who leads', async () => {
   );
 });
 
-test('the transport is told of the members at the start, and when they change', async () => {
+test('the transport gets the members at the start, and when they change', async () => {
   const { node, machine, transport } = await open();
   const membership = {
     incoming: [voterMember(n1), voterMember(n3, { host: 'h', port: 7304 })],
@@ -150,7 +149,7 @@ test('a change of members settles as the machine says it ended', async () => {
   await expect(unanswered).rejects.toMatchObject({ code: 'RAFT_SHUTTING_DOWN' });
 });
 
-test('proposals of one go share a disk write', async () => {
+test('proposals of one turn share a disk write', async () => {
   const { node, machine, store } = await open();
   let ioId = 0;
   machine.onStep = ({ kind }) => {
@@ -174,7 +173,7 @@ test('proposals of one go share a disk write', async () => {
   expect(store.writes.map(({ batch }) => batch.entries)).toEqual([entries(1, 2)]);
 });
 
-test('listeners hear of a change once per turn, and may propose from there', async () => {
+test('listeners are called once per turn, and may propose', async () => {
   const { node, machine, transport } = await open();
   const heard: number[] = [];
   machine.onStep = (input) => {
@@ -223,7 +222,7 @@ test('a machine that breaks its invariants ends the node', async () => {
   expect(fatal).toHaveLength(1);
 });
 
-test('reads of one go share a round; one that comes later does not join it', async () => {
+test('reads of one turn share a round, and a later one does not join it', async () => {
   const { node, machine } = await open();
   machine.onStep = (input) =>
     input.kind === 'read-index' && input.readId === 2
@@ -358,7 +357,7 @@ test('no transfer is asked for while the machine has one under way', async () =>
   await node.close();
 });
 
-test('abdication waits for a transfer that the machine began by itself, and falls silent when that ends here', async () => {
+test('abdication waits for an automatic transfer, and steps down if that fails', async () => {
   const { node, machine, transport } = await open({ ...leaderStatus, isTransferring: true });
 
   node.abdicate('test');
@@ -375,7 +374,7 @@ test('abdication waits for a transfer that the machine began by itself, and fall
   await node.close();
 });
 
-test('abdication outlives the refusal of what it asked for, where the machine began a transfer just before', async () => {
+test('abdication continues if an automatic transfer has just preempted its own', async () => {
   const { node, machine, clock } = await open();
   machine.onStep = (input) => {
     if (input.kind !== 'transfer-leadership') return [];
@@ -392,7 +391,7 @@ test('abdication outlives the refusal of what it asked for, where the machine be
   expect(kindsOf(machine.inputs)).toContain('step-down');
 });
 
-test('abdication asks for the best follower and falls silent when nobody takes over in time', async () => {
+test('abdication transfers to the best follower, and steps down if that takes too long', async () => {
   const { node, machine, clock } = await open();
 
   node.abdicate('test');
@@ -473,7 +472,7 @@ test('a snapshot store that hangs ends the node, which could not tell when its s
   expect(kindsOf(machine.inputs)).not.toContain('snapshot-failed');
 });
 
-test('a node that has no snapshots, and a state, is not to drop entries', async () => {
+test('a node with a database and without a snapshot store must not compact its log', async () => {
   const { node, machine } = await open();
 
   expect(() => node.compact(logIndex(1))).toThrow('a snapshot in their place');
@@ -541,7 +540,7 @@ test('a leader that finds its quorum after a pause stays', async () => {
   expect(kindsOf(machine.inputs)).not.toContain('step-down');
 });
 
-test('who is connected is part of the status, and a lost peer is told to the machine', async () => {
+test('the status shows which peers are connected, and a lost peer is reported to the machine', async () => {
   const { node, machine, transport } = await open();
   const heard: boolean[] = [];
   node.onChange((status) => heard.push(status.peers[0]?.isConnected ?? false));
@@ -574,7 +573,7 @@ test('a closed node is silent', async () => {
   expect(node.leaseUntilMs()).toBe(0);
 });
 
-test('nothing is read in front of the log, whatever the disk still holds there', async () => {
+test('entries before the first index cannot be read, even if they are still on disk', async () => {
   const { node } = await open({ ...followerStatus, firstIndex: logIndex(10) });
 
   const reading = node.read({ first: logIndex(9), last: logIndex(10), bytesMax: 1 });

@@ -37,7 +37,7 @@ function compact(node: LoneNode, upTo: number): void {
   node.step({ kind: 'compact', upTo: logIndex(upTo) });
 }
 
-test('§5.1 a log is compacted to an applied entry, and what it was is durable in the same write', () => {
+test('§5.1 a log is compacted to an applied entry, and the same write stores the snapshot metadata', () => {
   const node = follower({ terms: [1, 1, 3, 3, 4] });
 
   compact(node, 3);
@@ -113,7 +113,7 @@ test('§5.1 where the members at an entry are forgotten, nothing is compacted up
   expect(node.status.firstIndex).toBe(4);
 });
 
-test('§5.1 a node starts from what its log begins behind: that is committed and applied', () => {
+test('§5.1 at startup the compacted entries count as committed and applied', () => {
   const node = new LoneNode({ behind: id(3, 10), terms: [3, 4] });
 
   expect(node.status).toMatchObject({
@@ -125,7 +125,7 @@ test('§5.1 a node starts from what its log begins behind: that is committed and
   });
 });
 
-test('§5.1 the entry a log begins behind still answers the consistency check', () => {
+test('§5.1 the last compacted entry still serves for the consistency check', () => {
   const node = follower({ behind: id(3, 10) });
 
   node.receiveAppend('n2', { term: 5, previous: id(3, 10), entries: entriesOf([5], 11) });
@@ -207,7 +207,7 @@ test('§5.2 an offer is repeated after an election timeout, and not before', () 
   expect(node.takeEffectsOf('send-snapshot')).toHaveLength(1);
 });
 
-test('§5.2 behind its snapshot a follower is replicated to as any other', () => {
+test('§5.2 replication continues as usual after a snapshot', () => {
   const node = new LoneNode({ behind: id(3, 10), terms: [3] });
   node.leadReady();
   node.receive('n3', {
@@ -237,7 +237,7 @@ test('§5.3 figure 5.3, 1: a snapshot of an older term is answered with the curr
   expect(node.takeSentOf('append-response')).toMatchObject([{ term: 5 }]);
 });
 
-test('§5.3 figure 5.3: an offer is word of a leader, and an impossible one is refused', () => {
+test('§5.3 figure 5.3: an offer counts as contact with the leader, and an invalid one is refused', () => {
   const node = follower({ terms: [1] });
   node.tick(config.electionTicksMin - 1);
 
@@ -262,7 +262,7 @@ test('§5.3 figure 5.3, 6: a log that has what the snapshot covers is kept, and 
   ]);
 });
 
-test('§5.3 figure 5.3, 7: any other log is discarded, uncommitted entries behind the snapshot as well', () => {
+test('§5.3 figure 5.3, 7: any other log is discarded, including uncommitted entries after the snapshot', () => {
   const node = follower({ terms: [1, 2, 2, 2], commit: 1 });
 
   offer(node, id(3, 3));
@@ -280,7 +280,7 @@ test('§5.3 figure 5.3, 7: any other log is discarded, uncommitted entries behin
   ]);
 });
 
-test('§5.3 a snapshot past the end of the log takes its place, and the log goes on behind it', () => {
+test('§5.3 a snapshot past the end of the log replaces it, and the log continues after it', () => {
   const node = follower({ terms: [1] });
   offer(node, id(4, 90));
   node.endFetch(true);
@@ -309,7 +309,7 @@ test('§5.3 the state is in place before the log goes, and the answer comes afte
   ]);
 });
 
-test('§5.3 until a snapshot is durable, a heartbeat is told no more than what is', () => {
+test('§5.3 until a snapshot is durable, heartbeat responses acknowledge only durable entries', () => {
   const node = follower({ terms: [1, 2, 2], commit: 1 });
   offer(node, id(4, 9));
   node.endFetch(true);
@@ -350,7 +350,7 @@ test('§5.3 one snapshot is fetched at a time; after a failure the next offer is
   expect(node.fetched).toEqual(meta(id(4, 12)));
 });
 
-test('§5.3 a snapshot that arrives in a later term, without a leader, is as good', () => {
+test('§5.3 a snapshot that arrives in a later term without a leader is still installed', () => {
   const node = follower({ terms: [1] });
   offer(node, id(4, 9));
   node.campaign();
@@ -421,7 +421,7 @@ test('§6.4 a follower asks its leader for a read index, and answers when it has
   expect(node.takeEffectsOf('read-ready')).toMatchObject([{ readId: 8, index: 44 }]);
 });
 
-test('§6.4 a leader answers a follower only when a round confirmed it, begun after the question', () => {
+test('§6.4 a leader returns a read index only after a round that began after the request', () => {
   const node = new LoneNode();
   node.leadReady();
   const request = { kind: 'read-index-request', readId: 8, incarnation: 6 } as const;
@@ -435,7 +435,7 @@ test('§6.4 a leader answers a follower only when a round confirmed it, begun af
   ]);
 });
 
-test('§6.4 a node that does not lead in the term of the question answers that it cannot', () => {
+test('§6.4 a node that does not lead in the term of a read index request rejects it', () => {
   const node = follower({ terms: [1] });
 
   for (const ofTerm of [4, 5]) {
@@ -470,7 +470,7 @@ test('§6.4 a deposed leader answers nobody’s read with an index (R8)', () => 
   expect(node.takeSentOf('read-index-response')).toMatchObject([{ readId: 8, index: null }]);
 });
 
-test('§6.4 a question that is lost is rejected after an election timeout', () => {
+test('§6.4 a read whose request is lost is rejected after an election timeout', () => {
   const node = follower({ terms: [1] });
   node.step({ kind: 'read-index-of-leader', readId: 8 });
 

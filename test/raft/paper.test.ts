@@ -171,7 +171,7 @@ test('§3.4 a leader sends heartbeats at the heartbeat interval', () => {
   expect(new Set(targets)).toEqual(new Set(everyVote));
 });
 
-test('§3.4 a campaign asks again whoever has not answered, and nobody else', () => {
+test('§3.4 a campaign repeats its requests only to voters that have not responded', () => {
   const node = new LoneNode();
   node.campaign();
   node.takeSent();
@@ -215,7 +215,7 @@ test('§3.5 a follower refuses entries whose predecessor it does not hold', () =
   ]);
 });
 
-test('§3.5 a follower replaces what conflicts with its leader, and all behind it', () => {
+test('§3.5 a follower replaces a conflicting entry, and all entries after it', () => {
   const node = new LoneNode({ terms: [1, 1, 2, 2, 2] });
 
   node.receiveAppend('n2', { term: 4, previous: id(1, 2), entries: entriesOf([3], 3) });
@@ -227,7 +227,7 @@ test('§3.5 a follower replaces what conflicts with its leader, and all behind i
   ]);
 });
 
-test('§3.5 a follower keeps what it holds behind entries that agree: the message may be old', () => {
+test('§3.5 a follower keeps its later entries after a matching append, which may be old', () => {
   const node = new LoneNode({ terms: [1, 1, 2, 2] });
 
   node.receiveAppend('n2', { term: 2, previous: id(1, 1), entries: entriesOf([1], 2) });
@@ -404,7 +404,7 @@ test('§3.10 a hand-over that does not end is given up, and proposals are accept
   expect(node.status).toMatchObject({ role: 'leader', lastIndex: 2, isTransferring: false });
 });
 
-test('§3.10 a target campaigns at once, without pre-vote and past the patience of voters', () => {
+test('§3.10 a transfer target campaigns at once, without pre-vote or waiting for timeouts', () => {
   const node = new LoneNode();
   node.receiveAppend('n2', { term: 1 });
   node.persist();
@@ -476,7 +476,7 @@ test('§6.2 a leader that hears no majority for an election timeout steps down (
   expect(node.status.term).toBe(1);
 });
 
-test('§6.2 who led and stepped down votes at once: it knows that no leader is left to protect', () => {
+test('§6.2 a leader that has stepped down votes at once, because no lease is left to protect', () => {
   const node = new LoneNode();
   node.leadReady();
   node.step({ kind: 'step-down' });
@@ -487,7 +487,7 @@ test('§6.2 who led and stepped down votes at once: it knows that no leader is l
   expect(node.takeEffectsOf('persist')).toMatchObject([{ hardState: { votedFor: 'n2' } }]);
 });
 
-test('§6.2 who stepped down lets the others campaign first', () => {
+test('§6.2 a leader that has stepped down lets the others campaign first', () => {
   const node = new LoneNode();
   node.leadReady();
   node.step({ kind: 'step-down' });
@@ -621,7 +621,7 @@ test('§9.6 no majority of pre-votes, no new term', () => {
   expect(node.status).toMatchObject({ role: 'follower', term: 0 });
 });
 
-test('§9.6 who asks from an older term learns the current one, and does not ask for ever (R6)', () => {
+test('§9.6 a pre-candidate with an older term learns the current one (R6)', () => {
   const node = new LoneNode();
   node.campaign();
 

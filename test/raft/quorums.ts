@@ -10,10 +10,7 @@ export function isQuorumOf(membership: Membership, ids: readonly NodeId[]): bool
   });
 }
 
-/**
- * By trying: for each set of nodes that decides by one configuration, the rest must not decide by
- * the other.
- */
+/** By brute force: the complement of each quorum of one must not be a quorum of the other. */
 export function doQuorumsMeet(left: Membership, right: Membership): boolean {
   const all = [left, right].flatMap((membership) => Object.values(voterSetsOf(membership)).flat());
   const ids = [...new Set<NodeId>(all)];

@@ -8,7 +8,7 @@ import { followerStatus } from './shell-fakes.ts';
 const connected = new Set([nodeId('b')]);
 const shown = raftStatusOf(followerStatus, connected);
 
-/** A name is for life; peers have their own test. */
+/** The id never changes, and peers have their own test. */
 const fields = Object.keys(shown).filter((field) => field !== 'id' && field !== 'peers');
 
 test.each(fields)('a change of %s is noticed', (field) => {

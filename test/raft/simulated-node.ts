@@ -17,14 +17,14 @@ import type { MachineStatus } from '../../raft/core/status.ts';
 import type { TermRun } from '../../raft/core/term-runs.ts';
 import { type HardState, logIndex, type NodeId, term } from '../../raft/core/types.ts';
 
-/** A log, which may begin behind a snapshot. */
+/** A log, which may begin after a snapshot. */
 export interface LogImage {
-  /** What `entries` begin behind; null: they begin at 1. */
+  /** Null if the entries begin at index 1. */
   snapshot: SnapshotMeta | null;
   readonly entries: Entry[];
 }
 
-/** What survives a crash. */
+/** The state that survives a crash. */
 export interface Disk extends LogImage {
   hardState: HardState;
   /** The newest snapshot of the state, taken here or fetched. */
@@ -53,7 +53,7 @@ function applyWrite(log: LogImage, write: PersistEffect): void {
 }
 
 export interface SimulatedNodeOptions {
-  /** What is there already; an empty disk if not given. */
+  /** The initial content of the disk; empty by default. */
   readonly disk?: Disk;
   readonly config: RaftConfig;
   readonly random: Random;
@@ -126,7 +126,7 @@ export class SimulatedNode {
     }
   }
 
-  /** The oldest writes end, one after the other; each lets go what waited for it. */
+  /** Completes the oldest writes in order, and releases the messages that waited for each. */
   persist(count: number = this.#writes.length): void {
     for (let done = 0; done < count && this.#writes.length > 0; done += 1) {
       const ioId = this.#writeOldest();
@@ -144,7 +144,7 @@ export class SimulatedNode {
     if (meta !== null && meta !== undefined) this.#keep(meta);
   }
 
-  /** The fetch under way ends. What is fetched is durable before the machine is told. */
+  /** Ends the fetch. The snapshot is durable before the machine gets the input. */
   endFetch(isWhole: boolean): void {
     assert(this.#fetch !== null, `${this.id} fetches nothing`);
     const { meta } = this.#fetch;
@@ -153,9 +153,7 @@ export class SimulatedNode {
     this.step({ kind: isWhole ? 'snapshot-installed' : 'snapshot-failed', meta });
   }
 
-  /**
-   * Power off. `finishedWrites` of the writes under way made it to the disk, and nobody was told.
-   */
+  /** Cuts the power. The first `finishedWrites` pending writes reach the disk unreported. */
   crash(finishedWrites: number = 0): void {
     for (let done = 0; done < finishedWrites && this.#writes.length > 0; done += 1) {
       this.#writeOldest();

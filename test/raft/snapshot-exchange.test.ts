@@ -81,7 +81,7 @@ test('the newest snapshot is offered, if it goes far enough', () => {
   expect(sent).toEqual([{ kind: 'install-snapshot', term: 3, meta: meta(5) }]);
 });
 
-test('a peer without a state is offered what the log begins behind, whatever snapshots there are', () => {
+test('a peer without a database is offered the start of the log, whatever snapshots exist', () => {
   const { store, sent, warnings, offer } = bench();
   const without = bench(null);
 
@@ -95,7 +95,7 @@ test('a peer without a state is offered what the log begins behind, whatever sna
   expect([...warnings, ...without.warnings]).toEqual([]);
 });
 
-test('the machine is told when a snapshot is installed, and when it could not be', async () => {
+test('the success or failure of an installation is reported to the machine', async () => {
   const { store, inputs, fetch } = bench();
 
   fetch(7);
@@ -133,7 +133,7 @@ test('a node without snapshots offers none and takes none, and says so', () => {
   expect(inputs).toEqual([{ kind: 'snapshot-failed', meta: meta(7) }]);
 });
 
-test('what fails because the node ends is not told of', async () => {
+test('a failure that is caused by closing the node is not reported', async () => {
   const { store, inputs, warnings, ending, fetch } = bench();
   fetch(7);
 
@@ -156,7 +156,7 @@ test('a snapshot that the log has overtaken meanwhile is not installed over the 
   expect(() => store?.installs[0]?.check()).toThrow('the log has reached entry 5 by itself');
 });
 
-test('an older snapshot that the store took in its place ends the offer, and counts as what it is', async () => {
+test('if the store installs an older snapshot, the offer fails and the older one is reported', async () => {
   const { store, inputs, fetch } = bench();
   fetch(9);
 
@@ -180,8 +180,7 @@ test('a store that never ends an installation ends the node, and says so before 
   tick(10);
 
   expect(fatal).toMatchObject([{ code: 'SNAPSHOT_STUCK', exitStatus: 24 }]);
-  // Whatever it still does, the machine is not told that the fetch is over: the state may change at
-  // any time.
+  // The fetch is never reported as ended, because the store may still change the data.
   expect(inputs).toEqual([]);
 });
 

@@ -50,7 +50,7 @@ test('a process that was stopped for ten seconds ticks once, after it has read i
   expect(ticks.length).toBeLessThanOrEqual(before + 5);
 });
 
-test('a short delay is no stall', () => {
+test('a short delay is not a stall', () => {
   const { clock, ticks, stalls } = startTicker();
   clock.advance(100);
 

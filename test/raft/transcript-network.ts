@@ -35,10 +35,7 @@ const timings = {
   uncommittedBytesMax: 2048,
 };
 
-/**
- * The timeout of n1 is the shortest, that of n2 two ticks longer, and so on: who campaigns first is
- * no luck.
- */
+/** Makes elections deterministic: n1 has the shortest timeout, n2 two ticks more, and so on. */
 function inOrder(place: number): Random {
   return { below: (low, high) => Math.min(low + 2 * place, high - 1) };
 }
@@ -46,8 +43,8 @@ function inOrder(place: number): Random {
 const settleRoundsMax = 100;
 
 /**
- * Some machines, and every message and disk write between them in the hands of a transcript. Each
- * command returns what the machines ordered in answer to it.
+ * Raft machines whose messages and disk writes a transcript controls. Each command returns the
+ * resulting effects.
  */
 export class TranscriptNetwork {
   readonly #nodes = new Map<NodeId, SimulatedNode>();
@@ -110,7 +107,7 @@ export class TranscriptNetwork {
       this.#inFlight.reverse();
     },
     messages: () => this.#print(this.#inFlight.map(describeInFlight)),
-    /** Disks and wires do their work until nothing is left; time stands still. */
+    /** Completes all writes and delivers all messages, without advancing time. */
     settle: ([quietly]) => this.#settle(quietly === 'quietly'),
     /** run n1,n2 12: so many ticks, and all that follows from each. */
     run: ([who, count]) => {

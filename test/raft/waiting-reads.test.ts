@@ -3,7 +3,7 @@ import { logIndex } from '../../raft/core/types.ts';
 import { NotLeaderError } from '../../raft/errors.ts';
 import { WaitingReads } from '../../raft/waiting-reads.ts';
 
-test('callers share a round until the machine was told of it', async () => {
+test('callers share a round until its batch reaches the machine', async () => {
   const reads = new WaitingReads();
   const first = reads.join();
   const second = reads.join();

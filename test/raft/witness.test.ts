@@ -4,8 +4,8 @@ import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { type EntryId, logIndex, type NodeId, nodeId, term } from '../../raft/core/types.ts';
 import { config, entriesOf, id, LoneNode, type LoneNodeOptions } from './lone-node.ts';
 
-// Goal: what a node without a state may take, drop and do, whatever the configuration calls it.
-// Method: n1 alone, the others played by hand.
+// Tests a node without a database, whatever its kind in the configuration. Only n1 runs, and the
+// test plays the other nodes.
 
 const n1 = nodeId('n1');
 const n2 = nodeId('n2');
@@ -40,7 +40,7 @@ function follower(options: LoneNodeOptions & { readonly commit: number }): LoneN
   return node;
 }
 
-test('a node without a state that waits to be added keeps what a snapshot is of, and fetches nothing', () => {
+test('a new node without a database installs only the metadata of a snapshot', () => {
   const node = new LoneNode({ members: [], config: { isStateless: true } });
 
   offer(node, id(1, 9));
@@ -54,7 +54,7 @@ test('a node without a state that waits to be added keeps what a snapshot is of,
   expect(node.status).toMatchObject({ firstIndex: 10, lastIndex: 9, commitIndex: 9 });
 });
 
-test('a node with a state that waits to be added fetches it, since nobody told it yet what it is to become', () => {
+test('a new node with a database fetches the snapshot, although it does not know its kind yet', () => {
   const node = new LoneNode({ members: [] });
 
   offer(node, id(1, 9));
@@ -63,22 +63,21 @@ test('a node with a state that waits to be added fetches it, since nobody told i
   expect(node.status.firstIndex).toBe(1);
 });
 
-test('what a configuration calls a node says nothing of its state: the id may have been that of a witness before', () => {
+test('a node with a database fetches a snapshot even if a configuration lists it as a witness', () => {
   const named = follower({ terms: [1], memberships: [withWitness], commit: 2 });
   const added = new LoneNode({ members: [] });
 
   offer(named, id(1, 9));
   offer(added, id(1, 9), { index: logIndex(5), membership: withWitness });
 
-  // Taken as they are offered, they would leave a voter whose log begins behind a state it never
-  // had.
+  // Installing only the metadata would leave a voter without the data before its log.
   for (const node of [named, added]) {
     expect(node.status.firstIndex).toBe(1);
     expect(node.fetched).toMatchObject({ last: { index: 9 } });
   }
 });
 
-test('a node with a state drops what it has applied and no more, though it is a witness', () => {
+test('a node with a database compacts only applied entries, even as a witness', () => {
   const node = follower({ terms: [1, 1, 1], memberships: [withWitness], commit: 4 });
   node.step({ kind: 'applied', index: logIndex(2) });
 
@@ -109,7 +108,7 @@ test('a witness drops nothing past its own log, however far the others are', () 
   expect(node.status).toMatchObject({ firstIndex: 6, lastIndex: 5 });
 });
 
-test('a leader offers what its log begins behind to those that need no more, and to nobody else', () => {
+test('a leader offers the start of its log only to members without a database', () => {
   const learner: Member = { ...voterMember(nodeId('n4')), kind: 'learner' };
   const node = new LoneNode({
     behind: id(1, 9),
@@ -135,7 +134,7 @@ test('a leader offers what its log begins behind to those that need no more, and
   ]);
 });
 
-test('a voter without a state does what a witness does: it campaigns last, serves nothing, hands on, takes no transfer', () => {
+test('a voter without a database acts as a witness: it campaigns last, and never stays leader', () => {
   const node = new LoneNode({ config: { isStateless: true } });
 
   node.receive('n2', { kind: 'timeout-now', term: term(0) });
@@ -151,7 +150,7 @@ test('a voter without a state does what a witness does: it campaigns last, serve
   expect(node.takeSentOf('timeout-now')).toHaveLength(1);
 });
 
-test('a learner that is to become a witness becomes nothing else: it may have begun without a state', () => {
+test('a learner that is to become a witness cannot become a voter, because it may have no database', () => {
   const toBe: Member = { ...voterMember(n3), kind: 'learner', promotion: 'witness' };
   const node = new LoneNode({ members: [voterMember(n1), voterMember(n2), toBe] });
   node.leadReady();

@@ -58,12 +58,12 @@ test('the order that is found is one that can have happened', () => {
       if (result.kind !== 'linearizable') return;
       reach('found');
       let state = table.initial;
-      for (const [place, row] of result.order.entries()) {
+      for (const [position, row] of result.order.entries()) {
         const need = table.needs[row] ?? 0;
         const made = table.makes[row] ?? 0;
         expect([anyState, state]).toContain(need);
         if (made !== sameState) state = made;
-        for (const later of result.order.slice(place + 1)) {
+        for (const later of result.order.slice(position + 1)) {
           expect(table.endAt[later]).toBeGreaterThan(table.callAt[row] ?? 0);
         }
       }
@@ -74,7 +74,7 @@ test('the order that is found is one that can have happened', () => {
   );
 });
 
-test('up to the end that blocks there is an order, and with it there is none', () => {
+test('a history is linearizable until just before the end of the blocked operation', () => {
   const reach = mustReach({ blocked: 200 });
   fc.assert(
     fc.property(arbitraryTable, (table) => {
@@ -89,21 +89,19 @@ test('up to the end that blocks there is an order, and with it there is none', (
   );
 });
 
-/**
- * What is known at a moment: operations that have not ended may or may not have happened, and open
- * reads have seen nothing yet.
- */
-function upTo(table: TransitionTable, place: number): TransitionTable {
+/** The history up to a position. Open operations are optional, and open reads are left out. */
+function upTo(table: TransitionTable, position: number): TransitionTable {
   const rows = [...table.needs.keys()]
     .map((row) => ({
       needs: table.needs[row] ?? 0,
       makes: table.makes[row] ?? 0,
       callAt: table.callAt[row] ?? 0,
-      endAt: (table.endAt[row] ?? 0) <= place ? (table.endAt[row] ?? 0) : Number.POSITIVE_INFINITY,
+      endAt:
+        (table.endAt[row] ?? 0) <= position ? (table.endAt[row] ?? 0) : Number.POSITIVE_INFINITY,
     }))
     .filter(({ callAt, endAt, makes }) => {
       const isOpenRead = makes === sameState && endAt === Number.POSITIVE_INFINITY;
-      return callAt <= place && !isOpenRead;
+      return callAt <= position && !isOpenRead;
     });
   return tableOf(rows, { stateCount, initial: table.initial });
 }
@@ -117,7 +115,7 @@ test('with unique values the fast check agrees with the search', () => {
   const reach = mustReach({ linearizable: 300, impossible: 300 });
   fc.assert(
     fc.property(arbitraryOperations(sketch, { maxLength: 10 }), (operations) => {
-      // The place in the history is a value that no other write has.
+      // The position in the history is a unique value.
       const numbered = operations.map((operation) =>
         operation.f === 'write' ? { ...operation, input: operation.index + 1 } : operation,
       );
@@ -137,10 +135,7 @@ test('with unique values the fast check agrees with the search', () => {
   );
 });
 
-/**
- * Clients that all write at once, and a read at the end of what nobody can have left there: every
- * subset must be tried.
- */
+/** Concurrent writes, and a final read of an impossible value: every subset must be tried. */
 function hardTable(writers: number): TransitionTable {
   const rows = Array.from({ length: writers }, (_, writer) => ({
     needs: anyState,
@@ -172,7 +167,7 @@ test('a history that would take too much memory is not begun', () => {
   expect(result).toMatchObject({ kind: 'undecided', steps: 0 });
 });
 
-test('a cache that forgets costs steps, not the answer', () => {
+test('a small cache costs steps, but does not change the result', () => {
   fc.assert(
     fc.property(arbitraryTable, (table) => {
       const small = searchLinearization(table, { ...limits, memoryBytesMax: 2000 });

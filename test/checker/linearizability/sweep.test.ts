@@ -61,7 +61,7 @@ for (const { what, operation, move } of [
     move: fc.oneof(written, exchanged),
   },
 ]) {
-  test(`of ${what} the sweep says what the search says, and is stopped by the same end`, () => {
+  test(`for ${what}, the sweep and the search agree on the result and the blocked operation`, () => {
     const reach = mustReach({ linearizable: 300, impossible: 300 });
     fc.assert(
       fc.property(arbitraryTable(operation, move), (table) => {
@@ -77,10 +77,7 @@ for (const { what, operation, move } of [
   });
 }
 
-/**
- * Clients that exchange this for that all at once, over and over, and one that asks for what nobody
- * makes.
- */
+/** Many concurrent compare-and-sets, and one operation that needs a value that none sets. */
 function crowded(clients: number): TransitionTable {
   const rows = Array.from({ length: clients }, (_, client) => ({
     needs: client % 3,
@@ -92,12 +89,12 @@ function crowded(clients: number): TransitionTable {
   return tableOf([...rows, last], { stateCount: 6, initial: 0 });
 }
 
-test('a sweep that had to leave orders out says so instead of an answer, as soon as its steps are spent', () => {
+test('a sweep that dropped configurations is undecided as soon as its steps run out', () => {
   for (const stepsMax of [1000, 20_000, 200_000]) {
     const result = sweep(crowded(60), { stepsMax, memoryBytesMax: 64 << 20 });
     expect(result).toMatchObject({ kind: 'undecided', reason: expect.stringContaining('steps') });
     expect(result.steps).toBeGreaterThan(stepsMax);
-    // The last end takes far more by itself: the steps are looked at on the way.
+    // The last event alone takes far more steps, so the budget is checked within an event.
     expect(result.steps).toBeLessThan(stepsMax + 5000);
   }
 });

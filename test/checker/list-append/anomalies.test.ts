@@ -23,7 +23,7 @@ function expectAt(
   expect(found).toEqual(Object.fromEntries(expected));
 }
 
-test('transactions one after the other that read what came before are valid at every level', () => {
+test('sequential transactions that read all earlier appends are valid at every level', () => {
   expectAt(inTurn('ax1 ry', 'rx1 ax2 ay1', 'rx1,2 ry1', 'ry1 ay2 ry1,2'), [], []);
 });
 
@@ -46,7 +46,7 @@ test('a transaction may read its own appends one by one', () => {
   expectAt(concurrent('ax1 rx1 ax2 rx1,2', 'rx1,2'), [], []);
 });
 
-test('G1c: of two transactions the second reads the first, which stands on the second', () => {
+test('G1c: a transaction reads an append of another that overwrote its own', () => {
   expectAt(concurrent('ax1 ry1', 'ax2 ay1', 'rx1,2'), ['G1c'], every);
 });
 
@@ -93,7 +93,7 @@ test("the read-only anomaly of Fekete, O'Neil and O'Neil (2004) passes snapshot 
   expectAt(concurrent('rx ry ax2', 'ry ay1', 'rx ry1', 'rx2 ry1'), ['G2-item'], serial);
 });
 
-test('G0-realtime: an append stands before one that had been committed earlier', () => {
+test('G0-realtime: an append is ordered before one that had been committed earlier', () => {
   expectAt(inTurn('ax2', 'ax1', 'rx1,2'), ['G0-realtime'], strict);
 });
 
@@ -109,7 +109,7 @@ test('G-single-realtime: an append that later reads never show is lost', () => {
   expectAt(inTurn('ax1', 'ax2', 'rx1', 'rx1'), ['G-single-realtime'], strict);
 });
 
-test('G-nonadjacent-realtime: readers see appends in orders that only the clock tells apart', () => {
+test('G-nonadjacent-realtime: a long fork that only real-time order reveals', () => {
   const operations = concurrent(
     { steps: 'rx rz1', from: 0, to: 9 },
     { steps: 'az1', from: 1, to: 10 },
@@ -119,7 +119,7 @@ test('G-nonadjacent-realtime: readers see appends in orders that only the clock 
   expectAt(operations, ['G-nonadjacent-realtime'], strict);
 });
 
-test('G2-item-realtime: write skew that only the clock closes', () => {
+test('G2-item-realtime: write skew that only real-time order reveals', () => {
   const operations = concurrent(
     { steps: 'rx', from: 0, to: 20 },
     { steps: 'ax1 ry', from: 1, to: 21 },
@@ -132,7 +132,7 @@ test('G2-item-realtime: write skew that only the clock closes', () => {
   expect(namesOf(operations, 'strict-serializable')).toContain('G2-item-realtime');
 });
 
-test('an append nobody knows the end of may take effect late, or never', () => {
+test('an append with an unknown outcome may take effect late, or never', () => {
   expectAt(
     concurrent(
       { steps: 'ax1', outcome: 'info', from: 0 },
@@ -149,12 +149,12 @@ test('an append nobody knows the end of may take effect late, or never', () => {
   );
 });
 
-test('an append nobody knows the end of took effect once somebody saw it, and then whole', () => {
+test('a transaction with an unknown outcome took effect as a whole if one append was read', () => {
   const operations = concurrent({ steps: 'ax1 ay1', outcome: 'info' }, 'rx1 ry');
   expectAt(operations, ['G-single'], stable);
 });
 
-test('an append nobody knows the end of cannot take effect before it was called', () => {
+test('an append with an unknown outcome cannot take effect before it was called', () => {
   const operations = concurrent(
     { steps: 'rx1', from: 0, to: 1 },
     { steps: 'ax1', outcome: 'info', from: 2 },
@@ -162,7 +162,7 @@ test('an append nobody knows the end of cannot take effect before it was called'
   expectAt(operations, ['G1c-realtime'], strict);
 });
 
-test('an append nobody knows the end of took effect also if only a read that contradicts others shows it', () => {
+test('an append with an unknown outcome took effect even if only an incompatible read shows it', () => {
   const operations = concurrent(
     { steps: 'ax9 ay1', outcome: 'info' },
     ...['ax1', 'ax2', 'rx1,2', 'rx9 ry'],
@@ -170,7 +170,7 @@ test('an append nobody knows the end of took effect also if only a read that con
   expectAt(operations, ['incompatible-order', 'G-single'], stable, ['incompatible-order']);
 });
 
-test('that a client gave up on a transaction is not its end', () => {
+test('a transaction may take effect after its client has given up', () => {
   const operations = concurrent(
     { steps: 'ax1', outcome: 'info', from: 0, to: 1 },
     { steps: 'rx', from: 2, to: 3 },
@@ -179,7 +179,7 @@ test('that a client gave up on a transaction is not its end', () => {
   expectAt(operations, [], []);
 });
 
-test('what a transaction of unknown end would have read tells nothing', () => {
+test('the reads of a transaction with an unknown outcome are ignored', () => {
   expectAt(concurrent({ steps: 'ax2 ry', outcome: 'info' }, 'ax1 ay1', 'rx1,2 ry1'), [], []);
 });
 
@@ -216,7 +216,7 @@ test('garbage read: a list shows what nobody appended', () => {
   expectAt(concurrent('ax1', 'rx1,7'), ['garbage-read'], every);
 });
 
-test('incompatible order: two lists of which neither begins the other', () => {
+test('incompatible order: neither of two lists is a prefix of the other', () => {
   expectAt(concurrent('ax1', 'ax2', 'ax3', 'rx1,3', 'rx1,2,3'), ['incompatible-order'], every);
 });
 
@@ -225,12 +225,12 @@ test('incompatible order: a list shows two appends of one transaction the wrong 
   expect(namesOf(concurrent('ax1 ax2', 'rx2'), 'read-committed')).toEqual(['incompatible-order']);
 });
 
-test('dirty update: a committed append stands on a failed one', () => {
+test('dirty update: a committed append follows a failed one', () => {
   const operations = concurrent({ steps: 'ax1', outcome: 'fail' }, 'ax2', 'rx1,2');
   expectAt(operations, ['G1a', 'dirty-update'], every);
 });
 
-test('dirty update: also with appends of unknown end between', () => {
+test('dirty update: appends with an unknown outcome may come in between', () => {
   const operations = concurrent(
     { steps: 'ax1', outcome: 'fail' },
     { steps: 'ax2', outcome: 'info' },

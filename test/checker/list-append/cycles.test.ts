@@ -60,7 +60,7 @@ function simpleCycles(edges: readonly Edge[]): Cycle[] {
       found.push(path.map(([from, to, kind]) => ({ from, to, kind, label: 0 })));
       return;
     }
-    // A cycle is told from its smallest node, so that it is told once.
+    // Each cycle is listed only from its smallest node, so that it appears once.
     if (here < home || path.slice(1).some(([from]) => from === here)) return;
     for (const edge of edges) if (edge[0] === here) walk([...path, edge]);
   };
@@ -83,7 +83,7 @@ function dropRealTimeCycles(edges: readonly Edge[]): readonly Edge[] {
   );
 }
 
-test('of each row of kinds the worst there is is found, and the shortest of it', () => {
+test('the worst kind of cycle in each group is found, with its shortest example', () => {
   const reach = mustReach({ none: 100, some: 100 });
   fc.assert(
     fc.property(edgesArbitrary.map(dropRealTimeCycles), (edges) => {
@@ -108,7 +108,7 @@ function shortest(cycles: readonly Cycle[], name: string | undefined): number {
   return Math.min(...lengths);
 }
 
-test('a node that stands for many edges takes no step', () => {
+test('an auxiliary node does not count as a step of a cycle', () => {
   const builder = new GraphBuilder(nodeCount);
   const hub = builder.addNode();
   for (const [from, to, kind] of [
@@ -161,7 +161,7 @@ test('a cycle is shown even if no step of a search is allowed', () => {
   );
 });
 
-/** What the nodes that stand for many edges stand for: `from kind to`, sorted. */
+/** Expands the auxiliary nodes to their edges, as sorted `from kind to`. */
 function writtenOut(graph: Graph): string[] {
   const pairs = new Set<string>();
   const follow = (start: number, kind: number, node: number): void => {

@@ -61,7 +61,7 @@ test.each<[why: string, value: HistoryValue, message: RegExp]>([
   expect(() => check([told], 'serializable')).toThrow(message);
 });
 
-test('operations out of order are no history, and not judged as if they were one', () => {
+test('operations that are not in call order are refused', () => {
   const operations = inTurn('ax1', 'rx1').reverse();
   expect(() => check(operations, 'strict-serializable')).toThrow(/operations come by call/);
 });
@@ -90,7 +90,7 @@ test('keys and elements may be anything', () => {
   expect(namesOf(operations, 'strict-serializable')).toEqual([]);
 });
 
-test('a key with thousands of appends that nobody sees, and as many readers, takes no pairs of them', () => {
+test('thousands of unread appends and readers of one key need no edge for each pair', () => {
   const count = 20_000;
   const operations = concurrent(
     ...Array.from({ length: count }, (_, place) => (place % 2 === 0 ? `ax${place}` : 'rx')),
@@ -101,7 +101,7 @@ test('a key with thousands of appends that nobody sees, and as many readers, tak
   expect(verdict.counts.get('dependencies')).toBeLessThan(3 * count);
 });
 
-test('thousands of transactions in one cycle are judged without searching for ever', () => {
+test('a cycle of thousands of transactions is checked in bounded time', () => {
   // Each misses what the next appends, the last what the first does.
   const count = 3000;
   const keyOf = (place: number): number => place % count;

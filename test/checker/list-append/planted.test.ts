@@ -6,10 +6,7 @@ import { consistencyLevels } from '../../../checker/list-append/consistency.ts';
 import { runStore } from './store.ts';
 import { concurrent, inTurn, namesOf } from './support.ts';
 
-/**
- * The smallest histories with each anomaly; what they are at each level alone, `anomalies.test.ts`
- * says.
- */
+/** The smallest history with each anomaly. `anomalies.test.ts` checks them by themselves. */
 const planted: Readonly<Record<string, () => Operation[]>> = {
   'garbage-read': () => concurrent('ax1', 'rx1,7'),
   'duplicate-elements': () => concurrent('ax1', 'ax2', 'rx1,2,1'),
@@ -31,7 +28,7 @@ const planted: Readonly<Record<string, () => Operation[]>> = {
 };
 
 test.each(Object.keys(planted))(
-  '%s planted into a sound history is named at each level that forbids it, and nothing else is',
+  '%s planted in a valid history is the only anomaly at each level that forbids it',
   (name) => {
     const anomaly = planted[name]?.() ?? [];
     const alone = consistencyLevels.map((level) => namesOf(anomaly, level));
@@ -57,7 +54,7 @@ test.each(Object.keys(planted))(
   },
 );
 
-/** Both at a time, the planted transactions spread over the run; or these after the run. */
+/** Merges two histories. The planted transactions are spread over the run, or come after it. */
 function merged(
   sound: readonly Operation[],
   anomaly: readonly Operation[],

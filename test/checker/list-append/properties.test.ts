@@ -8,7 +8,7 @@ import { hasSerialOrder, hasSnapshotOrder } from './oracle.ts';
 import { runStore } from './store.ts';
 import { check, namesOf } from './support.ts';
 
-/** Each level, and those that everything it accepts is accepted by. */
+/** For each level, the weaker levels, which accept everything that it accepts. */
 const weaker: Readonly<Record<Consistency, readonly Consistency[]>> = {
   'strict-serializable': ['serializable'],
   serializable: ['repeatable-read', 'snapshot-isolation'],
@@ -28,7 +28,7 @@ const storeArbitrary = fc.record({
   infoPercent: fc.constantFrom(0, 5, 30),
 });
 
-test('what a strict serializable store shows is accepted at every level', () => {
+test('the history of a strict serializable store is accepted at every level', () => {
   fc.assert(
     fc.property(storeArbitrary, ({ seed, ...options }) => {
       const random = new SeededRandom(seed);
@@ -39,7 +39,7 @@ test('what a strict serializable store shows is accepted at every level', () => 
   );
 });
 
-test('what a store with snapshots shows is accepted by snapshot isolation, and its write skew is seen by serializable', () => {
+test('the history of a snapshot store passes snapshot isolation, and serializable finds its write skew', () => {
   let skewCount = 0;
   fc.assert(
     fc.property(storeArbitrary, ({ seed, ...options }) => {
@@ -123,9 +123,9 @@ interface TinyTransaction {
 }
 
 /**
- * Few transactions with reads that are nearly right: each shows a beginning of one order of the
- * key's appends, and after an own append what went before it and that. `isComplete`: a last
- * transaction reads the whole order of every key.
+ * A few transactions with nearly correct reads. Each read is a prefix of one order of the key's
+ * appends, and includes its transaction's earlier appends. With `isComplete`, a last transaction
+ * reads every key in full.
  */
 function tinyHistory(isComplete: boolean): fc.Arbitrary<Operation[]> {
   const step: fc.Arbitrary<TinyStep> = fc.record({
@@ -196,9 +196,9 @@ function tinyOperations(
         input: values,
         output: outcome === 'ok' ? values : null,
         outcome,
-        // Calls and ends have different places: no two events are at the same one.
+        // No two events share a position.
         callAt: callAt * 100 + index,
-        // Of some whose end is unknown it is known when the client gave up.
+        // Some transactions with an unknown outcome have an end, at which the client gave up.
         endAt:
           outcome === 'info' && length < 4
             ? Number.POSITIVE_INFINITY

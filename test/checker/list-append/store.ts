@@ -1,23 +1,17 @@
 import type { Random } from '../../../base/random.ts';
 import type { HistoryValue, Operation, Outcome } from '../../../checker/history.ts';
 
-/** A database that keeps its promise, and the clients that use it. */
+/** A correct simulated database, and its clients. */
 export interface StoreOptions {
   readonly random: Random;
   readonly isolation: 'strict-serializable' | 'snapshot-isolation';
   readonly transactionCount: number;
   readonly clientCount: number;
-  /**
-   * Keys in use at a time; one with `appendsPerKey` appends makes room for a new one, as in
-   * Jepsen's workload.
-   */
+  /** The keys in use at a time. As in Jepsen, one is replaced after `appendsPerKey` appends. */
   readonly keyCount: number;
   readonly appendsPerKey: number;
   readonly stepsMax: number;
-  /**
-   * Of a hundred transactions: abort without effect; never tell how they ended, and take effect
-   * late or never.
-   */
+  /** The percentages of transactions that abort, and that end with an unknown outcome. */
   readonly failPercent: number;
   readonly infoPercent: number;
 }
@@ -35,10 +29,7 @@ interface Running {
   hasFailed: boolean;
 }
 
-/**
- * Runs the clients one small step at a time, whose turn it is being luck, and returns what they
- * saw, by call.
- */
+/** Runs the clients in small steps in a random order, and returns their history. */
 export function runStore(options: StoreOptions): Operation[] {
   return new Store(options).run();
 }
@@ -50,7 +41,7 @@ class Store {
   readonly #keys: number[];
   readonly #appended = new Map<number, number>();
   readonly #running: (Running | null)[];
-  /** Told as `info`, and yet under way. */
+  /** Transactions that were reported as `info`, but are still running. */
   readonly #ghosts: Running[] = [];
   readonly #ended: { running: Running; outcome: Outcome; endAt: number }[] = [];
   #nextKey: number;

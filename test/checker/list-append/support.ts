@@ -12,32 +12,33 @@ export const unlimited: CheckLimits = {
 export interface Told {
   readonly steps: string;
   readonly outcome?: Outcome;
-  /**
-   * When it was called and when it ended; all at the same time unless told, and one of unknown end
-   * never.
-   */
+  /** The call and the end. By default all transactions overlap, and an `info` never ends. */
   readonly from?: number;
   readonly to?: number;
 }
 
 /** Transactions that all overlap, so that real time tells nothing. */
-export function concurrent(...told: readonly (string | Told)[]): Operation[] {
-  return told.map((one, index) =>
-    operationOf(typeof one === 'string' ? { steps: one } : one, index, told.length),
+export function concurrent(...sketches: readonly (string | Told)[]): Operation[] {
+  return sketches.map((one, index) =>
+    operationOf(typeof one === 'string' ? { steps: one } : one, index, sketches.length),
   );
 }
 
-/** Transactions one after the other. */
-export function inTurn(...told: readonly (string | Told)[]): Operation[] {
-  return told.map((one, index) => {
+/** Transactions that run one at a time. */
+export function inTurn(...sketches: readonly (string | Told)[]): Operation[] {
+  return sketches.map((one, index) => {
     const { steps, outcome = 'ok' } = typeof one === 'string' ? { steps: one } : one;
-    return operationOf({ steps, outcome, from: index * 2, to: index * 2 + 1 }, index, told.length);
+    return operationOf(
+      { steps, outcome, from: index * 2, to: index * 2 + 1 },
+      index,
+      sketches.length,
+    );
   });
 }
 
-function operationOf(told: Told, index: number, count: number): Operation {
-  const { steps, outcome = 'ok', from = index } = told;
-  const to = told.to ?? (outcome === 'info' ? Number.POSITIVE_INFINITY : count + index);
+function operationOf(sketches: Told, index: number, count: number): Operation {
+  const { steps, outcome = 'ok', from = index } = sketches;
+  const to = sketches.to ?? (outcome === 'info' ? Number.POSITIVE_INFINITY : count + index);
   const parsed = steps.split(' ').filter(Boolean).map(stepOf);
   const asked = parsed.map(([f, key, value]): HistoryValue => [f, key, f === 'r' ? null : value]);
   return {

@@ -90,7 +90,7 @@ test('a transfer that may have been half visible to a read with a wrong total is
   ]);
 });
 
-test('a total that is given is held against the first read too', () => {
+test('a given total also applies to the first read', () => {
   const operations = sequence(balances(5, 5));
   expect(bank.check(operations, limits).kind).toBe('valid');
   expect(anomalyNames(createBank({ total: 20 }).check(operations, limits))).toEqual([
@@ -109,11 +109,11 @@ test('an account that is missing in a later read is named', () => {
   expect(anomalyNames(verdict)).toEqual(['wrong-accounts']);
 });
 
-test('a bank nobody read is neither valid nor not', () => {
+test('a bank history without a read is undecided', () => {
   expect(bank.check(sequence(transfer(0, 1, 1)), limits).kind).toBe('undecided');
 });
 
-test('a balance that is no whole number is refused with its line', () => {
+test('a balance that is not an integer is refused with its line', () => {
   const odd = { f: 'read', output: new Map([['a', null]]) };
   expect(() => bank.check(sequence(balances(1), odd), limits)).toThrow(/^line 3: .*a held nil/);
   expect(() => bank.check(sequence({ f: 'read', output: [1] }), limits)).toThrow(/map of balances/);

@@ -68,7 +68,7 @@ test('decrements count, and a failed add does not', () => {
   expect(counter.check(sequence(add(3), add(-2), failed, read(1)), limits).kind).toBe('valid');
 });
 
-test('an amount that is no number is refused with its line', () => {
+test('an amount that is not a number is refused with its line', () => {
   const wrong = { f: 'add', input: 'much' };
   expect(() => counter.check(sequence(wrong, read(1)), limits)).toThrow(/^line 1: .*much/);
 });

@@ -7,18 +7,18 @@ import { mustReach } from '../../support/must-reach.ts';
 
 const limits = { memoryBytesMax: 2 ** 30, stepsMax: 1_000_000 };
 
-function judge(operations: readonly Operation[]): Verdict {
+function check(operations: readonly Operation[]): Verdict {
   return createLongForkModel().check(operations, limits);
 }
 
 function namesOf(operations: readonly Operation[]): string[] {
-  const verdict = judge(operations);
+  const verdict = check(operations);
   return verdict.kind === 'invalid' ? verdict.anomalies.map(({ name }) => name) : [];
 }
 
 /** Transactions that overlap, as `[steps, outcome]`. */
-function operationsOf(...told: readonly (readonly [HistoryValue, Outcome?])[]): Operation[] {
-  return told.map(([value, outcome = 'ok'], index) => ({
+function operationsOf(...sketches: readonly (readonly [HistoryValue, Outcome?])[]): Operation[] {
+  return sketches.map(([value, outcome = 'ok'], index) => ({
     index,
     process: index,
     f: 'txn',
@@ -26,7 +26,7 @@ function operationsOf(...told: readonly (readonly [HistoryValue, Outcome?])[]): 
     output: outcome === 'ok' ? value : null,
     outcome,
     callAt: index,
-    endAt: outcome === 'info' ? Number.POSITIVE_INFINITY : told.length + index,
+    endAt: outcome === 'info' ? Number.POSITIVE_INFINITY : sketches.length + index,
     callNanos: null,
     endNanos: null,
     callLine: index + 1,
@@ -44,7 +44,7 @@ function read(
   return [pairs.map(([key, value]): HistoryValue => ['r', key, value])];
 }
 
-test('reads that see one write after the other, in one order, are valid', () => {
+test('reads that see two writes in the same order are valid', () => {
   const operations = operationsOf(
     write('x'),
     write('y'),
@@ -52,17 +52,17 @@ test('reads that see one write after the other, in one order, are valid', () => 
     read(['y', null], ['x', 1]),
     read(['x', 1], ['y', 1]),
   );
-  expect(judge(operations).kind).toBe('valid');
+  expect(check(operations).kind).toBe('valid');
 });
 
-test('two reads that see two writes in opposite orders are a long fork, told step by step', () => {
+test('two reads that see two writes in opposite orders are a long fork, explained step by step', () => {
   const operations = operationsOf(
     write('x'),
     write('y'),
     read(['x', null], ['y', 1]),
     read(['x', 1], ['y', null]),
   );
-  const verdict = judge(operations);
+  const verdict = check(operations);
   expect(verdict.kind).toBe('invalid');
   if (verdict.kind !== 'invalid') return;
   expect(verdict.counts.get('long-fork')).toBe(1);
@@ -77,7 +77,7 @@ test('two reads that see two writes in opposite orders are a long fork, told ste
   ]);
 });
 
-test('groups of keys are judged each for itself', () => {
+test('groups of keys are checked separately', () => {
   const operations = operationsOf(
     ...[0, 1, 2, 3].map(write),
     read([0, 1], [1, null]),
@@ -98,17 +98,17 @@ test('three reads of overlapping groups can fork where no two of them do', () =>
   expect(namesOf(operations)).toEqual(['long-fork']);
 });
 
-test('a write of unknown end that nobody saw tells nothing', () => {
+test('an unread write with an unknown outcome is ignored', () => {
   const operations = operationsOf(
     write('x'),
     [[['w', 'y', 1]], 'info'],
     read(['x', 1], ['y', null]),
     read(['x', null], ['y', null]),
   );
-  expect(judge(operations).kind).toBe('valid');
+  expect(check(operations).kind).toBe('valid');
 });
 
-test('a write of unknown end that somebody saw is a write', () => {
+test('a write with an unknown outcome counts once it was read', () => {
   const operations = operationsOf(
     write('x'),
     [[['w', 'y', 1]], 'info'],
@@ -124,8 +124,8 @@ test('values that nobody wrote, and those of failed writes, are named', () => {
   expect(namesOf(operationsOf([[['w', 'x', 1]], 'fail'], read(['x', 1])))).toEqual(['G1a']);
 });
 
-test('without a read there is nothing to judge', () => {
-  expect(judge(operationsOf(write('x'))).kind).toBe('undecided');
+test('a history without a read is undecided', () => {
+  expect(check(operationsOf(write('x'))).kind).toBe('undecided');
 });
 
 test.each<[why: string, operations: Operation[], message: RegExp]>([
@@ -148,7 +148,7 @@ test.each<[why: string, operations: Operation[], message: RegExp]>([
   ['an append', operationsOf([[['append', 'x', 1]]]), /nor one write/],
   ['no transaction', operationsOf([7]), /line 1: 7 is neither/],
 ])('%s is refused with its line', (_why, operations, message) => {
-  expect(() => judge(operations)).toThrow(message);
+  expect(() => check(operations)).toThrow(message);
 });
 
 test('reads of one group are accepted exactly if of any two one saw all that the other did', () => {

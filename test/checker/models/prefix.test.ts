@@ -26,7 +26,7 @@ const read = (
 const names = (...sketches: readonly Sketch[]): string[] =>
   anomalyNames(createPrefix().check(operationsOf(sketches), limits));
 
-test('stale reads of one order, each connection forward, are valid', () => {
+test('stale reads of one commit order are valid if no connection goes back', () => {
   const sketches = [
     append(['a', 1, 1], [0, 1]),
     append(['b', 2, 1], [2, 3]),
@@ -155,7 +155,7 @@ test('a gap below the length is a hole, and so is more than the length', () => {
   expect(names(...appends, read([['a', 2, []]], [6, 7]))).toEqual(['hole']);
 });
 
-test('what nobody asked for, only later, or in vain is named', () => {
+test('an element whose append is missing, began later or failed is reported', () => {
   expect(names(read([['a', 1, [[1, 7]]]], [0, 1]))).toEqual(['unexpected']);
   expect(names(read([['a', 1, [[1, 1]]]], [0, 1]), append(['a', 1, 1], [2, 3]))).toEqual([
     'future-read',

@@ -53,7 +53,7 @@ test('a compare-and-set register agrees with trying all orders, whatever the his
   );
 });
 
-test('what is shown of a history that is not linearizable is not linearizable by itself either', () => {
+test('the reported counterexample is itself not linearizable', () => {
   const value = fc.integer({ min: 1, max: 2 });
   const sketch = fc.oneof(
     fc.record({ f: fc.constant('write'), input: value, outcome: arbitraryOutcome }),
@@ -135,7 +135,7 @@ test('a write that timed out may take effect much later, once', () => {
   expect(verdict.kind).toBe('invalid');
 });
 
-test('keyed registers are judged key by key, and a fault is told with its key', () => {
+test('registers are checked key by key, and an anomaly is reported with its key', () => {
   const verdict = register.check(
     sequence(
       { f: 'write', input: ['x', 1] },
@@ -160,7 +160,7 @@ test('an operation that the model does not know is refused with its line', () =>
   expect(() => register.check(operations, limits)).toThrow(/^line 3: .*"read", "write"/);
 });
 
-test('a part of the history too small to matter is left out of what is shown', () => {
+test('irrelevant operations are left out of the counterexample', () => {
   const calm = Array.from({ length: 200 }, (_, index) => write(index % 5));
   const verdict = register.check(sequence(...calm, write(1), write(2), read(1)), limits);
   expect(verdict).toMatchObject({ kind: 'invalid' });
@@ -180,7 +180,7 @@ for (const values of [0, 5, 100]) {
   });
 }
 
-test('a read of what was there long ago is found among 50 clients that never rest and write 100 values', () => {
+test('a stale read is found among 50 busy clients that write 100 values', () => {
   const options = { clients: 50, operations: 2000, values: 100, timeoutEvery: 0 };
   const operations = concurrentRegister(new SeededRandom(5), options);
   const staleAt = operations.findLastIndex(({ f, outcome }) => f === 'read' && outcome === 'ok');

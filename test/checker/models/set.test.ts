@@ -20,7 +20,7 @@ function honestSet(seed: number): Operation[] {
   const held: number[] = [];
   const sketches: Sketch[] = [];
   for (let index = 0; index < 80; index += 1) {
-    // The effect is at 10 × index; call and end lie around it, in places of their own.
+    // The effect is at 10 × index, between the call and the end.
     const at = [index * 10 - 1 - 2 * random.below(0, 20), index * 10 + 2 * random.below(0, 20)];
     const [call = 0, end = 0] = at;
     if (random.below(0, 3) === 0) {
@@ -63,7 +63,7 @@ for (const model of [set, setFull]) {
     );
   });
 
-  test(`${model.name} names an element that nobody added, that was added in vain, or later, or twice`, () => {
+  test(`${model.name} reports duplicates, and elements whose add is missing, failed or began later`, () => {
     const failed = { ...add(3), outcome: 'fail' as const };
     expect(anomalyNames(model.check(sequence(add(1), read(1, 2)), limits))).toEqual(['unexpected']);
     expect(anomalyNames(model.check(sequence(failed, read(3)), limits))).toEqual(['failed-add']);
@@ -77,18 +77,18 @@ for (const model of [set, setFull]) {
     expect(model.check(sequence(unknown, read()), limits).kind).toBe('valid');
   });
 
-  test(`${model.name} without a read is neither valid nor not`, () => {
+  test(`${model.name} without a read is undecided`, () => {
     expect(model.check(sequence(add(1)), limits).kind).toBe('undecided');
   });
 
-  test(`${model.name} refuses a read that is no collection, with its line`, () => {
+  test(`${model.name} refuses a read that is not a collection, with its line`, () => {
     expect(() => model.check(sequence(add(1), { f: 'read', output: 1 }), limits)).toThrow(
       /^line 3/,
     );
   });
 }
 
-test('set judges the last read alone, set-full each, and only as strictly as asked', () => {
+test('set checks only the last read, and set-full checks every read at the given level', () => {
   const operations = sequence(add(1), read(), read(1));
   expect(set.check(operations, limits).kind).toBe('valid');
   expect(anomalyNames(setFull.check(operations, limits))).toEqual(['stale-read']);

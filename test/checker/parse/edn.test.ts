@@ -55,7 +55,7 @@ const values: readonly (readonly [string, HistoryValue])[] = [
 ];
 
 for (const [text, value] of values) {
-  test(`${JSON.stringify(text)} is read as what it says`, () => {
+  test(`${JSON.stringify(text)} is parsed to its value`, () => {
     expect(readValue(text)).toEqual(value);
   });
 }
@@ -88,7 +88,7 @@ const malformed: readonly (readonly [string, RegExp])[] = [
 ];
 
 for (const [text, reason] of malformed) {
-  test(`${JSON.stringify(text)} is refused with its place and the reason`, () => {
+  test(`${JSON.stringify(text)} is refused with its position and the reason`, () => {
     expect(() => parse(text, { format: 'edn' })).toThrow(reason);
     expect(() => parse(text, { format: 'edn' })).toThrow(
       expect.objectContaining({ code: 'HISTORY_MALFORMED' }),
@@ -130,7 +130,7 @@ const arbitraryEdn: fc.Arbitrary<{ text: string; value: HistoryValue }> = fc.let
   ),
 })).form;
 
-test('what is written is what is read, in pieces of any length', () => {
+test('any EDN value is parsed correctly, in chunks of any length', () => {
   fc.assert(
     fc.property(arbitraryEdn, fc.integer({ min: 1, max: 9 }), ({ text, value }, pieceLength) => {
       const line = `{:process 0, :type :invoke, :f :txn, :value ${text}}`;

@@ -28,7 +28,7 @@ test('integers beyond 2^53 stay exact', () => {
   expect(operation?.input).toEqual([9007199254740993n, -1, 100, 0.5]);
 });
 
-test('any JSON value is read as JSON.parse reads it, in pieces of any length', () => {
+test('any JSON value is read as JSON.parse reads it, in chunks of any length', () => {
   const plain = (value: unknown): HistoryValue => {
     if (Array.isArray(value)) return value.map(plain);
     if (typeof value === 'object' && value !== null) {
@@ -76,7 +76,7 @@ const malformed: readonly (readonly ['json' | 'jsonl', string, RegExp])[] = [
 ];
 
 for (const [format, text, reason] of malformed) {
-  test(`${JSON.stringify(text)} as ${format} is refused with its place and the reason`, () => {
+  test(`${JSON.stringify(text)} as ${format} is refused with its position and the reason`, () => {
     expect(() => parse(text, { format })).toThrow(reason);
     expect(() => parse(text, { format })).toThrow(
       expect.objectContaining({ code: 'HISTORY_MALFORMED' }),

@@ -68,7 +68,7 @@ const impossible: readonly (readonly [string, RegExp])[] = [
 ];
 
 for (const [text, reason] of impossible) {
-  test(`events that no clients can have had are refused: ${JSON.stringify(text)}`, () => {
+  test(`an impossible sequence of events is refused: ${JSON.stringify(text)}`, () => {
     expect(() => parse(text)).toThrow(reason);
   });
 }
@@ -99,7 +99,7 @@ for (const [text, name, format] of beginnings) {
   });
 }
 
-/** Pieces of histories put together anyhow: nearly right, which finds more than noise does. */
+/** Fragments of histories in a random order, which find more faults than random text. */
 const arbitraryText = fc.oneof(
   fc.string({ unit: 'binary' }),
   fc
@@ -168,10 +168,10 @@ test('whatever the text, it is a history or refused with a code of ours', () => 
   );
 });
 
-for (const folder of [testdata, examples]) {
-  for (const name of readdirSync(folder).filter((file) => /\.(?:edn|json|jsonl)$/.test(file))) {
-    test(`the history ${name} is judged as its name says`, async () => {
-      const history = withTextFile(folder + name, (source) => readHistory(source, { name }));
+for (const directory of [testdata, examples]) {
+  for (const name of readdirSync(directory).filter((file) => /\.(?:edn|json|jsonl)$/.test(file))) {
+    test(`the history ${name} gets the verdict in its name`, async () => {
+      const history = withTextFile(directory + name, (source) => readHistory(source, { name }));
       const { verdict, model } = await checkHistory(history);
       expect(verdict.kind).toBe(/-valid\./.test(name) ? 'valid' : 'invalid');
       expect(name.startsWith(model)).toBe(true);
@@ -181,7 +181,7 @@ for (const folder of [testdata, examples]) {
   }
 }
 
-test('a file that is not there, is a folder, or is not UTF-8 is refused', () => {
+test('a file that is missing, is a directory, or is not UTF-8 is refused', () => {
   const read = (path: string): unknown => withTextFile(path, (source) => readHistory(source));
   const refused = expect.objectContaining({ code: 'HISTORY_FILE' });
   expect(() => read(`${testdata}no-such-file.edn`)).toThrow(refused);

@@ -3,7 +3,7 @@ import type { ParseLimits } from '../../../checker/parse/limits.ts';
 import { parseLimits } from '../../../checker/parse/limits.ts';
 import { type HistoryFormat, readHistory } from '../../../checker/parse/read-history.ts';
 
-/** A history from a text that comes in pieces of a given length. */
+/** Parses a history from a text that arrives in chunks of a given length. */
 export function parse(
   text: string,
   options: {

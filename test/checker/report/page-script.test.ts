@@ -10,6 +10,6 @@ test('the script of the page begins to run where a window has globals that canno
       page,
     );
   }
-  // It gets as far as its first look at the page: every declaration before was accepted.
+  // The script reaches its first use of `document`, so all its declarations were accepted.
   expect(() => runInContext(pageScript, page)).toThrow('asked for document');
 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import type { Operation, Outcome } from '../../../checker/history.ts';
 import { operationsOf, type Sketch } from './build.ts';
 
-/** Operations of a few clients, each one after the other, laid out at random in time. */
+/** Operations of a few sequential clients, at random times. */
 export function arbitraryOperations(
   arbitrarySketch: fc.Arbitrary<Omit<Sketch, 'at' | 'process'>>,
   options: { readonly maxLength: number } = { maxLength: 7 },
@@ -29,10 +29,7 @@ interface Planned {
   readonly length: number;
 }
 
-/**
- * Every call and every end gets a place of its own, and an operation of a client waits for the one
- * before it.
- */
+/** Gives each event its own position. A client's operation waits for its previous one. */
 function layOut(plans: readonly Planned[]): Operation[] {
   const moments: { readonly when: number; readonly plan: number; readonly isCall: boolean }[] = [];
   const busyUntil = new Map<number, number>();

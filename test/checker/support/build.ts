@@ -9,7 +9,7 @@ export interface Sketch {
   readonly input?: HistoryValue;
   readonly output?: HistoryValue;
   readonly outcome?: Outcome;
-  /** Places of call and end; where it has none it never ended. */
+  /** The positions of the call and, if there is one, of the end. */
   readonly at: readonly [number, number?];
 }
 
@@ -33,7 +33,7 @@ export function operationsOf(sketches: readonly Sketch[]): Operation[] {
     }));
 }
 
-/** One after the other, each by itself. */
+/** Operations that run one at a time. */
 export function sequence(...sketches: readonly Omit<Sketch, 'at'>[]): Operation[] {
   return operationsOf(
     sketches.map((sketch, index) => ({ ...sketch, at: [index * 2, index * 2 + 1] })),

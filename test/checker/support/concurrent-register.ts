@@ -17,7 +17,7 @@ interface Running {
   readonly process: number;
   readonly sketch: Omit<Sketch, 'at'>;
   readonly callAt: number;
-  /** What it saw when it took effect; undefined before that. */
+  /** The result of the operation; undefined until it has taken effect. */
   effect: { readonly output: number | null; readonly outcome: Outcome } | undefined;
 }
 

@@ -42,7 +42,7 @@ test('all faults are reported at once, each with its path, its value and what is
   expect(JSON.stringify(faults)).toContain('surplus');
 });
 
-test('a fault of one member hides none between members', () => {
+test('an invalid field of one member does not hide conflicts between members', () => {
   const members = [member, { ...member, id: 'n2', raftPort: 'x' }, { ...member, host: 'http://a' }];
   expect(parseNodeConfig({ ...valid, members })).toEqual([
     expect.objectContaining({ path: 'members.1.raftPort', was: '"x"' }),
@@ -62,7 +62,7 @@ test('a fault of one member hides none between members', () => {
   ]);
 });
 
-test('whatever is read, the answer is a list of faults and never a throw', () => {
+test('any input gives a list of faults, and never an exception', () => {
   fc.assert(
     fc.property(fc.anything(), (input) => {
       expect(Array.isArray(parseNodeConfig(input))).toBe(true);
@@ -70,7 +70,7 @@ test('whatever is read, the answer is a list of faults and never a throw', () =>
   );
 });
 
-test('the fingerprint names what must be equal on all nodes, and nothing of one node alone', () => {
+test('the fingerprint covers the cluster-wide settings, and no per-node ones', () => {
   const fingerprint = (change: object): string => {
     const config = parseNodeConfig({ ...valid, ...change });
     if (!('clusterId' in config)) throw new Error(JSON.stringify(config));

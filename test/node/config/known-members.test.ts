@@ -21,7 +21,7 @@ function check(named: string, before: string, witnesses: string[] = []): void {
   checkMembers(log, { node: 'n1', members, witnesses }, before.split(' '));
 }
 
-test('a node.yaml stays good while members come and go, and may be brought up to date', () => {
+test('a node.yaml stays valid through membership changes, and may be updated', () => {
   expect(() => check('n1 n2 n3', 'n1 n2 n3')).not.toThrow();
   expect(() => check('n1 n2 n4', 'n1 n2 n3')).not.toThrow();
 });

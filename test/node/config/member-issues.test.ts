@@ -14,14 +14,14 @@ const valid = {
 };
 type Change = (config: typeof valid) => void;
 
-/** `field: what it must be`, of the configuration after a change. */
+/** Returns the faults of the configuration after a change, as `field: rule`. */
 function issuesAfter(change: Change): readonly string[] {
   const config = structuredClone(valid);
   change(config);
   return memberIssues(config).map(({ path, message }) => `${path.join('.')}: ${message}`);
 }
 
-/** Changes the member at this place. */
+/** Changes the member at this index. */
 function member(at: number, change: object): Change {
   return ({ members }) => Object.assign(members[at] ?? {}, change);
 }
@@ -49,7 +49,7 @@ test.each<[string, Change, string]>([
     'members.1.adminPort: must differ from members.0.forwardReadWritePort: both are 10.0.0.1:3',
   ],
   ['with one id', member(2, { id: 'n2' }), 'members.2.id: must differ from members.1.id'],
-])('two members %s are refused, with both places', (_, change, issue) => {
+])('two members %s are refused, and both fields are named', (_, change, issue) => {
   expect(issuesAfter(change)).toEqual([issue]);
 });
 
@@ -69,11 +69,11 @@ test.each<[string, Change, string]>([
     ({ listen }) => Object.assign(listen, { host: '0.0.0.0', readOnlyPort: 9 }),
     'mysql.adminPort: must differ from listen.readOnlyPort: both are 127.0.0.1:9',
   ],
-])('a node that has one port %s is refused, with both places', (_, change, issue) => {
+])('a node that has one port %s is refused, and both fields are named', (_, change, issue) => {
   expect(issuesAfter(change)).toEqual([issue]);
 });
 
-test('what works is not refused: the ports of mysqld and of the node on two addresses, or members that differ in their address alone', () => {
+test('equal ports on different addresses are accepted, for mysqld and for members', () => {
   expect(issuesAfter(() => undefined)).toEqual([]);
   expect(issuesAfter(({ mysql }) => Object.assign(mysql, { port: 5 }))).toEqual([]);
   const loopbacks: Change = (config) => {

@@ -32,7 +32,7 @@ function write(listenHost: string): void {
   writeFileSync(join(folder.path, 'node.yaml'), stringify(config));
 }
 
-test('the node.yaml of the current folder says where the node of this host is asked', () => {
+test('the node.yaml in the current directory gives the admin address of this host', () => {
   write('10.0.0.1');
   expect(findConfigFile()).toBe(join(folder.path, 'node.yaml'));
   expect(ownAdminAddress()).toEqual({ host: '10.0.0.1', port: 8105 });
@@ -40,7 +40,7 @@ test('the node.yaml of the current folder says where the node of this host is as
   expect(ownAdminAddress()).toEqual({ host: '127.0.0.1', port: 8105 });
 });
 
-test('a node.yaml that says nothing leaves the usual port', () => {
+test('an invalid node.yaml leaves the default port in use', () => {
   writeFileSync(join(folder.path, 'node.yaml'), 'members: [');
   expect(ownAdminAddress()).toBeNull();
 });

@@ -17,14 +17,14 @@ test.each([
   ['with a byte-order mark', Buffer.from(`${mark}päss\n`)],
   ['in UTF-16', Buffer.from(`${mark}päss\r\n`, 'utf16le')],
   ['in UTF-16, big-endian', bigEndian(`${mark}päss\n`)],
-])('a password saved %s is the password', (_, bytes) => {
+])('a password saved %s is read correctly', (_, bytes) => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'app.password');
   writeFileSync(path, bytes);
   expect(readPassword(path)).toBe('päss');
 });
 
-test('what nobody sees in a secret is told by file, and changes no secret that is in use', () => {
+test('invisible characters in a secret are reported by file, and the secret is not changed', () => {
   using folder = temporaryFolder();
   const secretFile = join(folder.path, 'cluster.secret');
   const passwordFile = join(folder.path, 'app.password');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { sharedOptions } from '../../../node/config/shared-options.ts';
 
-test('of the options of a node, those count that change what its server makes of a statement', () => {
+test('only options that change the result of a statement must be equal on all nodes', () => {
   const options = {
     'innodb-ft-min-token-size': 2,
     loose_NGRAM_token_size: 3,

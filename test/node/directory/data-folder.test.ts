@@ -7,7 +7,7 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 const identity = { formatVersion: 1, clusterId: '12345678', node: 'n1' } as const;
 const isRoot = process.getuid?.() === 0;
 
-test('a folder is claimed once and found again, with nothing left in it but its identity', () => {
+test('a data directory can be claimed repeatedly, and contains only its identity', () => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'deep', 'data');
   claimDataFolder(path, identity);
@@ -21,7 +21,7 @@ test.each([
   ['another node', { node: 'n2' }, 'belongs to node n2'],
   ['another cluster', { clusterId: '87654321' }, 'of cluster 87654321'],
   ['another format', { formatVersion: 4 }, 'has format 4, this version reads 1 to 3'],
-])('a folder of %s is refused and left as it is', (_what, change, words) => {
+])('a data directory of %s is refused and left as it is', (_what, change, words) => {
   using folder = temporaryFolder();
   const text = JSON.stringify({ ...identity, ...change });
   writeFileSync(join(folder.path, 'node.json'), text);
@@ -44,7 +44,7 @@ test.each([['not JSON'], ['null'], ['{}'], ['[]'], ['']])(
   },
 );
 
-test('a folder whose place is taken by a file cannot be written', () => {
+test('a file in place of the data directory is refused as not writable', () => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'file');
   writeFileSync(path, '');
@@ -56,7 +56,7 @@ test('a folder whose place is taken by a file cannot be written', () => {
 });
 
 // Root may write everywhere.
-test.skipIf(isRoot)('a folder without write access is refused', () => {
+test.skipIf(isRoot)('a data directory without write access is refused', () => {
   using folder = temporaryFolder();
   chmodSync(folder.path, 0o500);
   expect(() => claimDataFolder(folder.path, identity)).toThrow(

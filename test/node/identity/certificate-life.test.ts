@@ -6,7 +6,7 @@ import { makeNodeCredentials } from '../../../node/identity/node-credentials.ts'
 const dayMs = 24 * 60 * 60 * 1000;
 const madeMs = Date.UTC(2049, 10, 1, 12);
 
-test('a certificate is renewed while it holds for clocks that are wrong by a month', async () => {
+test('until its renewal, a certificate is valid for clocks that are wrong by a month', async () => {
   const cluster = { secret: 'secret', clusterId: '12345678', node: 'n1' };
   const { certificate } = await makeNodeCredentials({ ...cluster, nowMs: madeMs });
   const { validFromDate, validToDate } = new X509Certificate(certificate);
@@ -19,7 +19,7 @@ test('a certificate is renewed while it holds for clocks that are wrong by a mon
   expect(validFromDate.getTime()).toBe(madeMs - 31 * dayMs);
 });
 
-test('a clock that was set back asks for new certificates: others take the old ones for later', () => {
+test('certificates are renewed when the clock is set back, because they may not be valid yet', () => {
   expect(isRenewalDue(madeMs, madeMs)).toBe(false);
   expect(isRenewalDue(madeMs, madeMs - dayMs)).toBe(true);
 });

@@ -18,13 +18,13 @@ const n3 = await makeNodeCredentials({ ...cluster, node: 'n3' });
 const isAnybody = (): boolean => true;
 
 interface Meeting {
-  /** Who each end says the other one is; null: it was not asked, for the handshake failed. */
+  /** How each side has identified the other; null if the handshake failed. */
   readonly caller: LinkedNode | null;
   readonly called: LinkedNode | null;
   readonly failure: string | null;
 }
 
-/** A node that is called by these options, on a loopback port of its own. */
+/** Connects with these options to a node on its own loopback port. */
 async function meet(
   called: () => NodeCredentials,
   options: ConnectionOptions,
@@ -63,12 +63,12 @@ test('two nodes of a cluster know each other by their ids, not by their hosts', 
   });
 });
 
-test('a node that answers in place of another one is not spoken to', async () => {
+test('a connection to the wrong node fails', async () => {
   const { failure } = await meet(() => n3, dialOptions(n1, 'n2'));
   expect(failure).toBe('n2 was called and n3 answers');
 });
 
-test('a node that was removed is nobody, with the certificate it always had', async () => {
+test('a removed node is refused although its certificate is still valid', async () => {
   const { caller } = await meet(
     () => n1,
     dialOptions(n3, 'n1'),
@@ -85,13 +85,13 @@ test('a node of another cluster gets no link, whichever side calls', async () =>
   for (const other of others) {
     expect(await meet(() => n3, dialOptions(other, 'n3'))).toMatchObject({ caller: null });
     expect(await meet(() => other, dialOptions(n3, 'n1'))).toMatchObject({ called: null });
-    // One that does not look at whom it calls.
+    // This caller does not verify the server.
     const careless = { ...dialOptions(other, 'n3'), rejectUnauthorized: false };
     expect(await meet(() => n3, careless)).toMatchObject({ caller: null });
   }
 });
 
-test('no certificate that clients trust makes a node, and none at all neither', async () => {
+test('a caller with a client-facing certificate, or with none, is not accepted as a node', async () => {
   const authority = await clusterAuthority(cluster.secret, cluster.clusterId);
   const shown = tlsIdentity({ node: 'n1', tls: null, members: [] }, authority);
   const ca = [...n1.authorities];
@@ -133,7 +133,7 @@ test('credentials that were replaced count from the next link on', async () => {
   server.close();
 });
 
-test('while the old secret holds, nodes link whichever of the two they know', async () => {
+test('during a change of the secret, nodes connect with either the old or the new one', async () => {
   const { clusterId } = cluster;
   const older = await makeNodeCredentials({ ...cluster, node: 'n1' });
   const both = { secret: 'next', oldSecret: cluster.secret, clusterId };

@@ -21,7 +21,7 @@ interface Started {
   readonly stop: () => void;
 }
 
-/** `broken`: while it is true no certificate can be made. `files`: as the node finds them. */
+/** No certificate can be created while `broken` is true. `files` holds the secrets. */
 async function start(
   broken = { isTrue: false },
   files: { secrets: ClusterSecrets } = { secrets: { secret: 'a', oldSecret: null } },
@@ -50,14 +50,14 @@ async function start(
   return { clock, own, renewed, kept, stop };
 }
 
-/** Time passes, and what begins then ends. */
+/** Advances the clock, and waits for the work that this starts. */
 async function pass(clock: FakeClock, ms: number): Promise<void> {
   clock.jump(ms);
   await turn();
   await turn();
 }
 
-test('certificates are renewed after two months, and whoever asks gets the new ones', async () => {
+test('certificates are renewed after two months', async () => {
   const { clock, own, renewed, stop } = await start();
   const current = currentCredentials(own);
   await pass(clock, 61 * dayMs);
@@ -69,7 +69,7 @@ test('certificates are renewed after two months, and whoever asks gets the new o
   expect(renewed).toHaveLength(1);
 });
 
-test('what cannot be renewed stays, and is tried again', async () => {
+test('a failed renewal keeps the old certificates, and is retried', async () => {
   const broken = { isTrue: false };
   const { clock, own, renewed } = await start(broken);
   broken.isTrue = true;
@@ -80,7 +80,7 @@ test('what cannot be renewed stays, and is tried again', async () => {
   expect(renewed).toEqual(['made on day 71']);
 });
 
-test('another secret counts while the one in use still holds, and the server keeps its password', async () => {
+test('a new secret is accepted only beside the one in use, and MySQL keeps its password', async () => {
   const files: { secrets: ClusterSecrets } = { secrets: { secret: 'a', oldSecret: null } };
   const { clock, own, renewed, kept } = await start({ isTrue: false }, files);
   const lookMs = 5000;
@@ -101,6 +101,6 @@ test('another secret counts while the one in use still holds, and the server kee
   await pass(clock, lookMs);
   expect([own.secret, own.oldSecret]).toEqual(['b', null]);
   expect(renewed).toHaveLength(2);
-  // It was started with the first.
+  // MySQL was started with the first secret.
   expect(new Set(kept)).toEqual(new Set([derivePassword('a', 'mysqld')]));
 });

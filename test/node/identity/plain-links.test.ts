@@ -9,7 +9,7 @@ function opened(directory: string, isOld: boolean): PlainLinks {
   return new PlainLinks({ directory, isOld, logger: silentLogger });
 }
 
-test('who refuses links without TLS goes on to, and so does whoever hears of it', () => {
+test('the refusal of plaintext links is permanent, and spreads to peers', () => {
   const rules = ['unknown', 'allowed', 'refused'] as const;
   expect(rules.map((own) => rules.map((other) => ruleAfter(own, other)))).toEqual([
     ['unknown', 'allowed', 'refused'],
@@ -18,7 +18,7 @@ test('who refuses links without TLS goes on to, and so does whoever hears of it'
   ]);
 });
 
-test('a refusal is there after a restart, whatever the folder was before', () => {
+test('the refusal survives a restart, also in a directory from before TLS', () => {
   using folder = temporaryFolder();
   opened(folder.path, true).refuse();
   const links = opened(folder.path, true);
@@ -27,7 +27,7 @@ test('a refusal is there after a restart, whatever the folder was before', () =>
   expect(opened(folder.path, true).rule).toBe('refused');
 });
 
-test('an emptied node believes the first that says, and keeps that too', () => {
+test('an emptied node adopts and stores the rule of its first peer', () => {
   using folder = temporaryFolder();
   const links = opened(folder.path, false);
   links.hear('unknown');
@@ -36,7 +36,7 @@ test('an emptied node believes the first that says, and keeps that too', () => {
   expect(opened(folder.path, false).rule).toBe('allowed');
 });
 
-test('whoever looks into a folder sees what its node holds to', () => {
+test('the rule can be read from the data directory', () => {
   using folder = temporaryFolder();
   expect(arePlainLinksAllowed(folder.path)).toBe(true);
   const links = opened(folder.path, false);
@@ -47,7 +47,7 @@ test('whoever looks into a folder sees what its node holds to', () => {
   expect(arePlainLinksAllowed(folder.path)).toBe(false);
 });
 
-test('a damaged file opens no door', () => {
+test('a damaged file does not allow plaintext links', () => {
   using folder = temporaryFolder();
   writeFileSync(join(folder.path, 'links-without-tls'), 'allo');
   expect(opened(folder.path, true).rule).toBe('refused');

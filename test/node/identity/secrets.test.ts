@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { derivePassword, deriveServerId, deriveUuid } from '../../../node/identity/secrets.ts';
 
-// These values are on disks: accounts of running clusters have such passwords, replicas know such
-// ids. They may never change.
+// These values must never change: existing clusters have stored such passwords and ids.
 
 test('passwords derived from a secret stay what they were', () => {
   expect(derivePassword('secret', 'mysqld')).toBe('-xJCyEjtmV0CeCpRNFnYjwxjlUR-vehq');

@@ -18,7 +18,7 @@ test('accounts that nobody can log in with are named, the first five of many', (
   expect(lostAccounts(many, options)).toContain("'app'@'10.0.1.4', 2 others, because");
 });
 
-test('the spare spellings of a host that installers add are no problem', () => {
+test('the redundant spellings of a host that installers add are not reported', () => {
   const lost = (...hosts: string[]) =>
     lostAccounts(
       hosts.map((host) => account(host)),
@@ -28,7 +28,7 @@ test('the spare spellings of a host that installers add are no problem', () => {
   expect(lost('web.example', 'localhost')).toContain('web.example');
 });
 
-test('accounts that ask for a certificate are lost while nobody is asked for one', () => {
+test('accounts that require a certificate are reported while the node asks clients for none', () => {
   const certified = account('%', { needsTls: true, needsCertificate: true });
   expect(lostAccounts([certified], options)).toContain('clientAuthorityFile');
   expect(lostAccounts([certified], { ...options, takesCertificates: true })).toBeNull();

@@ -6,12 +6,12 @@ const none = { atMs: 0, freeBytes: 0, snapshotBytes: 0 };
 
 function after(...free: readonly number[]): number | null {
   const forecast = new DiskForecast();
-  const looks = free.map((freeBytes, hour) => ({ ...none, atMs: hour * hourMs, freeBytes }));
-  for (const look of looks) forecast.saw(look);
-  return forecast.fullInMs(looks.at(-1) ?? none);
+  const samples = free.map((freeBytes, hour) => ({ ...none, atMs: hour * hourMs, freeBytes }));
+  for (const look of samples) forecast.saw(look);
+  return forecast.fullInMs(samples.at(-1) ?? none);
 }
 
-test('a disk is full when what is left is taken at the pace of the last day', () => {
+test('the time until the disk is full is its free space divided by the growth rate of the last day', () => {
   expect(after(100, 90, 80)).toBe(8 * hourMs);
   expect(after(100, 100, 80, 60)).toBe(4.5 * hourMs);
 });
@@ -25,17 +25,17 @@ test.each([
   ['nothing is taken', [100, 100, 100]],
   ['room was made', [100, 50, 120]],
   ['it was looked at once', [100]],
-])('nobody knows when it is full while %s', (_, looks) => {
-  expect(after(...looks)).toBeNull();
+])('there is no forecast while %s', (_, samples) => {
+  expect(after(...samples)).toBeNull();
 });
 
-test('a load of some minutes is no forecast', () => {
+test('a few minutes of load give no forecast', () => {
   const forecast = new DiskForecast();
   forecast.saw({ ...none, freeBytes: 100 });
   expect(forecast.fullInMs({ ...none, atMs: hourMs / 6, freeBytes: 50 })).toBeNull();
 });
 
-test('a snapshot takes room once, and does not go on', () => {
+test('a snapshot does not count as steady growth', () => {
   const forecast = new DiskForecast();
   forecast.saw({ ...none, freeBytes: 100 });
   const taken = { atMs: hourMs, freeBytes: 60, snapshotBytes: 40 };

@@ -9,7 +9,7 @@ const removed = { leaderId: null, isRemoved: true };
 const replica: RoleState = { kind: 'replica' };
 const undecided: RoleState = { kind: 'undecided' };
 
-test('a replica is well while it has a leader and nothing is wrong', () => {
+test('a replica is healthy while it has a leader and no problem', () => {
   expect(healthOf({ state: replica, isAppAccountReady: false }, [], following)).toBe('ok');
   expect(healthOf({ state: replica, isAppAccountReady: false }, [], alone)).toBe('degraded');
   expect(

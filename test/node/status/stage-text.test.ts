@@ -23,10 +23,10 @@ const settled: readonly RoleState[] = [
   { kind: 'fencing' },
 ];
 
-test.each(waiting)('somebody who waits is told what $kind means', (state) => {
+test.each(waiting)('the state $kind has a progress message', (state) => {
   expect(stageText(state)).toMatch(/^[a-z]/);
 });
 
-test.each(settled)('nobody waits for $kind', (state) => {
+test.each(settled)('the state $kind has no progress message', (state) => {
   expect(stageText(state)).toBeNull();
 });

@@ -44,14 +44,14 @@ test('a node that lags waits longer in proportion, and never more than twice the
   expect(ticksToCampaign(node(5))).toBe(soon + 2 * spread);
 });
 
-test('a node whose MySQL was not heard from has no known lag, and one alone waits for nobody', () => {
+test('a campaign is not delayed before the first report of MySQL, or for a sole voter', () => {
   const alone = node(0, { voters: ['n1'] });
 
   expect(ticksToCampaign(node(null))).toBe(ticksToCampaign(node(100)));
   expect(ticksToCampaign(alone)).toBe(1);
 });
 
-test('a node whose MySQL does not run lets every other go first, until it runs; one alone waits for nobody (C10)', () => {
+test('a node whose MySQL is down campaigns last, unless it is the sole voter (C10)', () => {
   const down = node(100);
   down.step({ kind: 'set-server-up', isServerUp: false });
   const again = node(100);
@@ -77,7 +77,7 @@ test('a node that catches up while it waits campaigns as soon as any', () => {
   expect(lagging.status.role).toBe('pre-candidate');
 });
 
-test('a better applied node denies the pre-vote of a lagging one, and asks in its turn at once', () => {
+test('a node with less lag denies the pre-vote of a lagging one, and campaigns at once', () => {
   const better = node(100);
   better.tick(config.electionTicksMin);
 
@@ -86,7 +86,7 @@ test('a better applied node denies the pre-vote of a lagging one, and asks in it
   expect(better.status).toMatchObject({ role: 'pre-candidate', term: 1 });
 });
 
-test('a node that is ahead by no more than the bound grants', () => {
+test('a node that is ahead by no more than the lag bound grants its pre-vote', () => {
   const ahead = node(100);
   ahead.tick(config.electionTicksMin);
 
@@ -115,7 +115,7 @@ test('a longer log is granted whatever its lag: the better applied node could no
   expect(askPreVote(better, 0, id(1, 101))).toBe(true);
 });
 
-test('who cannot lead denies nobody', () => {
+test('a node that cannot lead denies no pre-vote because of lag', () => {
   const quarantined = node(100);
   quarantined.step({ kind: 'set-electable', isElectable: false });
   quarantined.tick(config.electionTicksMin);
@@ -130,7 +130,7 @@ test('who cannot lead denies nobody', () => {
   expect(askPreVote(unknown, 0)).toBe(true);
 });
 
-test('denials end after a few, and count anew once a leader was heard', () => {
+test('denials because of lag are limited, and contact with a leader resets the count', () => {
   const better = node(100);
   better.tick(config.electionTicksMin);
   const answers = Array.from({ length: lagDenialsMax + 1 }, () => askPreVote(better, 0));
@@ -164,8 +164,8 @@ test('a real vote is never denied for a lag: only the log decides who may lead (
   expect(better.takeSentOf('vote-response')).toMatchObject([{ granted: true }]);
 });
 
-/** n1 leads with all of the log applied up to `own`, and hears how far the others are. */
-function leaderThatHears(own: number, others: { readonly n2: number; readonly n3: number }) {
+/** n1 leads and has applied up to `own`. The others report their applied indexes. */
+function leaderWithReports(own: number, others: { readonly n2: number; readonly n3: number }) {
   const leader = node(null);
   leader.lead();
   leader.persist();
@@ -183,8 +183,8 @@ function leaderThatHears(own: number, others: { readonly n2: number; readonly n3
   return leader;
 }
 
-test('a leader that lags hands on to the best applied voter, as soon as its term is committed', () => {
-  const leader = leaderThatHears(20, { n2: 60, n3: 101 });
+test('a lagging leader transfers to the voter that has applied most, once its no-op is committed', () => {
+  const leader = leaderWithReports(20, { n2: 60, n3: 101 });
 
   leader.tick();
 
@@ -194,14 +194,14 @@ test('a leader that lags hands on to the best applied voter, as soon as its term
 });
 
 test('a leader that lags no more than the others keeps the lead', () => {
-  const leader = leaderThatHears(20, { n2: 20 + lagMax, n3: 0 });
+  const leader = leaderWithReports(20, { n2: 20 + lagMax, n3: 0 });
 
   leader.tick(3);
 
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 });
 
-test('leadership does not go in circles when a database reports less than its log begins behind', () => {
+test('leadership does not go in circles when MySQL reports an index before the start of the log', () => {
   const leader = new LoneNode({ behind: id(1, 60), terms: [1], config: { applyLagMax: lagMax } });
   leader.lead();
   leader.persist();
@@ -224,8 +224,8 @@ test('leadership does not go in circles when a database reports less than its lo
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 });
 
-/** Both are heard for so long, and tell how far they are. */
-function hearFor(leader: LoneNode, ticks: number, applied: { n2: number; n3: number }): void {
+/** Both followers report their applied indexes for this many ticks. */
+function reportFor(leader: LoneNode, ticks: number, applied: { n2: number; n3: number }): void {
   for (let tick = 0; tick < ticks; tick += 1) {
     leader.tick();
     for (const [from, index] of Object.entries(applied)) tellApplied(leader, from, index);
@@ -244,41 +244,41 @@ function tellApplied(leader: LoneNode, from: string, applied: number): void {
 
 test('a leader that lags offers the lead to each better applied voter once in its term', () => {
   const applied = { n2: 60, n3: 101 };
-  const leader = leaderThatHears(20, applied);
+  const leader = leaderWithReports(20, applied);
 
-  hearFor(leader, 4 * config.transferTicksMax, applied);
+  reportFor(leader, 4 * config.transferTicksMax, applied);
 
   const offers = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
   expect([...new Set(offers.map(({ to }) => to))]).toEqual(['n3', 'n2']);
   expect(leader.status).toMatchObject({ role: 'leader', isTransferring: false });
 });
 
-test('a leader with a long way to go hands on to a better applied voter whenever that comes (C10)', () => {
-  const leader = leaderThatHears(20, { n2: 20, n3: 20 });
-  hearFor(leader, 10 * config.electionTicksMax, { n2: 20, n3: 20 });
+test('a lagging leader transfers to a voter with less lag whenever one appears (C10)', () => {
+  const leader = leaderWithReports(20, { n2: 20, n3: 20 });
+  reportFor(leader, 10 * config.electionTicksMax, { n2: 20, n3: 20 });
   leader.takeSent();
   expect(leader.status.role).toBe('leader');
 
-  hearFor(leader, 2, { n2: 20, n3: 101 });
+  reportFor(leader, 2, { n2: 20, n3: 101 });
 
   const offers = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
   expect(offers.map(({ to }) => to)).toContain('n3');
 });
 
-test('a leader that does not get to serve hands on to a voter that could at once, and to no other', () => {
+test('a leader that still cannot serve transfers only to a voter that can serve at once', () => {
   const ready = 101;
-  const leader = leaderThatHears(ready - 1, { n2: ready - 1, n3: ready });
-  hearFor(leader, 2 * config.electionTicksMax - 1, { n2: ready - 1, n3: ready });
+  const leader = leaderWithReports(ready - 1, { n2: ready - 1, n3: ready });
+  reportFor(leader, 2 * config.electionTicksMax - 1, { n2: ready - 1, n3: ready });
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 
-  hearFor(leader, 2, { n2: ready - 1, n3: ready });
+  reportFor(leader, 2, { n2: ready - 1, n3: ready });
 
   const offers = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
   expect([...new Set(offers.map(({ to }) => to))]).toEqual(['n3']);
 });
 
-test('a leader whose few entries take long hands on at once to a voter that has applied them', () => {
-  const leader = leaderThatHears(99, { n2: 99, n3: 101 });
+test('a leader whose few entries take long transfers at once to a voter that has applied them', () => {
+  const leader = leaderWithReports(99, { n2: 99, n3: 101 });
   leader.tick();
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 
@@ -289,44 +289,44 @@ test('a leader whose few entries take long hands on at once to a voter that has 
   expect(offers).toMatchObject([{ to: 'n3' }]);
 });
 
-test('a leader whose MySQL is still in crash recovery hands on to a voter that can serve', () => {
+test('a leader whose MySQL is still in crash recovery transfers to a voter that can serve', () => {
   const leader = node(null);
   leader.lead();
   leader.persist();
   leader.step({ kind: 'set-server-up', isServerUp: false });
 
-  hearFor(leader, 2 * config.electionTicksMax + 1, { n2: 100, n3: 101 });
+  reportFor(leader, 2 * config.electionTicksMax + 1, { n2: 100, n3: 101 });
 
   const offers = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
   expect([...new Set(offers.map(({ to }) => to))]).toEqual(['n3']);
 });
 
-test('a leader whose MySQL has applied its first entry may serve, and hands on no more', () => {
-  const leader = leaderThatHears(101, { n2: 101, n3: 101 });
+test('a leader whose MySQL has applied the no-op no longer transfers because of lag', () => {
+  const leader = leaderWithReports(101, { n2: 101, n3: 101 });
   leader.tick();
   leader.propose(...Array.from({ length: 30 }, (_, place) => `p${place}`));
   leader.persist();
   leader.takeSent();
 
-  hearFor(leader, 3, { n2: 101, n3: 131 });
+  reportFor(leader, 3, { n2: 101, n3: 131 });
 
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 });
 
-test('a node whose server was rebuilt has all to apply again: it is the last to campaign, and its leader knows (C10)', () => {
-  const anew = node(100);
-  anew.step({ kind: 'applied', index: logIndex(1) });
-  const leader = leaderThatHears(20, { n2: 100, n3: 20 });
+test('a node whose MySQL was rebuilt campaigns last, and reports its lag to the leader (C10)', () => {
+  const rebuilt = node(100);
+  rebuilt.step({ kind: 'applied', index: logIndex(1) });
+  const leader = leaderWithReports(20, { n2: 100, n3: 20 });
   tellApplied(leader, 'n2', 1);
 
   leader.tick(3);
 
-  expect(anew.status.appliedIndex).toBe(node(100).status.appliedIndex);
-  expect(ticksToCampaign(anew)).toBe(ticksToCampaign(node(100)) + 2 * spread);
+  expect(rebuilt.status.appliedIndex).toBe(node(100).status.appliedIndex);
+  expect(ticksToCampaign(rebuilt)).toBe(ticksToCampaign(node(100)) + 2 * spread);
   expect(leader.takeSentOf('timeout-now')).toEqual([]);
 });
 
-test('a chosen successor holds what is committed before it is well applied', () => {
+test('a successor with all committed entries is preferred to one that has applied more', () => {
   const leader = node(100);
   leader.lead(['n2']);
   leader.persist();
@@ -348,7 +348,7 @@ test('a chosen successor holds what is committed before it is well applied', () 
   expect(sent).toMatchObject([{ to: 'n2' }]);
 });
 
-/** Nodes with equal logs and databases that are not equally far, on wires and disks that work. */
+/** Nodes with equal logs and different apply lag, without network or disk faults. */
 class Cluster {
   readonly nodes: SimulatedNode[];
   #wire: { readonly from: NodeId; readonly to: NodeId; readonly message: Message }[] = [];
@@ -383,7 +383,7 @@ class Cluster {
     return this.nodes.find(({ isUp, status }) => isUp && status.leaderReadyIndex !== null);
   }
 
-  /** Ticks until there is a leader at rest, or so many. */
+  /** Ticks until there is a stable leader, or `ticksMax` times. */
   run(ticksMax: number): number {
     let ticks = 0;
     let restingTicks = 0;
@@ -410,8 +410,7 @@ class Cluster {
 }
 
 test('with equal logs a leader comes within bounded time, and is about as well applied as the best', () => {
-  // Each denial costs a campaign of the lagging node; a patient node waits at most twice the spread
-  // longer.
+  // Each denial costs one campaign, and lag delays a campaign by at most twice the spread.
   const ticksMax = (lagDenialsMax + 2) * (config.electionTicksMax + 2 * spread) + 50;
   const applied = fc.array(fc.nat(100), { minLength: 2, maxLength: 5 });
   fc.assert(

@@ -5,8 +5,7 @@ import type { Introduction, Message } from '../../../raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
 import { id as entryId, LoneNode, type LoneNodeOptions } from '../lone-node.ts';
 
-// Which disk is meant by a name, seen from n1: what it tells, whom it believes, and when it may
-// vote (H27).
+// Disk ids, seen from n1: what it reports, whose responses it counts, and when it may vote (H27).
 
 const own = disk('1');
 const three = ['n1', 'n2', 'n3'];
@@ -22,7 +21,7 @@ function membership(disks: Readonly<Record<string, string>>): Membership {
   return { incoming, outgoing: [] };
 }
 
-const born = membership({ n1: '1', n2: '2', n3: '3' });
+const bootstrapped = membership({ n1: '1', n2: '2', n3: '3' });
 
 function node(options: LoneNodeOptions & { readonly isNew?: boolean } = {}): LoneNode {
   const { isNew = true, ...others } = options;
@@ -54,9 +53,7 @@ const question: Message = {
   appliedIndex: logIndex(100),
 };
 
-/**
- * Whether it gives its pre-vote to whoever has the longest log, long after any leader was heard.
- */
+/** Whether the node grants a pre-vote for the longest log, long after its last leader. */
 function votes(of: LoneNode): boolean {
   of.tick(20);
   of.persist();
@@ -67,7 +64,7 @@ function votes(of: LoneNode): boolean {
     .some(({ message }) => message.kind === 'pre-vote-response' && message.granted);
 }
 
-test('a cluster is born when each member has said that its disk is empty, and not before', () => {
+test('a cluster is bootstrapped only when every member has reported an empty disk', () => {
   const n1 = node();
   n1.receive('n2', introduction('2'));
   n1.tick();
@@ -78,17 +75,17 @@ test('a cluster is born when each member has said that its disk is empty, and no
   n1.tick();
 
   expect(n1.status.lastIndex).toBe(1);
-  expect(n1.status.membership).toEqual(born);
+  expect(n1.status.membership).toEqual(bootstrapped);
   expect(votes(n1)).toBe(true);
 });
 
-test('who comes with an empty disk to a cluster that has data waits, and has no vote', () => {
+test('a node with an empty disk in a cluster that has data waits, and does not vote', () => {
   const n1 = node();
-  n1.receive('n2', introduction('2', { stage: 'born', hasStanding: true, birth: born }));
+  n1.receive('n2', introduction('2', { stage: 'born', hasStanding: true, birth: bootstrapped }));
   n1.receive('n3', introduction('3'));
   n1.tick(200);
 
-  // The birth that n2 remembers names this very disk, so it is this node's own.
+  // The bootstrap entry that n2 remembers lists this disk, so n1 adopts it.
   expect(n1.status.lastIndex).toBe(1);
 
   const replaced = node();
@@ -102,11 +99,11 @@ test('who comes with an empty disk to a cluster that has data waits, and has no 
 });
 
 test.each([
-  ['names this disk', [born], true, true],
+  ['names this disk', [bootstrapped], true, true],
   ['names another disk', [membership({ n1: '7', n2: '2', n3: '3' })], true, false],
   [
     'named this disk, and names another since',
-    [born, membership({ n1: '7', n2: '2' })],
+    [bootstrapped, membership({ n1: '7', n2: '2' })],
     true,
     true,
   ],
@@ -119,7 +116,7 @@ test.each([
   expect(votes(n1)).toBe(isAllowed);
 });
 
-test('a configuration that may still be undone admits nobody', () => {
+test('an uncommitted configuration does not admit a disk', () => {
   const admitted = membership({ n1: '1', n2: '2', n3: '3' });
   const before = membership({ n1: '7', n2: '2', n3: '3' });
   const n1 = node({ memberships: [before, admitted] });
@@ -127,11 +124,11 @@ test('a configuration that may still be undone admits nobody', () => {
   expect(votes(n1)).toBe(false);
 });
 
-test('members are told apart by name alone while nobody has a disk', () => {
+test('without disk ids, members are identified only by their node ids', () => {
   expect(votes(new LoneNode({ voters: three }))).toBe(true);
 });
 
-test('a folder that was emptied, with a list that leaves the others out, begins no cluster of its own', () => {
+test('an emptied node whose settings omit the other members does not bootstrap a second cluster', () => {
   const n1 = node({ voters: ['n1'], config: { birthTicks: 10 } });
   n1.tick(9);
   expect(n1.status.lastIndex).toBe(0);
@@ -143,7 +140,7 @@ test('a folder that was emptied, with a list that leaves the others out, begins 
   expect(n1.status).toMatchObject({ role: 'follower', waitsFor: [] });
 });
 
-test('who is alone and called by nobody is a cluster of one', () => {
+test('a single node that no cluster contacts bootstraps itself', () => {
   const n1 = node({ voters: ['n1'], config: { birthTicks: 10 } });
   n1.tick(10);
   n1.persist();
@@ -168,7 +165,7 @@ test('a member that was added and then emptied knows nobody, and introduces itse
 });
 
 test('a learner gets its vote once the configuration names its disk', () => {
-  const n1 = node({ memberships: [born] });
+  const n1 = node({ memberships: [bootstrapped] });
   n1.leadReady(['n2']);
   const added: Member = { ...voterMember(nodeId('n4')), kind: 'learner', promotion: 'voter' };
   n1.change(1, { kind: 'add', member: added });
@@ -187,7 +184,7 @@ test('a learner gets its vote once the configuration names its disk', () => {
 });
 
 test('a learner is promoted only once its log alone lets it vote, as after a restart', () => {
-  const n1 = node({ memberships: [born] });
+  const n1 = node({ memberships: [bootstrapped] });
   n1.leadReady(['n2']);
   const added: Member = { ...voterMember(nodeId('n4')), kind: 'learner', promotion: 'voter' };
   n1.change(1, { kind: 'add', member: added });
@@ -207,8 +204,8 @@ test('a learner is promoted only once its log alone lets it vote, as after a res
   expect(fourth()).toEqual(['learner 4', 'voter 4', 'voter 4']);
 });
 
-test('a member with a new disk is admitted behind proposals that belong together (G9)', () => {
-  const n1 = node({ memberships: [born] });
+test('a member with a new disk is admitted only after proposals that belong together (G9)', () => {
+  const n1 = node({ memberships: [bootstrapped] });
   n1.leadReady(['n2']);
   n1.step({ kind: 'propose', payloads: [Uint8Array.of(1)], hasMore: true });
   n1.receive('n3', introduction('7'));
@@ -238,7 +235,7 @@ test.each([
   ['an empty folder', '7'],
   ['an old copy of its folder', '2'],
 ])('a member with %s has forgotten later terms, and confirms no leadership', (_, digit) => {
-  const n1 = node({ memberships: [born] });
+  const n1 = node({ memberships: [bootstrapped] });
   n1.leadReady(['n2']);
   n1.receive('n2', introduction(digit, { stage: 'born' }));
   const { quorumRound } = n1.status;

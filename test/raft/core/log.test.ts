@@ -32,7 +32,7 @@ interface Action {
   readonly termStep: number;
 }
 
-/** The real log beside an array, told the same. */
+/** The real log and an array model, which get the same operations. */
 class Twins {
   readonly log: RaftLog = emptyLog();
   readonly naive: Entry[] = [];
@@ -66,7 +66,7 @@ class Twins {
   }
 }
 
-test('a log is what an array of entries is, through appends, truncations and commits', () => {
+test('a log matches an array model through appends, truncations and commits', () => {
   const actions: fc.Arbitrary<Action[]> = fc.array(
     fc.record({
       kind: fc.constantFrom('append' as const, 'truncate' as const, 'commit' as const),
@@ -94,7 +94,7 @@ test('a log is what an array of entries is, through appends, truncations and com
   );
 });
 
-test('what is committed is never cut off, and the commit index never passes the log', () => {
+test('committed entries are never truncated, and the commit index never passes the log', () => {
   const log = emptyLog();
   log.append([entry(1, 1), entry(1, 2)]);
   log.commitTo(logIndex(1));
@@ -116,7 +116,7 @@ test('what MySQL has applied counts once it is known to be committed, and never 
   expect(log.appliedIndex).toBe(2);
 });
 
-test('what was compacted away was applied, whatever MySQL says after a restart', () => {
+test('compacted entries count as applied, whatever MySQL reports after a restart', () => {
   const log = new RaftLog({
     hardState: { term: term(2), votedFor: null },
     snapshot: { last: { term: term(2), index: logIndex(9) }, membership: null },
@@ -134,7 +134,7 @@ test('what was compacted away was applied, whatever MySQL says after a restart',
   expect(log.reportedAppliedIndex).toBe(10);
 });
 
-test('a restored log knows its terms, and the size of nothing', () => {
+test('a restored log knows its terms, but not the sizes of its entries', () => {
   const log = new RaftLog({
     hardState: { term: term(7), votedFor: null },
     snapshot: null,

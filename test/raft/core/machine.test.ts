@@ -39,7 +39,7 @@ test('a node that may not be elected gives up its campaign, begins none, and sti
   node.campaign();
 });
 
-test('a node that may not be elected leads when nobody else has for long, and hands on', () => {
+test('an unelectable node leads after a long time without a leader, and transfers leadership', () => {
   const node = new LoneNode();
   node.step({ kind: 'set-electable', isElectable: false });
   node.tick(lastResortTimeouts * config.electionTicksMax);
@@ -103,7 +103,7 @@ test('an answer to a round that was never opened confirms nothing', () => {
   expect(node.status).toMatchObject({ quorumRound: 0, refusedMessages: 1 });
 });
 
-test('the best target has applied most, then holds most, and was heard lately', () => {
+test('the best transfer target is responsive, has applied most, and then has the longest log', () => {
   const node = new LoneNode({ voters: ['n1', 'n2', 'n3', 'n4', 'n5'] });
   node.leadReady(['n2', 'n3']);
   node.propose('a');
@@ -177,7 +177,7 @@ test('a follower may know of a commit before its own disk is done', () => {
   expect(node.status).toMatchObject({ commitIndex: 1, persistedIndex: 0 });
 });
 
-test('the role is told when it changes, and not again', () => {
+test('a role change is emitted once', () => {
   const node = new LoneNode();
   for (let beats = 0; beats < 3; beats += 1) node.receiveAppend('n2', { term: 1 });
 
@@ -228,7 +228,7 @@ test('witnesses that fall silent together do not campaign in step for ever', () 
     const node = new LoneNode({ seed, members: [witness, ...others] });
     let ticks = 0;
     for (; node.status.role === 'follower'; ticks += 1) node.tick();
-    // After all who can serve, and within a bound.
+    // A witness campaigns after all other voters, and within a bound.
     expect(ticks).toBeGreaterThanOrEqual(config.electionTicksMax);
     expect(ticks).toBeLessThan(2 * config.electionTicksMax);
     timeouts.add(ticks);
@@ -236,7 +236,7 @@ test('witnesses that fall silent together do not campaign in step for ever', () 
   expect(timeouts.size).toBeGreaterThan(5);
 });
 
-test('a peer that overwrites configurations known to be committed is refused, not obeyed until an assertion', () => {
+test('an append that overwrites committed configurations is refused without an assertion failure', () => {
   const [one, two, three] = [
     ['n1', 'n2'],
     ['n1', 'n2', 'n3'],
@@ -244,8 +244,7 @@ test('a peer that overwrites configurations known to be committed is refused, no
   ].map((ids) => membershipOfVoters(ids.map(nodeId)));
   const memberships = [one, two, three].filter((known) => known !== undefined);
   const all = new LoneNode({ terms: [1], memberships });
-  // What follows a committed one was never truncated by a correct leader; at a start only the
-  // newest are known.
+  // A correct leader never truncates these. After a restart only the newest are known.
   all.receiveAppend('n2', { term: 5, previous: id(1, 1), entries: entriesOf([5], 2) });
 
   expect(all.status).toMatchObject({ lastIndex: 4, membershipIndex: 4, refusedMessages: 1 });

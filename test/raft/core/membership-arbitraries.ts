@@ -26,7 +26,7 @@ const role: fc.Arbitrary<Pick<Member, 'kind' | 'promotion'>> = fc.constantFrom<
   { kind: 'learner', promotion: 'witness' },
 );
 
-/** A configuration that a cluster can work in. */
+/** A valid configuration. */
 export const configurations: fc.Arbitrary<readonly Member[]> = fc
   .uniqueArray(fc.constantFrom(...names), { minLength: 1, maxLength: names.length })
   .chain((ids) =>
@@ -43,7 +43,7 @@ export const configurations: fc.Arbitrary<readonly Member[]> = fc
     ),
   );
 
-/** The same, of members whose disks are known, or some of them. */
+/** A valid configuration in which some or all members have disk ids. */
 export const withDisks: fc.Arbitrary<Membership> = fc
   .tuple(configurations, fc.infiniteStream(fc.option(disk)))
   .map(([members, disks]) => ({

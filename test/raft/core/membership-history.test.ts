@@ -65,7 +65,7 @@ function entryAt(log: readonly (MembershipRecord | null)[]): Entry {
   return record === null ? data : membershipEntry(record.membership, id(1, log.length));
 }
 
-test('what is remembered is bounded, and what is forgotten is not guessed', () => {
+test('the number of remembered configurations is bounded, and older ones are not guessed', () => {
   const history = new MembershipHistory({ ...initial, membership: emptyMembership });
   const count = 2 * rememberedMembershipsMax;
   for (let index = 1; index <= count; index += 1) {

@@ -35,7 +35,7 @@ function witness(id: string): Member {
   return { id: nodeId(id), kind: 'witness', address: null, promotion: null };
 }
 
-test('a membership survives its record', () => {
+test('a membership is decoded as it was encoded', () => {
   fc.assert(
     fc.property(memberships, (membership) => {
       expect(decodeMembership(encodeMembership(membership))).toEqual({
@@ -85,7 +85,7 @@ test('the largest membership fits the limit of a record', () => {
   expect(decodeMembership(bytes).kind).toBe('membership');
 });
 
-test('what no cluster can work in is named', () => {
+test('an invalid configuration is refused with the reason', () => {
   const faultOf = (incoming: readonly Member[], outgoing: readonly Member[] = []): string | null =>
     membershipFault({ incoming, outgoing });
 
@@ -121,7 +121,7 @@ test('learners are in no set of voters, witnesses are (I11)', () => {
   );
 });
 
-test('while joint, everybody of both is a member, and the newer configuration says what it is', () => {
+test('a joint configuration has the members of both parts, with their kinds from the newer', () => {
   const membership: Membership = {
     incoming: [voterMember(n2), learner('n1')],
     outgoing: [voterMember(n1), voterMember(n2), voterMember(n3)],
@@ -180,7 +180,7 @@ test('any quorum of a configuration meets any quorum of the one before, through 
   );
 });
 
-test('without the joint one they need not meet: five voters have a majority besides one of two of them', () => {
+test('without a joint configuration, quorums of two and of five voters need not intersect', () => {
   const [few, many] = [
     [n1, n2],
     [n1, n2, n3, nodeId('n4'), nodeId('n5')],
@@ -217,7 +217,7 @@ test('changes lead from any configuration to any other, and back', () => {
   );
 });
 
-test('a change that cannot be made is named, and then none is', () => {
+test('one invalid change is reported, and refuses the whole request', () => {
   const members = [voterMember(n1), voterMember(n2)];
 
   expect(

@@ -5,7 +5,7 @@ import { logIndex, nodeId } from '../../../raft/core/types.ts';
 
 const config = { ...defaultRaftTimings, self: nodeId('n1'), initialMembers: [] };
 
-test('a follower not heard of in this term is asked the same again after it was unreachable', () => {
+test('a follower that has not responded in this term gets the same probe after a disconnection', () => {
   const progress = new Progress(config, logIndex(474_469));
   progress.sent({ lastIndex: logIndex(474_468), bytes: 0 });
 
@@ -16,7 +16,7 @@ test('a follower not heard of in this term is asked the same again after it was 
   expect(progress.mode).toEqual({ kind: 'probe', isAsked: false });
 });
 
-test('a follower that was replicated to is asked again behind what it is known to hold', () => {
+test('a replicating follower is probed after its match index after a disconnection', () => {
   const progress = new Progress(config, logIndex(100));
   progress.sent({ lastIndex: logIndex(99), bytes: 0 });
   progress.matched(logIndex(99));

@@ -17,11 +17,11 @@ function learned(followers: readonly NodeId[]): QuickQuorum {
   return quick;
 }
 
-test('all are asked before anybody has answered', () => {
+test('a round goes to all followers until some have responded', () => {
   expect(new QuickQuorum().followersOf(three, n1)).toBeNull();
 });
 
-test('whom it names are voters and make a quorum with the leader, whatever became of the configuration', () => {
+test('the chosen followers are voters and form a quorum with the leader, in any configuration', () => {
   const reach = mustReach({ named: 15 });
   fc.assert(
     fc.property(voterSets, fc.subarray(voterIds), (sets, answered) => {
@@ -38,7 +38,7 @@ test('whom it names are voters and make a quorum with the leader, whatever becam
   );
 });
 
-test('only a round that was asked of all tells who is quickest', () => {
+test('only a round that went to all followers changes the choice', () => {
   const quick = learned([n3]);
 
   quick.askedAlone(7);
@@ -47,7 +47,7 @@ test('only a round that was asked of all tells who is quickest', () => {
   expect(quick.followersOf(three, n1)).toEqual([n3]);
 });
 
-test('who answers a later round first takes the place of who was quickest', () => {
+test('the first follower to answer a later round replaces the chosen one', () => {
   const quick = learned([n3]);
 
   quick.askedAll(5);
@@ -58,7 +58,7 @@ test('who answers a later round first takes the place of who was quickest', () =
   expect(quick.followersOf(three, n1)).toEqual([n2]);
 });
 
-test('a round is late two ticks after few were asked, and never after all were', () => {
+test('a round to the chosen followers is late after two ticks, and a round to all never is', () => {
   const quick = learned([n3]);
 
   quick.askedAlone(7);
@@ -68,7 +68,7 @@ test('a round is late two ticks after few were asked, and never after all were',
   expect(quick.isLate(100)).toBe(false);
 });
 
-test('a lost follower matters only if it is one of them', () => {
+test('only the loss of a chosen follower resets the choice', () => {
   const quick = learned([n3]);
 
   expect(quick.lost(n2)).toBe(false);

@@ -45,7 +45,7 @@ test('draining gives back every read once', () => {
   expect(rounds.drain()).toEqual([]);
 });
 
-test('reads have a maximum, and room again when some are answered', () => {
+test('waiting reads are limited, and answered ones no longer count', () => {
   const rounds = new ReadRounds();
   for (let readId = 0; readId < waitingReadsMax; readId += 1) rounds.add(readId);
 

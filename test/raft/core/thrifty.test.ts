@@ -32,7 +32,7 @@ test('a follower that the last commit did not need gets its entries together, at
   expect(appends(node)).toEqual(['n3 2,3']);
 });
 
-test('an entry behind a quiet tick goes to all at once', () => {
+test('an entry after an idle tick goes to all followers at once', () => {
   const node = leading();
   node.tick();
 
@@ -41,7 +41,7 @@ test('an entry behind a quiet tick goes to all at once', () => {
   expect(appends(node)).toEqual(['n2 2', 'n3 2']);
 });
 
-test('a follower that stalls costs one tick, and loses its place', () => {
+test('a follower that stalls costs one tick, and is replaced in the quorum', () => {
   const node = leading();
   node.propose('a');
   node.persist();
@@ -78,17 +78,20 @@ test.each([
   ['has no server', { kind: 'set-server-up', isServerUp: false }, 'follower'],
   ['is not electable', { kind: 'set-electable', isElectable: false }, 'follower'],
   ['stepped down', { kind: 'step-down' }, 'follower'],
-] as const)('asked by a shorter log, a node that %s', (_, input, role) => {
-  const node = new LoneNode({ terms: [1, 1], config: { isThrifty: true } });
-  node.step(input);
-  node.tick(config.electionTicksMin);
-  expect(node.status.role).toBe('follower');
+] as const)(
+  'a pre-vote request with a shorter log makes only a fit node campaign: this one %s',
+  (_, input, role) => {
+    const node = new LoneNode({ terms: [1, 1], config: { isThrifty: true } });
+    node.step(input);
+    node.tick(config.electionTicksMin);
+    expect(node.status.role).toBe('follower');
 
-  const question = { term: term(2), last: id(1, 1), appliedIndex: logIndex(1) };
-  node.receive('n2', { kind: 'pre-vote-request', ...question });
+    const question = { term: term(2), last: id(1, 1), appliedIndex: logIndex(1) };
+    node.receive('n2', { kind: 'pre-vote-request', ...question });
 
-  expect(node.status.role).toBe(role);
-});
+    expect(node.status.role).toBe(role);
+  },
+);
 
 test('a follower that asks for a read index does not wait for the tick', () => {
   const node = leading();

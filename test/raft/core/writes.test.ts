@@ -42,7 +42,7 @@ test('term and vote are waited for until their own write is done, the rest until
   expect([writes.hardState, writes.everything]).toEqual([null, null]);
 });
 
-test('completions of writes that were never ordered are a broken shell', () => {
+test('the completion of a write that was never requested is a bug', () => {
   expect(() => new Writes(logIndex(0)).complete(1)).toThrow('never ordered');
 });
 

@@ -88,7 +88,7 @@ async function heard(bare: Socket): Promise<Buffer> {
   return bytes ?? Buffer.alloc(0);
 }
 
-test('a peer that is not heard for three intervals is given up, and says nothing more', async () => {
+test('a peer that is silent for three intervals is disconnected', async () => {
   await using pair = await ends();
   pair.connection.keepAlive(1000);
 
@@ -100,7 +100,7 @@ test('a peer that is not heard for three intervals is given up, and says nothing
   expect(pair.clock.timers).toBe(0);
 });
 
-test('a peer that sends nothing but pings is kept; pings are no frames to anybody', async () => {
+test('pings keep a connection open, and are not delivered as frames', async () => {
   await using pair = await ends();
   pair.connection.keepAlive(1000);
   for (let round = 0; round < 4; round += 1) {
@@ -114,7 +114,7 @@ test('a peer that sends nothing but pings is kept; pings are no frames to anybod
   expect(pair.frames).toEqual(Array.from({ length: 4 }, () => [FrameKind.messages, 'a']));
 });
 
-test('who wrote nothing in an interval pings, who wrote does not', async () => {
+test('a ping is sent only after an interval without a write', async () => {
   await using pair = await ends();
   pair.connection.keepAlive(1000);
   pair.clock.fire();
@@ -141,7 +141,7 @@ test('who wrote nothing in an interval pings, who wrote does not', async () => {
   ]);
 });
 
-test('the other side is told why, and what it still sends is not heard', async () => {
+test('a refusal sends its reason, and later frames of the peer are ignored', async () => {
   await using pair = await ends();
   pair.connection.refuse('because');
   const closed = once(pair.bare, 'close');
@@ -154,7 +154,7 @@ test('the other side is told why, and what it still sends is not heard', async (
   expect(pair.frames).toEqual([]);
 });
 
-test('who does not close is closed upon', async () => {
+test('the socket is destroyed if the peer does not close it', async () => {
   await using pair = await ends({ allowHalfOpen: true });
   pair.connection.refuse('because');
   await once(pair.bare.resume(), 'end');
@@ -172,7 +172,7 @@ test('the reason of the other side ends the connection', async () => {
   expect(await pair.ended).toBe('go away');
 });
 
-test('nothing behind bytes that mean nothing is heard (S1)', async () => {
+test('nothing is delivered after a malformed frame (S1)', async () => {
   await using pair = await ends({ contentBytesMax: 8 });
   pair.bare.write(frameOf(FrameKind.messages, new Uint8Array(9)));
   pair.bare.write(frameOf(FrameKind.messages, Uint8Array.of(0x61)));

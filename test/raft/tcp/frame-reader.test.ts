@@ -8,8 +8,8 @@ const frames = fc.array(
   { maxLength: 8 },
 );
 
-/** The same bytes, in pieces of these lengths, over and over. */
-function pieces(bytes: Uint8Array, lengths: readonly number[]): Uint8Array[] {
+/** Splits the bytes into chunks, cycling through these lengths. */
+function chunks(bytes: Uint8Array, lengths: readonly number[]): Uint8Array[] {
   const cut: Uint8Array[] = [];
   for (let offset = 0, turn = 0; offset < bytes.length; turn += 1) {
     const length = lengths[turn % lengths.length] ?? 1;
@@ -28,7 +28,7 @@ test('frames come out as they went in, however a socket cuts them', () => {
         const bytes = concatBytes(sent.map(({ kind, content }) => frameOf(kind, content)));
         const reader = new FrameReader(40);
         const received: { kind: number; content: Uint8Array }[] = [];
-        for (const piece of pieces(bytes, lengths)) {
+        for (const piece of chunks(bytes, lengths)) {
           const fault = reader.push(piece, (kind, content) => {
             received.push({ kind, content: Uint8Array.from(content) });
           });
@@ -40,7 +40,7 @@ test('frames come out as they went in, however a socket cuts them', () => {
   );
 });
 
-test('a header that claims more than may come is a fault before anything of it is here (S1)', () => {
+test('a header with too large a length is refused before its content arrives (S1)', () => {
   const reader = new FrameReader(10);
   const taken: number[] = [];
   const whole = frameOf(FrameKind.ping, new Uint8Array(10));
@@ -52,7 +52,7 @@ test('a header that claims more than may come is a fault before anything of it i
   expect(fault).toBe('a frame of 11 bytes, where 10 are the most');
 });
 
-test('lengths past two gigabytes are lengths, too', () => {
+test('a length above two gigabytes is read as unsigned', () => {
   const header = Uint8Array.of(0xff, 0xff, 0xff, 0xff, FrameKind.messages);
 
   expect(new FrameReader(2 ** 26).push(header, () => undefined)).toContain('4294967295 bytes');

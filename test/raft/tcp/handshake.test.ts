@@ -31,20 +31,20 @@ const hello: Hello = {
 };
 const plain: Channel = { kind: 'plain', isAllowed: true };
 
-/** As a node of a release before TLS says it, at one that still takes it. */
-function judged(called: Hello, at: Parameters<typeof judgeHello>[1] = here): HelloVerdict {
+/** Validates a plaintext hello at a node that still allows plaintext. */
+function validated(called: Hello, at: Parameters<typeof judgeHello>[1] = here): HelloVerdict {
   return judgeHello(encodeHello(called, 'plain'), at, plain);
 }
 
 test('a node of the same cluster and settings is accepted, and says where it is', () => {
-  expect(judged(hello)).toEqual({
+  expect(validated(hello)).toEqual({
     kind: 'accepted',
     from: n2,
     address,
     membershipIndex: null,
     plainLinks: null,
   });
-  expect(judged({ ...hello, address: null })).toEqual({
+  expect(validated({ ...hello, address: null })).toEqual({
     kind: 'accepted',
     from: n2,
     address: null,
@@ -53,16 +53,16 @@ test('a node of the same cluster and settings is accepted, and says where it is'
   });
 });
 
-test('whom a cluster began with matters only while both sides have nothing newer', () => {
+test('initial members are compared only while neither side has a newer configuration', () => {
   const other = { ...hello, initialMembers: 'm2' };
 
-  expect(judged(other)).toMatchObject({ reason: 'initial-members' });
-  expect(judged(other, { ...here, initialMembers: '' }).kind).toBe('accepted');
-  expect(judged({ ...hello, initialMembers: '' }).kind).toBe('accepted');
+  expect(validated(other)).toMatchObject({ reason: 'initial-members' });
+  expect(validated(other, { ...here, initialMembers: '' }).kind).toBe('accepted');
+  expect(validated({ ...hello, initialMembers: '' }).kind).toBe('accepted');
 });
 
 test('a node that calls itself is refused', () => {
-  expect(judged({ ...hello, from: n1 })).toMatchObject({
+  expect(validated({ ...hello, from: n1 })).toMatchObject({
     reason: 'wrong-node',
   });
 });
@@ -73,10 +73,10 @@ test.each([
   ['config-fingerprint', { ...hello, fingerprint: 'f2' }],
   ['wrong-node', { ...hello, to: n3 }],
 ] as const)('a hello is refused for its %s (I12, R3)', (reason, wrong) => {
-  expect(judged(wrong)).toMatchObject({ kind: 'refused', reason });
+  expect(validated(wrong)).toMatchObject({ kind: 'refused', reason });
 });
 
-test('over TLS a node is who its certificate says', () => {
+test('over TLS the node id must match the certificate', () => {
   const overTls = (caller: NodeId): HelloVerdict =>
     judgeHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller });
 
@@ -94,7 +94,7 @@ test('over TLS a node is who its certificate says', () => {
   });
 });
 
-test('without TLS nobody is let in once that is required', () => {
+test('a plaintext hello is refused once TLS is required', () => {
   const bytes = encodeHello(hello, 'plain');
   const strict: Channel = { kind: 'plain', isAllowed: false };
 
@@ -127,7 +127,7 @@ test('a damaged hello or answer is accepted or refused, never a throw (S1)', () 
   );
 });
 
-test('any bytes are judged, never a throw (S1)', () => {
+test('no input makes the validation of a hello throw (S1)', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5000 }), (bytes) => {
       expect(judgeHello(bytes, here, plain)).toMatchObject({
@@ -143,14 +143,14 @@ test('answers come back as they were given', () => {
   const refusal = { kind: 'refused', reason: 'cluster-id', detail: 'c2 called c1' } as const;
 
   expect(decodeAnswer(encodeAnswer(refusal, 'allowed'))).toEqual(refusal);
-  expect(decodeAnswer(encodeAnswer(judged(hello), 'allowed'))).toEqual({
+  expect(decodeAnswer(encodeAnswer(validated(hello), 'allowed'))).toEqual({
     kind: 'accepted',
     wireVersion,
     plainLinks: 'allowed',
   });
 });
 
-test('an answer of the first release says nothing of its version: it speaks the oldest', () => {
+test('an answer without a version, as from version 0.1.0a, means the oldest protocol', () => {
   expect(decodeAnswer(pack([true]))).toEqual({
     kind: 'accepted',
     wireVersion: plainWireVersion,

@@ -21,8 +21,8 @@ import type { TcpTransport } from '../../../raft/tcp/tcp-transport.ts';
 import { n1, n2, n3 } from '../shell-fakes.ts';
 import { openTransport, type TransportWishes } from './open-transport.ts';
 
-// Goal: over the raft port only nodes of the cluster are heard, each under its own name. Method:
-// transports on loopback with real certificates; n1 is called, and shows whom it heard.
+// The Raft port accepts only nodes of the cluster, each under its own id. The tests use transports
+// on loopback with real certificates, and check what n1 receives.
 
 const clock = new SystemClock();
 const cluster = { secret: 'secret', clusterId: 'c1' };
@@ -102,7 +102,7 @@ const question: Message = {
   last: { term: term(0), index: logIndex(0) },
 };
 
-test('nodes of a cluster hear each other over TLS', async () => {
+test('nodes of a cluster exchange messages over TLS', async () => {
   await using one = await openEnd(n1, {});
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
   await until(() => two.transport.peers[0]?.isConnected === true);
@@ -117,7 +117,7 @@ test('nodes of a cluster hear each other over TLS', async () => {
 test.each([
   ['the secret of another cluster', { ...cluster, secret: 'other', node: n2 }],
   ['the id of another cluster', { ...cluster, clusterId: 'c2', node: n2 }],
-])('a node with %s is not heard, and is told why', async (_what, other) => {
+])('a node with %s is refused, and gets the reason', async (_what, other) => {
   const security = securityOf(await makeNodeCredentials(other));
   await using one = await openEnd(n1, {});
   await using two = await openEnd(n2, { peers: addressOf(n1, one), security });
@@ -139,7 +139,7 @@ test('the certificate of n3 cannot speak for n2', async () => {
   expect(two.transport.peers[0]?.lastRefusal).toBe('refused: certificate, n3 says that it is n2');
 });
 
-test('a node that answers with the certificate of another one is told nothing', async () => {
+test('nothing is sent to a node that presents the certificate of another', async () => {
   await using one = await openEnd(n1, { security: securityOf(certified.get(n3)) });
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
 
@@ -147,7 +147,7 @@ test('a node that answers with the certificate of another one is told nothing', 
   expect(two.transport.peers[0]?.lastRefusal).toContain('n1 was called and n3 answers');
 });
 
-test('a removed node may ask, and nothing else, until it knows of a newer configuration', async () => {
+test('a removed node may only ask about its removal, until it has a newer configuration', async () => {
   await using one = await openEnd(n1, { hasLeft: (id) => id === n2 });
   one.transport.setMembers([{ id: n3, address: null }], logIndex(7));
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
@@ -169,7 +169,7 @@ test('a removed node may ask, and nothing else, until it knows of a newer config
   expect(one.heard[1]).toBe('n2 vote-response');
 });
 
-test('a node without TLS is heard, and called, while that is allowed', async () => {
+test('plaintext links work in both directions while they are allowed', async () => {
   const security = securityOf(certified.get(n1), 'allowed');
   await using old = await openEnd(n2, { security: null });
   await using one = await openEnd(n1, { security, peers: addressOf(n2, old) });
@@ -187,7 +187,7 @@ test('a node without TLS is heard, and called, while that is allowed', async () 
   await until(() => one.heard.length > 0 && old.heard.length > 0);
 });
 
-test('once TLS is required, a node without is refused, and told so on either way', async () => {
+test('once TLS is required, plaintext links are refused in both directions, with the reason', async () => {
   await using old = await openEnd(n2, { security: null });
   await using one = await openEnd(n1, { peers: addressOf(n2, old) });
   old.transport.setMembers(
@@ -202,7 +202,7 @@ test('once TLS is required, a node without is refused, and told so on either way
   expect([...one.heard, ...old.heard]).toEqual([]);
 });
 
-test('one order has all members speak TLS alone, and is refused while one of them cannot', async () => {
+test('one request makes all members require TLS, and is refused while one of them has none', async () => {
   const rules = new Map([n1, n2, n3].map((id) => [id, securityOf(certified.get(id), 'allowed')]));
   const security = (id: NodeId): LinkSecurity | null => rules.get(id) ?? null;
   const ruleOf = (id: NodeId): PlainLinkRule | undefined => security(id)?.plainLinks.rule;
@@ -236,7 +236,7 @@ test('one order has all members speak TLS alone, and is refused while one of the
   expect([n1, n2, n3].map(ruleOf)).toEqual(['refused', 'refused', 'refused']);
 });
 
-test('a node that missed the order hears of it with its next link, and drops those without TLS', async () => {
+test('a node that missed the request learns the rule at its next link, and drops plaintext links', async () => {
   const missed = securityOf(certified.get(n2), 'allowed');
   await using old = await openEnd(n3, { security: null });
   await using two = await openEnd(n2, { security: missed, peers: addressOf(n3, old) });

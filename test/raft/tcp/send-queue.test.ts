@@ -51,7 +51,7 @@ function append(bytes: number): Message {
   };
 }
 
-test('what is sent in one go leaves as one frame, in order', async () => {
+test('the messages of one turn leave as one frame, in order', async () => {
   const { queue, frames } = bench();
 
   for (let ofTerm = 1; ofTerm <= 5; ofTerm += 1) queue.push(small(ofTerm));
@@ -60,7 +60,7 @@ test('what is sent in one go leaves as one frame, in order', async () => {
   expect(frames).toEqual([[1, 2, 3, 4, 5].map(small)]);
 });
 
-test('what the other side cannot read yet is not sent', async () => {
+test('a message that is too new for the peer is not sent', async () => {
   const introduction: Message = {
     kind: 'introduction',
     term: term(1),
@@ -84,7 +84,7 @@ test('what the other side cannot read yet is not sent', async () => {
   expect(toNew.frames).toEqual([[introduction, small(1)]]);
 });
 
-test('while the socket has no room, messages wait, and then leave together', async () => {
+test('while the socket is full, messages wait, and then leave together', async () => {
   const { queue, frames } = bench({ hasRoom: false });
   for (let ofTerm = 1; ofTerm <= 5; ofTerm += 1) {
     queue.push(small(ofTerm));
@@ -132,7 +132,7 @@ test('a full queue drops new entries, and still takes votes and heartbeats', asy
   expect(queue.length).toBe(6);
 });
 
-test('a message no peer would accept is dropped and reported; what is behind it leaves', async () => {
+test('an oversized message is dropped and reported, and later ones are sent', async () => {
   const { queue, frames, oversize } = bench({ frameBytesMax: 1000, batchBytesMax: 1000 });
 
   queue.push(append(5000));

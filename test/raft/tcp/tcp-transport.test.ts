@@ -48,7 +48,7 @@ function vote(ofTerm: number): Message {
   return { kind: 'vote-response', term: term(ofTerm), granted: true };
 }
 
-/** A listener that knows n2, which never answers, and somebody who says to be n2. */
+/** A listener whose peer n2 never answers, and a client that claims to be n2. */
 async function listener(
   limits: TcpTransportOptions['limits'] = {},
 ): Promise<End & AsyncDisposable> {
@@ -103,17 +103,23 @@ test('messages arrive in order, thousands of small ones and a large one', async 
 test.each([
   ['cluster-id', { clusterId: 'c2' }],
   ['config-fingerprint', { fingerprint: 'f2' }],
-])('a peer of another %s is refused, is told why, and is not heard', async (reason, wrong) => {
-  await using one = await listener();
-  await using two = await openEnd(n2, { peers: [{ id: n1, ...at(one.transport.port) }], ...wrong });
+])(
+  'a peer with another %s is refused with the reason, and its messages are not delivered',
+  async (reason, wrong) => {
+    await using one = await listener();
+    await using two = await openEnd(n2, {
+      peers: [{ id: n1, ...at(one.transport.port) }],
+      ...wrong,
+    });
 
-  await until(() => two.transport.peers[0]?.lastRefusal !== null);
-  two.transport.send(n1, vote(1));
+    await until(() => two.transport.peers[0]?.lastRefusal !== null);
+    two.transport.send(n1, vote(1));
 
-  expect(two.transport.peers[0]?.lastRefusal).toContain(`refused: ${reason}`);
-  expect(two.states).toEqual([]);
-  expect(one.received).toEqual([]);
-});
+    expect(two.transport.peers[0]?.lastRefusal).toContain(`refused: ${reason}`);
+    expect(two.states).toEqual([]);
+    expect(one.received).toEqual([]);
+  },
+);
 
 test('a link comes back when the peer does, and says when it was down', async () => {
   await using two = await openEnd(n2, { peers: [], fingerprint: 'f2' });
@@ -147,7 +153,7 @@ test('a taken port is a clear refusal to start', async () => {
   taken.close();
 });
 
-test('a malformed frame is not heard, and ends the stream (S1)', async () => {
+test('a malformed frame is not delivered, and ends the stream (S1)', async () => {
   await using one = await listener();
   const stream = dialAsN2(one.transport.port);
   expect(await stream.answer).toMatchObject({ kind: 'accepted' });
@@ -158,7 +164,7 @@ test('a malformed frame is not heard, and ends the stream (S1)', async () => {
   expect(one.received).toEqual([]);
 });
 
-test('of a peer that calls twice the newer stream counts (R3)', async () => {
+test('a second connection of a peer replaces its first (R3)', async () => {
   await using one = await listener();
   const older = dialAsN2(one.transport.port);
   await older.answer;
@@ -169,7 +175,7 @@ test('of a peer that calls twice the newer stream counts (R3)', async () => {
   newer.close('done');
 });
 
-test('whoever connects and says nothing is cut off (S6)', async () => {
+test('a connection without a hello is closed (S6)', async () => {
   await using one = await listener({ handshakeTimeoutMs: 100 });
   const socket = connect(one.transport.port, '127.0.0.1');
   await once(socket, 'connect');
@@ -225,7 +231,7 @@ test('a peer that does not answer its hello is given up, dialled again, and leav
   mute.close();
 });
 
-test('a node that is new answers whom it does not know, at the address of the hello', async () => {
+test('a new node responds to an unknown caller at the address in its hello', async () => {
   await using fresh = await openEnd(n2, { peers: [] });
   const port = await lowPort();
   await using leader = await openEnd(n1, {
@@ -257,7 +263,7 @@ test('links follow the members: a new one is dialled, one that moved too, one th
   await until(() => one.states.join() === 'up');
   expect(one.transport.peers.map(({ id }) => id)).toEqual([n2]);
 
-  // While it is up it may still be told that it was removed.
+  // An open link stays, so that the peer can learn of its removal.
   one.transport.setMembers([], logIndex(4));
   one.transport.send(n2, vote(5));
   await until(() => two.received.length === 1);
@@ -288,7 +294,7 @@ test('nodes that would begin with different members refuse each other until one 
   await until(() => two.states.includes('up'));
 });
 
-test('a stranger is answered for so many dials, and only so many strangers are', async () => {
+test('links to non-members are limited in number and in connection attempts', async () => {
   await using one = await openEnd(n1, {
     peers: [],
     limits: { strangersMax: 1, strangerDialsMax: 2 },

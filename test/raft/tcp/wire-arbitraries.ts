@@ -42,7 +42,7 @@ function membershipWithDisk(disk: DiskId): Membership {
   return { incoming: [{ ...voterMember(nodeId('n1')), disk }], outgoing: [] };
 }
 
-/** Of an entry that there is, in a term that has one. */
+/** A snapshot offer whose index and term are valid. */
 function installSnapshot(sent: number, last: EntryId): fc.Arbitrary<InstallSnapshot> {
   const covered = last.index === 0 ? { term: term(1), index: logIndex(1) } : last;
   const record = fc.record({
@@ -59,7 +59,7 @@ function installSnapshot(sent: number, last: EntryId): fc.Arbitrary<InstallSnaps
   });
 }
 
-/** Every kind of message: the compiler misses one that is left out. */
+/** Every kind of message. A missing kind is a compile error. */
 type ArbitraryOfKind = {
   readonly [Kind in Message['kind']]: fc.Arbitrary<Extract<Message, { readonly kind: Kind }>>;
 };

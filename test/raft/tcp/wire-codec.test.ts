@@ -16,7 +16,7 @@ import { message } from './wire-arbitraries.ts';
 
 const encodeFrame = (messages: readonly Message[]) => concatBytes(encodePieces(messages));
 
-test('values in pieces are the same bytes, and large ones are not copied', () => {
+test('packing into several buffers gives the same bytes, and does not copy large values', () => {
   const bytes = fc
     .constantFrom(0, 9, 65_535, 65_536, 70_000)
     .map((length) => new Uint8Array(length).fill(7));
@@ -107,7 +107,7 @@ test('a small frame that claims much does not make the decoder reserve it (S1)',
   expect(decodeFrame(nested)).toMatchObject({ kind: 'malformed' });
 });
 
-test('what would be made of a frame is bounded by its values, not its bytes alone (S1)', () => {
+test('the number of values in a frame is limited, and not only its size (S1)', () => {
   const smallest = Array.from({ length: 400_000 }, () => [2, 1, new Uint8Array(0)]).flat();
 
   expect(decodeFrame(pack([append([2, 7], smallest)]))).toMatchObject({
@@ -143,7 +143,7 @@ test.each([
   expect(decodeFrame(pack([tuple]))).toMatchObject({ kind: 'malformed' });
 });
 
-test('bytes behind a frame are refused', () => {
+test('trailing bytes after a frame are refused', () => {
   const frame = encodeFrame([{ kind: 'timeout-now', term: term(1) }]);
 
   expect(decodeFrame(Uint8Array.of(...frame, 0))).toMatchObject({ reason: '1 bytes too many' });
@@ -176,7 +176,7 @@ test('extension types of the encoding are refused, whatever they would decode to
   }
 });
 
-test('numbers that leave a node nowhere to go from are refused: the next term or index must exist', () => {
+test('a term or an index that is too large to increment is refused', () => {
   const most = Number.MAX_SAFE_INTEGER;
   const preVote = (ofTerm: number, index: number): Message => ({
     kind: 'pre-vote-request',
