@@ -22,7 +22,7 @@ export interface GtidEvent {
   readonly gtid: Gtid;
   readonly flags: number;
   /**
-   * Logical clock of the parallel applier: may run beside all transactions behind `lastCommitted`.
+   * The parallel applier may run this transaction concurrently with those after `lastCommitted`.
    */
   readonly lastCommitted: bigint;
   readonly sequenceNumber: bigint;
@@ -30,15 +30,15 @@ export interface GtidEvent {
    * Microseconds since 1970, on the server this came from and on the one that first committed it.
    */
   readonly immediateCommitTimestamp: bigint;
-  /** Null when it is the same. */
+  /** Null if it equals the immediate timestamp. */
   readonly originalCommitTimestamp: bigint | null;
   /** Bytes of the whole transaction, this event and all checksums included. */
   readonly transactionLength: bigint;
   readonly immediateServerVersion: number;
-  /** Null when it is the same. */
+  /** Null if it equals the immediate version. */
   readonly originalServerVersion: number | null;
   readonly commitGroupTicket: bigint | null;
-  /** What a newer server wrote behind the fields known here. */
+  /** The bytes that a newer server wrote after the known fields. */
   readonly unknown: Uint8Array;
 }
 
@@ -113,9 +113,9 @@ export function writeGtidEvent(writer: ByteWriter, event: GtidEvent): void {
   writer.bytes(event.unknown);
 }
 
-// GTID_TAGGED, type 42, in the format of MySQL's serialization library: version, size of the whole
-// message, last field that may not be ignored, then fields behind their numbers, ascending, all
-// integers of variable length.
+// GTID_TAGGED, type 42, in the format of MySQL's serialization library: the version, the size of
+// the whole message, the last field that may not be ignored, and then each field after its number,
+// ascending. All integers have variable length.
 
 const field = {
   flags: 0,

@@ -19,12 +19,12 @@ import {
 export interface DumpOptions {
   readonly endpoint: MySqlEndpoint;
   readonly account: MySqlConnectionOptions['account'];
-  /** Differs from every server's own id. */
+  /** Must differ from the `server_id` of every server. */
   readonly serverId: number;
-  /** Differs from every server's own; a second dump under the same one ends the first. */
+  /** Must differ from every `server_uuid`. A second dump with the same UUID ends the first. */
   readonly replicaUuid: string;
   readonly heartbeatPeriodMs: number;
-  /** Ask for acks: the server then counts this client as a semisync replica. */
+  /** Whether to register as a semisync replica, from which the server expects acks. */
   readonly isSemisync: boolean;
   /**
    * Tells a binlog port that this is a consumer of changes, and its name. It is empty or has only
@@ -37,24 +37,23 @@ export interface DumpOptions {
   readonly clock: Clock;
 }
 
-/** What a dump tells its owner. Calls come in the order of the stream. */
+/** Receives the stream of a dump, in order. */
 export interface DumpListener {
   /**
-   * Pieces of event packets, as they came in one read; each packet begins with its zero byte. Never
-   * empty.
+   * The parts of event packets from one socket read; never empty. Each packet begins with a zero
+   * byte.
    */
   onPieces(pieces: readonly PacketPiece[]): void;
-  /** The last call. Null: this side closed the dump. */
+  /** Called last. The error is null if this side closed the dump. */
   onEnd(error: Error | null): void;
 }
 
-/** An ERR packet is at most some hundred bytes; what claims to be a longer one is none. */
+/** A real ERR packet has a few hundred bytes at most, so a longer one is malformed. */
 const errBytesMax = 64 * 1024;
 
 /**
- * A server's binlog as a stream, received as a replica receives it. `MySQL: Replication Protocol,
- * COM_BINLOG_DUMP_GTID`. Two steps, so that the owner can ask the server something in between:
- * `open` logs in and says who we are, `start` asks for the events.
+ * Receives a server's binlog as a replica does (COM_BINLOG_DUMP_GTID). `open` logs in and registers
+ * the replica, and `start` requests the events. The caller can run queries between the two.
  */
 export class DumpClient implements AsyncDisposable {
   readonly #connection: MySqlConnection;
@@ -145,7 +144,7 @@ export class DumpClient implements AsyncDisposable {
     this.#connection.startStream(
       {
         kind: 'binlog-dump-gtid',
-        // A left-out stretch ends with a heartbeat, and one of version 1 has only 32 bits for its
+        // A skipped range ends with a heartbeat, and a version 1 heartbeat has only 32 bits for its
         // position.
         flags: BinlogDumpFlag.heartbeatV2,
         serverId: this.#serverId,
@@ -162,8 +161,7 @@ export class DumpClient implements AsyncDisposable {
   }
 
   /**
-   * Reads nothing more, so that the server waits; at most the pieces of the current read still
-   * come.
+   * Stops reading, which makes the server wait. The rest of the current read is still delivered.
    */
   pause(): void {
     this.#isPaused = true;
@@ -176,8 +174,8 @@ export class DumpClient implements AsyncDisposable {
   }
 
   /**
-   * Releases every commit that waits at or before this position. What cannot be sent any more is
-   * dropped.
+   * Releases every commit that waits at or before this position. Does nothing on a closed
+   * connection.
    */
   sendAck(position: BinlogPosition): void {
     this.#connection.send(encodeSemisyncAck(position));
@@ -193,9 +191,9 @@ export class DumpClient implements AsyncDisposable {
 }
 
 /**
- * Variables of the session by which the server knows what kind of replica it talks to; each in the
- * spelling of 8.0.26 and later and in that of before. MySQL: `rpl_binlog_sender.cc` and the
- * semisync source plug-in read them when the dump starts.
+ * Sets the user variables that describe this replica to the server, under both the names of MySQL
+ * 8.0.26 and the older ones. `rpl_binlog_sender.cc` and the semisync source plugin read them when
+ * the dump starts.
  */
 function sessionVariables(options: DumpOptions): string {
   const heartbeatNs = BigInt(options.heartbeatPeriodMs) * 1_000_000n;

@@ -51,12 +51,12 @@ export interface LoginAccount {
   readonly nativeHash?: Uint8Array | undefined;
 }
 
-/** A connection on which nothing has been said yet. */
+/** The account, and access to a new connection before the server's greeting. */
 export interface LogInOptions {
   readonly account: LoginAccount;
-  /** Of a client whose session this is to be; else those that `MySqlConnection` reads by. */
+  /** The choices of the client that will use the session. The default suits `MySqlConnection`. */
   readonly choices?: SessionChoices | undefined;
-  /** Nobody between the two ends can read along: the password may be sent as it is. */
+  /** The connection cannot be eavesdropped on, so the password may be sent in clear text. */
   readonly isPrivate: boolean;
   /** The next packet of the server; rejects when the connection is lost. */
   next(): Promise<Packet>;
@@ -86,14 +86,14 @@ const ownChoices: SessionChoices = {
   database: null,
 };
 const clientPacketBytesMax = 0x4000_0000;
-/** A log-in takes a handful of packets; a server that asks on and on is none. */
+/** A login takes a handful of packets, so more indicate a broken server. */
 const packetsMax = 8;
 
 /**
- * The server is full or on its way out: another attempt may succeed, and the account is not at
- * fault.
+ * Errors of a server that is overloaded or shutting down. The account is fine, and a retry may
+ * succeed.
  */
-const refusalsForNow: ReadonlySet<number> = new Set<number>([
+const transientRefusals: ReadonlySet<number> = new Set<number>([
   ErrorNumber.conCount,
   ErrorNumber.outOfResources,
   ErrorNumber.serverShutdown,
@@ -113,10 +113,10 @@ const refusalsOfAccount: ReadonlySet<number> = new Set<number>([
 ]);
 
 /**
- * The client's side of the handshake with `caching_sha2_password`. Settles with the capabilities in
- * force. Rejects with MYSQL_ACCESS_DENIED, MYSQL_AUTH_UNSUPPORTED, MYSQL_PACKET_MALFORMED; with
- * MYSQL_CONNECTION_LOST when the server takes nobody now, and MYSQL_SERVER_ERROR when it refuses
- * for another reason.
+ * Runs the client's side of the handshake with `caching_sha2_password`, and returns the negotiated
+ * capabilities. Rejects with MYSQL_ACCESS_DENIED, MYSQL_AUTH_UNSUPPORTED or MYSQL_PACKET_MALFORMED;
+ * with MYSQL_CONNECTION_LOST if the server accepts no connections now; and with MYSQL_SERVER_ERROR
+ * for any other refusal.
  */
 export async function logIn(options: LogInOptions): Promise<number> {
   const first = await options.next();
@@ -130,8 +130,11 @@ export async function logIn(options: LogInOptions): Promise<number> {
   const plain = { ...choices, capabilities };
   const secure = { ...choices, capabilities: (capabilities | Capability.ssl) >>> 0 };
   if (options.forwarded !== undefined) {
-    const told = options.forwarded.isClientSecure ? secure : plain;
-    options.forwarded.sendResponse(handshakeResponse(greeting, told, account), first.sequence + 1);
+    const announced = options.forwarded.isClientSecure ? secure : plain;
+    options.forwarded.sendResponse(
+      handshakeResponse(greeting, announced, account),
+      first.sequence + 1,
+    );
   } else if (options.startTls === undefined) {
     const response = handshakeResponse(greeting, plain, account);
     options.send(response, first.sequence + 1);
@@ -193,8 +196,8 @@ async function authenticate(options: LogInOptions, firstNonce: Uint8Array): Prom
 }
 
 /**
- * The answer to "I do not know you from memory": the password, or a request for the key, or the
- * password under that key.
+ * The next message of a full authentication, after a miss in the server's cache: the password, a
+ * request for the public key, or the password encrypted with that key.
  */
 function fullAuthMessage(
   message: Uint8Array,
@@ -231,6 +234,6 @@ function refuseErr(payload: Uint8Array): void {
 }
 
 function codeOfRefusal(number: number): MySqlConnectionErrorCode {
-  if (refusalsForNow.has(number)) return 'MYSQL_CONNECTION_LOST';
+  if (transientRefusals.has(number)) return 'MYSQL_CONNECTION_LOST';
   return refusalsOfAccount.has(number) ? 'MYSQL_ACCESS_DENIED' : 'MYSQL_SERVER_ERROR';
 }

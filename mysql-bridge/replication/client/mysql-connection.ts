@@ -37,12 +37,12 @@ export type MySqlEndpoint =
       /** The password may be sent as it is. MySQL itself accepts nothing else inside TLS. */
       readonly isPrivate?: boolean;
     }
-  /** A node's forwarding port, at which this process speaks for another client. */
+  /** A node's forwarding port, where this process logs in on behalf of another client. */
   | {
       readonly kind: 'forwarded';
       readonly isClientSecure: boolean;
       connect(): Socket;
-      /** The answer to the greeting on the wire, with whatever must go ahead of it. */
+      /** Encodes the handshake response for the wire, with whatever must precede it. */
       encodeResponse(response: Uint8Array, sequence: number): Uint8Array;
     };
 
@@ -50,19 +50,19 @@ export interface MySqlConnectionOptions {
   readonly endpoint: MySqlEndpoint;
   readonly account: InternalAccount & Pick<LoginAccount, 'takesOlderPlugins'>;
   readonly choices?: SessionChoices;
-  /** Connecting and logging in together; past it the connection is given up. */
+  /** The timeout for connecting and logging in together. */
   readonly loginTimeoutMs: number;
   readonly clock: Clock;
 }
 
-/** Who receives what the server sends on its own, once a command made the connection a stream. */
+/** Receives the server's packets after `startStream`. */
 export interface StreamListener {
   /**
    * All pieces of one read from the socket. An OperationalError thrown here ends the connection
    * with it.
    */
   onPieces(pieces: readonly PacketPiece[]): void;
-  /** Called once, last. Null: this side closed the connection. */
+  /** Called once, last. The error is null if this side closed the connection. */
   onEnd(error: Error | null): void;
 }
 
@@ -74,8 +74,8 @@ const answerBytesMax = 1024 * 1024;
 const answerRowsMax = 1000;
 
 /**
- * One connection to a MySQL server, for what an ordinary client library has no words for: the
- * replication commands. Commands run one after the other; the caller awaits each before the next.
+ * A connection to a MySQL server for the replication commands, which client libraries lack.
+ * Commands run one at a time: the caller awaits each before it sends the next.
  */
 export class MySqlConnection implements AsyncDisposable {
   #socket: Socket;
@@ -84,7 +84,7 @@ export class MySqlConnection implements AsyncDisposable {
   readonly #packets: Packet[] = [];
   readonly #closed = Promise.withResolvers<void>();
   #capabilities = 0;
-  /** A command runs, or the log-in: only then has the server anything to say. */
+  /** A command or the login is in progress. The server must send nothing at other times. */
   #isAnswerDue = true;
   #waiting: { resolve(packet: Packet): void; reject(reason: Error): void } | null = null;
   #stream: StreamListener | null = null;
@@ -156,14 +156,14 @@ export class MySqlConnection implements AsyncDisposable {
   }
 
   /**
-   * One packet of a stream's client side; its numbers start at 0 each time. False: the socket's
-   * buffer is full.
+   * Sends one packet with sequence id 0 during a stream. Returns false if the socket's buffer is
+   * full.
    */
   send(payload: Uint8Array): boolean {
     return this.#write(payload, 0);
   }
 
-  /** Gives the socket, paused, to somebody who speaks for another client. No command may follow. */
+  /** Hands the paused socket over to the caller. No command may follow. */
   detach(): Socket {
     if (this.#end !== null) throw this.#end;
     return this.#socket.removeAllListeners('data').pause();
@@ -178,7 +178,7 @@ export class MySqlConnection implements AsyncDisposable {
     this.#socket.resume();
   }
 
-  /** Ends the connection politely if it can. Idempotent. */
+  /** Closes the connection, gracefully if possible. Idempotent. */
   async close(): Promise<void> {
     if (!this.#isClosing && this.#end === null) {
       this.#isClosing = true;
@@ -233,19 +233,16 @@ export class MySqlConnection implements AsyncDisposable {
   }
 
   #begin(command: Command): void {
-    // Behind an answer, in the same read, or it would have ended the connection when it came.
+    // An unexpected packet can still be queued if it arrived in the same read as the last response.
     const unasked = this.#isAnswerDue ? undefined : this.#packets.shift();
-    if (unasked !== undefined) this.#fail(spokeUnasked(unasked.payload));
+    if (unasked !== undefined) this.#fail(unexpectedPacket(unasked.payload));
     if (this.#end !== null) throw this.#end;
     assert(this.#stream === null && !this.#isAnswerDue, 'one command runs at a time');
     this.#isAnswerDue = true;
     this.#write(writeCommand(command, this.#capabilities), 0);
   }
 
-  /**
-   * Behind an answer that cannot be read nobody knows where the next one begins, so it ends the
-   * connection.
-   */
+  /** An unreadable response ends the connection, because the start of the next one is unknown. */
   async #answer<Answer>(read: () => Promise<Answer>): Promise<Answer> {
     try {
       const answer = await read();
@@ -284,7 +281,7 @@ export class MySqlConnection implements AsyncDisposable {
     for (const piece of pieces) {
       const packet = this.#collector.add(piece);
       if (packet === null) continue;
-      if (!this.#isAnswerDue) throw spokeUnasked(packet.payload);
+      if (!this.#isAnswerDue) throw unexpectedPacket(packet.payload);
       const waiting = this.#waiting;
       this.#waiting = null;
       if (waiting === null) this.#packets.push(packet);
@@ -312,7 +309,7 @@ export class MySqlConnection implements AsyncDisposable {
     this.#fail(new MySqlConnectionError('MYSQL_CONNECTION_LOST', message, { cause }));
   }
 
-  /** The one end of a connection: everybody who waits is told, once. */
+  /** Ends the connection, and notifies the waiting command or the stream's listener once. */
   #fail(error: Error): void {
     if (this.#end !== null) return;
     this.#end = error;
@@ -333,10 +330,10 @@ function dial(endpoint: MySqlEndpoint): Socket {
 }
 
 /**
- * A server that ends a connection says why, as when it is stopped or the client was idle for too
- * long.
+ * The error for an unexpected packet. MySQL sends ERR before it closes a connection, as at a
+ * shutdown or an idle timeout.
  */
-function spokeUnasked(payload: Uint8Array): OperationalError {
+function unexpectedPacket(payload: Uint8Array): OperationalError {
   if (!isErr(payload)) return new MalformedPacketError('a packet that nobody asked for');
   return serverError(readErr(payload), 'nothing that was asked', 'MYSQL_CONNECTION_LOST');
 }

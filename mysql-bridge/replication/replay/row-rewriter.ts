@@ -83,7 +83,7 @@ export class RowRewriter {
   #isMapped = false;
   /** The flags with which the applier began the statement. */
   #checks = 0;
-  /** What the applier was last told. Until then its time zone may be any earlier transaction's. */
+  /** The settings last sent to the applier. Before that, it may have any earlier time zone. */
   #settings: RowSettings | null = null;
   #position = ordinaryPosition;
 

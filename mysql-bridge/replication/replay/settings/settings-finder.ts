@@ -43,7 +43,7 @@ interface OpenProbe {
   readonly fitting: Set<string>;
   /** The results of searches, the newest first. */
   found: readonly RowSettings[];
-  /** After a search in vain, there is no other until this time. */
+  /** After a failed search, no other search runs until this time. */
   noSearchUntilMs: number;
 }
 

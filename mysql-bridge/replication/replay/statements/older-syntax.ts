@@ -18,7 +18,7 @@ export interface ServerVersions {
 const reservedByMySql8 = `cume_dist dense_rank empty except first_value grouping groups json_table lag
   last_value lateral lead nth_value ntile of over percent_rank rank recursive row_number system window`;
 
-/** These words are reserved from `since` to `until`. Before that, they were no keywords at all. */
+/** These words are reserved from `since` to `until`. Before that, they were not keywords at all. */
 const reservedWords = [
   { words: reservedByMySql8.split(/\s+/), since: 80000, until: Number.POSITIVE_INFINITY },
   { words: ['manual', 'parallel'], since: 80100, until: 90700 },
