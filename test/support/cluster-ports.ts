@@ -69,6 +69,7 @@ const users = [
   'row-repair',
   'declared-members',
   'fault-test',
+  'import-replay',
   'cutover',
 ] as const;
 
