@@ -36,7 +36,7 @@ export class CurrentRows {
     return first === 0 ? body : Buffer.concat([...parts, rows.bytes(first, rows.count)]);
   }
 
-  /** Call it after skipping an event, whose changes are unknown. */
+  /** Call it when an event is skipped, because its changes are unknown. */
   reset(): void {
     this.#statement = null;
   }

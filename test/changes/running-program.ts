@@ -37,7 +37,7 @@ export class RunningProgram implements Disposable {
     if (!isDone()) throw new Error(`it ended before ${what}: ${this.errors}`);
   }
 
-  /** As Ctrl-C. */
+  /** Stops the program as Ctrl-C does. */
   async stop(): Promise<number | null> {
     this.#child.kill('SIGINT');
     return await this.ended;

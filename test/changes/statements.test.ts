@@ -24,7 +24,7 @@ test('under lower_case_table_names, DDL names its table as row events do', () =>
   expect(changeOf('TRUNCATE MySQL.time_zone', new TableChoice([], true))).toBeNull();
 });
 
-test('otherwise, names that differ in case are different tables', () => {
+test('without lower_case_table_names, names that differ in case are different tables', () => {
   expect(changeOf('TRUNCATE Orders', new TableChoice(['shop.orders']))).toBeNull();
 });
 

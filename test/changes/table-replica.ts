@@ -5,7 +5,7 @@ import type { ChangeEvent, EventRow } from './change-event.ts';
  * that is missing, repeated or out of order shows as a change to a row that is not there.
  */
 export class TableReplica {
-  /** What could not be applied. */
+  /** The events that could not be applied. */
   readonly faults: string[] = [];
   readonly #tables = new Map<string, Map<string, number>>();
 

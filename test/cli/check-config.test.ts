@@ -22,7 +22,7 @@ const valid = {
     app: { user: 'app', passwordFile: 'app.password' },
   },
 };
-let folder: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryFolder>;
 let lines: string[];
 const terminal: Terminal = {
   hasColours: false,
@@ -31,16 +31,16 @@ const terminal: Terminal = {
 };
 
 beforeEach(() => {
-  folder = temporaryFolder();
+  directory = temporaryFolder();
   lines = [];
   write('cluster.secret', 'secret\n');
   write('app.password', 'pass\n');
 });
 
-afterEach(() => folder[Symbol.dispose]());
+afterEach(() => directory[Symbol.dispose]());
 
 function write(name: string, text: string): string {
-  const path = join(folder.path, name);
+  const path = join(directory.path, name);
   writeFileSync(path, text);
   return path;
 }
@@ -50,14 +50,18 @@ function check(config: object): Promise<void> {
   return checkConfig(write('node.yaml', JSON.stringify(config)), terminal);
 }
 
-test('a node.yaml that a node could start with is one line, and nothing is made', async () => {
+test('a valid node.yaml is confirmed in one line, and no file is created', async () => {
   await check(valid);
-  expect(lines).toEqual([`${folder.path}/node.yaml is valid: node n1 of cluster shop-2026`]);
-  expect(readdirSync(folder.path).sort()).toEqual(['app.password', 'cluster.secret', 'node.yaml']);
+  expect(lines).toEqual([`${directory.path}/node.yaml is valid: node n1 of cluster shop-2026`]);
+  expect(readdirSync(directory.path).sort()).toEqual([
+    'app.password',
+    'cluster.secret',
+    'node.yaml',
+  ]);
 });
 
 test('an option that cannot change on existing data is refused by name', async () => {
-  mkdirSync(join(folder.path, 'data/mysql/data'), { recursive: true });
+  mkdirSync(join(directory.path, 'data/mysql/data'), { recursive: true });
   write('data/node.json', '{"formatVersion":1,"clusterId":"shop-2026","node":"n1"}');
   write('data/mysql/data/auto.cnf', '');
   const mysql = { ...valid.mysql, options: { lower_case_table_names: 1 } };
@@ -67,7 +71,7 @@ test('an option that cannot change on existing data is refused by name', async (
   );
 });
 
-test('faults of the fields and of the files that they name are told at once', async () => {
+test('faults of the fields and of the files that they name are reported together', async () => {
   write('app.password', 'pass \n');
   const accounts = { ...valid.accounts, clusterSecretFile: 'none' };
   const tls = { certificateFile: 'own.pem', keyFile: 'own.key' };
@@ -78,8 +82,8 @@ test('faults of the fields and of the files that they name are told at once', as
         [
           'node.yaml has 4 faults:',
           '  reads: is "maybe"; .*',
-          `  cannot read the secret file ${folder.path}/none: .*`,
-          `  the first line of ${folder.path}/app.password begins or ends with a blank.*`,
+          `  cannot read the secret file ${directory.path}/none: .*`,
+          `  the first line of ${directory.path}/app.password begins or ends with a blank.*`,
           `  cannot read tls.certificateFile: .*own.pem.*`,
         ].join('\\n'),
       ),
@@ -87,12 +91,12 @@ test('faults of the fields and of the files that they name are told at once', as
   });
 });
 
-test('a server that is none, unsafe options, and the folder of another node are told too', async () => {
-  mkdirSync(join(folder.path, 'data'));
+test("an invalid mysqld, unsafe options, and another node's data directory are reported", async () => {
+  mkdirSync(join(directory.path, 'data'));
   write('data/node.json', '{"formatVersion":1,"clusterId":"shop-2026","node":"n2"}');
   write('app.password', 'pass \n');
   const options = { sync_binlog: 0, 'replicate-do-db': 'a', max_connections: 7 };
-  const mysql = { ...valid.mysql, mysqld: join(folder.path, 'none'), options };
+  const mysql = { ...valid.mysql, mysqld: join(directory.path, 'none'), options };
   await expect(check({ ...valid, mysql })).rejects.toMatchObject({
     message: expect.stringMatching(
       new RegExp(

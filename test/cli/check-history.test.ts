@@ -11,7 +11,7 @@ function check(...args: readonly string[]): SpawnSyncReturns<string> {
   return spawnSync(process.execPath, [main, 'check-history', ...args], { encoding: 'utf8' });
 }
 
-test('the exit status of a valid history is 0, and of one that is not valid 1, with a page', () => {
+test('a valid history exits with 0, and an invalid one with 1 and an HTML report', () => {
   using folder = temporaryFolder();
   const page = join(folder.path, 'page.html');
   expect(check(`${examples}register-valid.edn`)).toMatchObject({ status: 0, stderr: '' });
@@ -21,7 +21,7 @@ test('the exit status of a valid history is 0, and of one that is not valid 1, w
   expect(readFileSync(page, 'utf8')).toContain('stale-read');
 });
 
-test('what cannot be read, judged or written ends with 2 and its reason', () => {
+test('a failure to read, check or write exits with 2 and prints its reason', () => {
   using folder = temporaryFolder();
   const file = join(folder.path, 'broken.edn');
   writeFileSync(file, '{:process 0, :type :invoke, :f :write, :value 1}\n{:process');
@@ -57,7 +57,7 @@ test('wrong usage ends with 2 too, so that 1 always means a history that is not 
 test('a search that may take one step gives up with 2 and says so', () => {
   using folder = temporaryFolder();
   const file = join(folder.path, 'repeating.edn');
-  // Written twice, so that there is no way around a search.
+  // The same value is written twice, which forces the checker to search.
   const lines = ['write 1', 'write 1', 'write 2'].flatMap((text, client) => {
     const [f, value] = text.split(' ');
     const event = (type: string): string =>

@@ -28,7 +28,7 @@ const report: CheckReport = {
   rebuilds: [{ node: 'n2', refusal: null }],
 };
 
-test('what differs is told with what follows from it, within 80 columns', () => {
+test('each difference is printed with its consequence, within 80 columns', () => {
   expect(renderCheck(report, { colours: false }).split('\n')).toEqual([
     'table          rows',
     'shop.orders  81,205  differs',

@@ -29,7 +29,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(host, { recursive: true }));
 
-test('the secret is found above the data folder of a host, and members that came later count too', () => {
+test('the secret is found above the data directory, and members that joined later are included', () => {
   const members = [usualMember('n4', { host: '10.0.0.4', port: 7104 })];
   writeMembersFile(readNodeConfig(at('node.yaml')), { members, witnesses: [] });
 
@@ -39,7 +39,7 @@ test('the secret is found above the data folder of a host, and members that came
   expect(found?.members.map(({ id }) => id).sort()).toEqual(['n1', 'n2', 'n3', 'n4']);
 });
 
-test('a folder that was copied elsewhere needs its node.yaml to be named', () => {
+test('a data directory that was copied elsewhere needs the path of its node.yaml', () => {
   const copy = survivor(at('else/where'));
   expect(findPredecessor(copy, null)).toBeNull();
   expect(findPredecessor(copy, at('node.yaml'))).toMatchObject({ secret: 'the secret' });
@@ -57,7 +57,7 @@ test.each([
       ),
     'is not of cluster old-cluster',
   ],
-])('%s stops no recovery, unless that file was named', (_what, spoil, message) => {
+])('%s does not prevent a recovery, unless the user named that file', (_what, spoil, message) => {
   spoil();
   expect(findPredecessor(survivor(at('data')), null)).toBeNull();
   expect(() => findPredecessor(survivor(at('data')), at('node.yaml'))).toThrow(message);

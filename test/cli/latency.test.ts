@@ -55,7 +55,7 @@ test('the tables line up: stages of the primary with bars to p50 and p99, and th
   ]);
 });
 
-test('colours change no letter, and are there only when asked for', () => {
+test('colours appear only on request, and do not change the text', () => {
   const plain = renderLatency(cluster, { seconds: 0, colours: false });
   const coloured = withColours(renderLatency(cluster, { seconds: 0, colours: true }));
   expect(plain).not.toContain('\u001b');
@@ -93,13 +93,13 @@ function writesBetween(before: MemberLatency, after: MemberLatency): number {
   return member?.kind === 'reached' ? member.report.logWrite.count : -1;
 }
 
-test('of two answers only what passed between them is shown', () => {
+test('only the difference between two readings is shown', () => {
   const before = reached({ logWrite: snapshot([100, 5]) });
   const after = reached({ logWrite: snapshot([100, 7], [200, 1]), uptimeMs: 6000 });
   expect(writesBetween(before, after)).toBe(3);
 });
 
-test('a node that began anew, or was not reached at first, shows all that it has counted', () => {
+test('a node that restarted, or was not reached at first, shows its whole counts', () => {
   const before = reached({ logWrite: snapshot([100, 50]), uptimeMs: 60_000 });
   const counted = { logWrite: snapshot([100, 7]) };
   expect(writesBetween(before, reached({ ...counted, pid: 200, uptimeMs: 70_000 }))).toBe(7);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { renderSessions } from '../../cli/sessions.ts';
 import type { ListedSession } from '../../proxy/index.ts';
 
-test('sessions are listed with the address of the client, and what is missing is said', () => {
+test("sessions are listed with the client's address, and omissions are reported", () => {
   const first: ListedSession = {
     connectionId: 12,
     user: 'app',

@@ -8,7 +8,7 @@ import {
 
 const inScript = ['npm_lifecycle_event=start', 'HOME=/'];
 
-test('the line goes through shells up to npm, and is another one when any of them has ended', () => {
+test('the ancestors lead through shells up to npm, and change when any of them exits', () => {
   const processes = table({
     40: { parent: 30, environment: inScript },
     30: { parent: 20, environment: inScript },
@@ -23,7 +23,7 @@ test('the line goes through shells up to npm, and is another one when any of the
   expect(lineUpToNpm(40, withoutNpm)).toEqual([30, 1]);
 });
 
-test('nobody’s end matters to what npm did not run, nor to what has a session of its own', () => {
+test('no ancestor is watched for a process that npm did not start, or that has its own session', () => {
   const typed = table({ 40: { parent: 20, environment: ['HOME=/'] } });
   const apart = table({
     40: { parent: 30, environment: inScript, session: 40 },
@@ -34,7 +34,7 @@ test('nobody’s end matters to what npm did not run, nor to what has a session 
   expect(lineUpToNpm(40, () => null)).toEqual([]);
 });
 
-test('nohup is seen at the program itself, and at npm when a shell between has set another name', () => {
+test('nohup is detected on the program itself, or on npm if a shell is in between', () => {
   const nohup = ['_=/usr/bin/nohup'];
   const direct = table({ 40: { parent: 20, environment: nohup } });
   const throughNpm = table({

@@ -16,7 +16,7 @@ const odd = 'a\u001b[8m\r\u0007\u007f\u009b2J\u202e\u2066\u2028\u{e0041}z';
 const shown = String.raw`a\u001b[8m\u000d\u0007\u007f\u009b2J\u202e\u2066\u2028\udb40\udc41z`;
 const control = /(?!\n)[\p{Cc}\p{Bidi_Control}]/u;
 
-/** What reaches a stream that claims to be a terminal with colours. */
+/** Returns the output on a stream that claims to be a terminal with colours. */
 function printed(print: (terminal: Terminal) => void): string {
   const stream = Object.assign(new PassThrough(), { isTTY: true, hasColors: () => true });
   print(createTerminal(stream as unknown as NodeJS.WriteStream, { noColor: false }));

@@ -43,7 +43,7 @@ test('faults begin after a calm start and are over before the end', () => {
   }
 });
 
-test('faults that overlap are two, say so, and are of different families', () => {
+test('only two faults overlap, and they are flagged and of different families', () => {
   const planned = mixed(5, 4 * hourMs);
   let overlaps = 0;
 
@@ -66,7 +66,7 @@ test('no fault overlaps with the replacement of a machine', () => {
   expect(replacements.filter(({ overlaps }) => overlaps)).toEqual([]);
 });
 
-test('a follower is left far behind in long runs, and in short ones where that is all they do', () => {
+test('a long lag of a follower is planned in long runs, or if it is the only nemesis', () => {
   const lag = catalogue.filter(({ name }) => name === 'lag');
   const isLagging = (planned: readonly PlannedFault[]): boolean =>
     planned.some(({ nemesis }) => nemesis === 'lag');

@@ -8,8 +8,9 @@ import type { AccountSettings } from '../../proxy/core/admission/account-setting
 import { answer, command, greeting, modern, query, Response } from './core/wire.ts';
 import { type Pair, TableUnderTest } from './table-under-test.ts';
 
-// Goal: what waits, passes or is refused before it reaches the server. Method: the sessions of one
-// worker, with time, the server and the main thread played by the test. The clock begins at 1000.
+// Goal: commands wait, pass or are refused correctly before they reach the server. A "place" is a
+// slot of an account's `running` limit. Method: the sessions of one worker, with time, the server
+// and the main thread played by the test. The clock begins at 1000.
 
 const local = { kind: 'local', port: 3306 } as const;
 const read = 'SELECT * FROM t';
@@ -65,7 +66,7 @@ class Worker extends TableUnderTest {
   }
 }
 
-/** Whether the server has been sent something since the last look. */
+/** Whether the server has been sent anything since the last call. */
 function wasSent({ server }: Pair): boolean {
   return server.take().length > 0;
 }
@@ -129,7 +130,7 @@ test('a transaction keeps its place, and nothing inside it waits', async () => {
   expect(wasSent(second)).toBe(true);
 });
 
-test('commands that a client sends ahead take their turn like all others', async () => {
+test('pipelined commands queue like all others', async () => {
   const worker = new Worker({ running: 1 });
   const [first, second] = [worker.login(), worker.login()];
   first.client.say(concatBytes([query(read), query(read)]));
@@ -166,7 +167,7 @@ test.each([
   expect(ask(new Worker({ running: 0 }).login(), sql)).toBe(passes);
 });
 
-test('a command that waits when its session ends is told that it was not executed', () => {
+test('a command that waits when its session ends is reported as not executed', () => {
   const worker = new Worker({ running: 1 });
   const [first, second] = [worker.login(), worker.login()];
   ask(first, read);
@@ -221,7 +222,7 @@ test('an open breaker refuses at once, and a probing one lets three commands thr
   expect(worker.share.refused('breaker')).toBe(7);
 });
 
-test('with staleMs 0, a read waits for a moment that is not before its arrival', () => {
+test('with staleMs 0, a read waits until the replica is fresh as of its arrival', () => {
   const worker = new Worker({ staleMs: 0 });
   const [first, second] = [worker.reader(), worker.reader()];
   worker.gate.setFreshAsOf(999);
@@ -305,7 +306,7 @@ test('a chain of transactions gives its place back after each one', async () => 
   expect([ask(second, read), ask(first, read)]).toEqual([true, false]);
 });
 
-test('a command that is sent ahead of the end of the login waits for it, and is judged', () => {
+test('a command that is pipelined after a login waits for the login, and then for admission', () => {
   const worker = new Worker({ running: 0 });
   const client = worker.connect('readOnly');
   const server = worker.newestServer;

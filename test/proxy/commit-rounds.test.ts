@@ -3,7 +3,7 @@ import { CommitRounds } from '../../proxy/commit-rounds.ts';
 import { SharedGate } from '../../proxy/shared-gate.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
 
-// C8. Goal: a commit confirms leadership for what came before its proposal, and for nothing else.
+// Goal: a commit confirms leadership only for commands that arrived before its proposal (C8).
 
 interface Parts {
   readonly gate: SharedGate;
@@ -25,7 +25,7 @@ function parts(): Parts {
   return { gate, rounds, propose, news: () => news };
 }
 
-test('a commit confirms what came before its proposal, once it is committed and not before', () => {
+test('a proposal confirms the commands that arrived before it, but only once it commits', () => {
   const { gate, rounds, propose, news } = parts();
   const needed = gate.nextRound;
   propose(5);
@@ -46,7 +46,7 @@ test('a commit confirms nothing for a command that came after its proposal', () 
   expect(gate.isConfirmed(needed)).toBe(false);
 });
 
-test('a round counts as started before its entry can be on its way', () => {
+test('a round counts as started before its entry can be sent', () => {
   const { gate, rounds } = parts();
   const before = gate.nextRound;
   rounds.propose(() => {
@@ -55,7 +55,7 @@ test('a round counts as started before its entry can be on its way', () => {
   });
 });
 
-test('what was proposed in another term confirms nothing, whatever is committed at its index', () => {
+test('a proposal of another term confirms nothing, whatever commits at its index', () => {
   const { gate, rounds, propose, news } = parts();
   const needed = gate.nextRound;
   propose(5, 2);
@@ -82,7 +82,7 @@ test('a proposal that is refused confirms nothing, and passes its error on', () 
   expect(gate.isConfirmed(needed)).toBe(false);
 });
 
-test('proposals beyond those followed confirm nothing; room is made by commits', () => {
+test('proposals above the tracking limit confirm nothing, and commits free the slots', () => {
   const { gate, rounds, propose } = parts();
   for (let index = 1; index <= 1024; index += 1) propose(index);
   const needed = gate.nextRound;
@@ -104,7 +104,7 @@ test('a round that is asked for is started although proposals have taken its num
   expect(gate.startRound()).toBeNull();
   gate.confirmRound(round + 1n);
   expect(gate.isConfirmed(round)).toBe(true);
-  // Not confirmed, and nobody asked for it.
+  // This round is neither confirmed nor requested.
   propose(2);
   expect(gate.hasUnconfirmedRounds).toBe(false);
   rounds.committed(logIndex(2), term(2));

@@ -2,7 +2,7 @@ import { createServer, type Socket } from 'node:net';
 import { greeting, modern, Response } from './core/wire.ts';
 import { RawStream } from './raw-stream.ts';
 
-/** A server that lets everybody in and answers commands as the test says; null: not yet. */
+/** A server that accepts every login, and answers as the test says. Null postpones the answer. */
 export interface FakeServer extends AsyncDisposable {
   readonly port: number;
   readonly connections: number;
@@ -53,7 +53,7 @@ async function converse(socket: Socket, respond: Answer): Promise<void> {
   socket.end();
 }
 
-/** What a fake client reads as an ERR: number, SQLSTATE and text. */
+/** Formats an ERR packet as its number, SQLSTATE and text. */
 export function errorText(packet: Uint8Array | null): string {
   return packet === null || packet[0] !== 0xff ? '' : Buffer.from(packet.subarray(3)).toString();
 }

@@ -2,21 +2,21 @@ import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { holdAtGoodMoment } from '../../proxy/hold-attempts.ts';
 
-/** What an attempt meets: an open transaction, the end of the switchover, or holders of locks. */
-type Moment = 'blocked' | 'given up' | readonly number[];
+/** The situation of an attempt: an open transaction, an aborted switchover, or lock holders. */
+type Situation = 'blocked' | 'given up' | readonly number[];
 
 const deadlineMs = 600_000;
 
-test.each<[string, Moment[], string]>([
+test.each<[string, Situation[], string]>([
   ['nothing is in the way', [[]], 'short quiet'],
   ['a transaction waits for a held session', ['blocked', []], 'short lift short quiet'],
   ['a lock is held for a moment', [[7], []], 'short lift short quiet'],
   ['a lock is held for good', [[7], [7], [7]], 'short lift short lift short quiet'],
   ['a transaction stays open', [], `${'short lift '.repeat(6)}long blocked`],
   ['the switchover is given up', ['given up'], 'short blocked'],
-])('the attempts to hold statements when %s', async (_when, moments, expected) => {
+])('the attempts to hold statements when %s', async (_when, situations, expected) => {
   const steps: string[] = [];
-  let moment: Moment = [];
+  let situation: Situation = [];
 
   const outcome = await holdAtGoodMoment({
     clock: Object.assign(new SystemClock(), { delay: async () => undefined }),
@@ -25,15 +25,15 @@ test.each<[string, Moment[], string]>([
       isOn: true,
       begin: (ms) => {
         steps.push(ms === deadlineMs ? 'long' : 'short');
-        moment = moments.shift() ?? 'blocked';
+        situation = situations.shift() ?? 'blocked';
         return Promise.resolve(
-          typeof moment === 'string' ? { kind: 'blocked', sessions: [] } : { kind: 'quiet' },
+          typeof situation === 'string' ? { kind: 'blocked', sessions: [] } : { kind: 'quiet' },
         );
       },
       end: () => void steps.push('lift'),
     },
-    lockHolders: async () => (typeof moment === 'string' ? [] : moment),
-    isGivenUp: () => moment === 'given up',
+    lockHolders: async () => (typeof situation === 'string' ? [] : situation),
+    isGivenUp: () => situation === 'given up',
   });
 
   expect([...steps, outcome.kind].join(' ')).toBe(expected);

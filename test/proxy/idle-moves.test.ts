@@ -61,7 +61,7 @@ test.each([
   expect(worker.posted.at(-1)).toMatchObject({ event: 'session-not-moved' });
 });
 
-test('the former primary hears that a client waits, but does not get its command', () => {
+test('the former primary is notified that a client waits, but does not get its command', () => {
   const { client, server } = onOtherNode();
 
   client.say(query('DO 1'));

@@ -11,7 +11,7 @@ test('an error is a packet with its number, SQLSTATE, code and sequence number',
   expect(err.message).toMatch(/^PROXY_OUTCOME_UNKNOWN: .*check whether it took effect/);
 });
 
-test('only what is unknown is called unknown (C9)', () => {
+test('errors with a definite outcome do not have the SQLSTATE of an unknown one (C9)', () => {
   const codes: ClientErrorCode[] = [
     'PROXY_NOT_EXECUTED',
     'PROXY_TRANSACTION_ROLLED_BACK',

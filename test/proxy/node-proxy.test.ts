@@ -148,7 +148,7 @@ function commitThrough({ proxy }: TestProxy, index: number, connectionId: number
   proxy.timings.acking(connectionId, 0);
 }
 
-test('a write whose own commit confirms leadership asks for no round once that is known of it', async () => {
+test('a write requests no quorum round once it is known to commit', async () => {
   let proxy: TestProxy | null = null;
   let isCommitting = true;
   let index = 0;
@@ -169,7 +169,7 @@ test('a write whose own commit confirms leadership asks for no round once that i
   expect((await ask(client, 'INSERT INTO two'))?.[0]).toBe(0);
   expect(opened.leader.rounds).toBe(rounds);
 
-  // Expected to commit, and does not: its answer waits for a round all the same (C8, H15).
+  // The command is expected to commit but does not, so its response waits for a round (C8, H15).
   isCommitting = false;
   const asked = ask(client, 'INSERT INTO three');
   await waitFor(() => expect(opened.proxy.counts().heldResponses).toBe(1));
@@ -177,13 +177,13 @@ test('a write whose own commit confirms leadership asks for no round once that i
   opened.leader.confirm();
   expect((await asked)?.[0]).toBe(0);
 
-  // And is no more expected to: the round is asked for when the command comes.
+  // It is no longer expected to commit, so the round is requested when the command arrives.
   opened.leader.isConfirming = true;
   await ask(client, 'INSERT INTO four');
   expect(opened.leader.rounds).toBe(rounds + 2);
 });
 
-test('among many commands the first answer asks for the round, and alone the command itself', async () => {
+test('a single command requests its round on arrival, and one among many only at its response', async () => {
   let commands = 0;
   await using server = await startFakeServer((command) => {
     commands += 1;
@@ -205,7 +205,7 @@ test('among many commands the first answer asks for the round, and alone the com
   expect((await ask(asking, 'SELECT 2'))?.[0]).toBe(0);
   expect(proxy.leader.rounds).toBe(rounds + 1);
 
-  // Commands of sessions that have ended crowd nobody.
+  // The commands of ended sessions no longer count as running.
   for (const { socket } of [...sleepers, silent]) socket.destroy();
   await waitFor(() => expect(proxy.proxy.counts().readWriteSessions).toBe(1));
   asking.socket.write(query('SELECT SLEEP(60)'));
@@ -282,7 +282,7 @@ test('when the gate closes, a held answer is not given, and the outcome is calle
   await waitFor(() => expect(proxy.proxy.counts()).toMatchObject({ heldResponses: 0 }));
 });
 
-test('when the server is killed, sessions are told the truth about their last statement', async () => {
+test('when the server is killed, each session gets the correct outcome of its last statement', async () => {
   let seen = 0;
   await using server = await startFakeServer(() => {
     seen += 1;
@@ -373,7 +373,7 @@ test('a forwarded session is served by the other node, under its gate, and goes 
   expect(await client.packet()).toBeNull();
 });
 
-test('sessions end when the view leads elsewhere', async () => {
+test('sessions end when their port is routed to another server', async () => {
   let seen = 0;
   await using server = await startFakeServer(() => {
     seen += 1;
@@ -460,7 +460,7 @@ test('held statements were not executed when the transfer is done', async () => 
   expect(seen).toEqual(['first', 'third']);
 });
 
-test('what stands in the way of a transfer is named at the deadline', async () => {
+test('the sessions that block a switchover are listed at the deadline', async () => {
   await using server = await startFakeServer(() => new Response(modern).ok(1).bytes);
   await using proxy = await TestProxy.open({ workers: 2 });
   proxy.serve(server);
@@ -473,7 +473,7 @@ test('what stands in the way of a transfer is named at the deadline', async () =
   proxy.proxy.releaseStatements('aborted');
 });
 
-test('more sessions than allowed are refused as by a server, and make room again (S6)', async () => {
+test('sessions above the limit are refused as by MySQL, and ended sessions free their slots (S6)', async () => {
   await using server = await startFakeServer();
   await using proxy = await TestProxy.open({ workers: 2 }, { sessionsMax: 3 });
   proxy.serve(server);
@@ -485,7 +485,7 @@ test('more sessions than allowed are refused as by a server, and make room again
   expect(proxy.proxy.counts().refusedSessions).toBe(1);
 });
 
-test('who does not log in in time is shown out, and so is who idles (N12, H31)', async () => {
+test('clients are disconnected at the login timeout and at the idle timeout (N12, H31)', async () => {
   await using server = await startFakeServer();
   await using proxy = await TestProxy.open({}, { loginTimeoutMs: 300 });
   proxy.serve(server);
@@ -498,7 +498,7 @@ test('who does not log in in time is shown out, and so is who idles (N12, H31)',
   expect(errorText(await silent.packet())).toMatch(/PROXY_LOGIN_TIMEOUT/);
   expect(errorText(await slow.packet())).toMatch(/PROXY_LOGIN_TIMEOUT/);
 
-  // Behind a proxy of its own, where there is time to log in.
+  // This client uses another proxy, whose login timeout is long.
   await using patient = await TestProxy.open({}, { idleTimeoutMs: 300 });
   patient.serve(server);
   const idle = await patient.login();

@@ -10,10 +10,9 @@ import type { WorkerPoolOptions, Workers } from '../../proxy/worker-pool.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { FakeLeader } from './fake-leader.ts';
 
-// Goal: what workers are told of views. Method: a platform whose workers only write down what they
-// are told.
+// Goal: workers get a view only when needed. Method: workers that only record their messages.
 
-class ToldWorkers implements Workers {
+class RecordingWorkers implements Workers {
   readonly told: ToWorker[] = [];
   readonly #options: WorkerPoolOptions;
 
@@ -57,10 +56,10 @@ function remote(id: string, port: number): ProxyTarget {
   return { kind: 'remote', nodeId: nodeId(id), host: `${id}.example`, port };
 }
 
-async function openProxy(): Promise<{ proxy: NodeProxy; workers: ToldWorkers }> {
-  const opened: ToldWorkers[] = [];
-  const createWorkers = (options: WorkerPoolOptions): ToldWorkers => {
-    const created = new ToldWorkers(options);
+async function openProxy(): Promise<{ proxy: NodeProxy; workers: RecordingWorkers }> {
+  const opened: RecordingWorkers[] = [];
+  const createWorkers = (options: WorkerPoolOptions): RecordingWorkers => {
+    const created = new RecordingWorkers(options);
     opened.push(created);
     return created;
   };
@@ -90,7 +89,7 @@ async function openProxy(): Promise<{ proxy: NodeProxy; workers: ToldWorkers }> 
   return { proxy, workers };
 }
 
-test('workers hear of a view once, however often it is set', async () => {
+test('workers receive a view once, however often it is set', async () => {
   const { proxy, workers } = await openProxy();
   const nobody = { readWrite: null, readOnly: null };
   expect(workers.views).toEqual([nobody]);
@@ -103,7 +102,7 @@ test('workers hear of a view once, however often it is set', async () => {
   expect(workers.views).toEqual([nobody, toN1, toN2]);
 });
 
-test('workers hear of the same view again when it gives the permission to read back', async () => {
+test('workers receive the same view again if it reopens the local replica for reads', async () => {
   const { proxy, workers } = await openProxy();
   const view = { readWrite: null, readOnly: local };
   proxy.setView(view);

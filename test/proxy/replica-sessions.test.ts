@@ -78,7 +78,7 @@ test.each([
   expect(client.take()[4]).toBe(10);
 });
 
-test('a session hears the refusal of the last replica', () => {
+test('a client gets the error of the last replica that refuses it', () => {
   const worker = new TableUnderTest(viewOf(replica('n2'), replica('n3')));
   const client = worker.connect('readOnly');
 

@@ -12,7 +12,7 @@ class RacingGate extends SharedGate {
   }
 }
 
-test('a round that is confirmed while the worker lets others go is not missed, though none comes after it', () => {
+test('a last round that is confirmed while the worker releases other responses is not missed', () => {
   const gate = new RacingGate(SharedGate.allocate(1).buffer);
   const queue = new RoundQueue(gate, 0);
   const released: string[] = [];

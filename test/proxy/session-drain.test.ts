@@ -7,7 +7,7 @@ import { command, modern, query, Response } from './core/wire.ts';
 import { errorText } from './fake-server.ts';
 import { type Pair, TableUnderTest } from './table-under-test.ts';
 
-// What the sessions of a follower's read-write port are told while the node is drained.
+// Tests the responses on a follower's read-write port while the node is drained.
 
 const insert = query('INSERT INTO t VALUES (1)');
 const inTransaction = 1;

@@ -7,7 +7,7 @@ const session: ListedSession = {
   ageMs: 0,
 };
 
-test('one question to the workers answers everybody who asks meanwhile, the oldest first', async () => {
+test('concurrent callers share one request to the workers, and sessions are listed oldest first', async () => {
   let asked = 0;
   const lists = new SessionLists(2, () => {
     asked += 1;

@@ -7,8 +7,8 @@ import { command, modern, query, Response } from './core/wire.ts';
 import { errorText } from './fake-server.ts';
 import { type Pair, TableUnderTest } from './table-under-test.ts';
 
-// Goal: what sessions are told when the leader changes. Method: the sessions of one worker over
-// sockets of the test, with time as the test says.
+// Goal: clients get the right errors when the leader changes. Method: the sessions of one worker,
+// with sockets and time that the test controls.
 
 const insert = query('INSERT INTO t VALUES (1)');
 const here: ProxyView = { readWrite: { kind: 'local', port: 1 }, readOnly: null };
@@ -18,11 +18,11 @@ function at(id: string): ProxyView {
   return { readWrite: target, readOnly: null };
 }
 
-function told({ client }: Pair): string {
+function reported({ client }: Pair): string {
   return errorText(client.take().subarray(4));
 }
 
-test('a node that leads no longer says what became of a command that was forwarded to it', () => {
+test('a former leader reports the outcome of a command that was forwarded to it', () => {
   const worker = new TableUnderTest(at('n2'));
   const [busy, idle] = [worker.login(), worker.login()];
   busy.client.say(insert);
@@ -31,11 +31,11 @@ test('a node that leads no longer says what became of a command that was forward
   expect(busy.client.isEnded).toBe(false);
 
   busy.server.say(encodeClientError({ code: 'PROXY_NOT_EXECUTED', sequence: 1 }));
-  expect(told(busy)).toMatch(/PROXY_NOT_EXECUTED/);
+  expect(reported(busy)).toMatch(/PROXY_NOT_EXECUTED/);
   expect(busy.client.isEnded).toBe(true);
 });
 
-test('after its last answer there a session moves, and what the client sent ahead was not executed', () => {
+test('a session leaves a former leader after its last response, and a pipelined command is not executed', () => {
   const worker = new TableUnderTest(at('n2'));
   const session = worker.login();
   session.client.say(insert);
@@ -50,7 +50,7 @@ test('after its last answer there a session moves, and what the client sent ahea
   expect(session.server.take()).toHaveLength(0);
 });
 
-test('a node that says nothing leaves the outcome unknown', () => {
+test('the outcome stays unknown if the former leader does not answer', () => {
   const worker = new TableUnderTest(at('n2'));
   const session = worker.login();
   session.client.say(insert);
@@ -58,19 +58,19 @@ test('a node that says nothing leaves the outcome unknown', () => {
   worker.pass(200);
   expect(session.client.isEnded).toBe(false);
   worker.pass(200);
-  expect(told(session)).toMatch(/PROXY_OUTCOME_UNKNOWN/);
+  expect(reported(session)).toMatch(/PROXY_OUTCOME_UNKNOWN/);
   expect(session.client.isEnded).toBe(true);
 });
 
-/** Looks of the main thread, a millisecond after each other. */
-function look(worker: TableUnderTest, times: number): void {
+/** Sends the main thread's polls for an idle period, one millisecond apart. */
+function poll(worker: TableUnderTest, times: number): void {
   for (let time = 0; time < times; time += 1) {
     worker.pass(1);
     worker.table.receive({ kind: 'look-for-lull' });
   }
 }
 
-test('while newcomers are held, requests go on to their end, and pools get no session that is about to move', () => {
+test('while new sessions are held, running requests finish, and pools get no session that is about to move', () => {
   const worker = new TableUnderTest(here);
   const [request, pooled] = [worker.login(), worker.login()];
   worker.gate.setHold('newcomers');
@@ -80,11 +80,11 @@ test('while newcomers are held, requests go on to their end, and pools get no se
   expect(request.server.take()).toEqual(insert);
   expect(pooled.server.take()).toHaveLength(0);
 
-  look(worker, 30);
+  poll(worker, 30);
   expect(worker.posted).not.toContainEqual({ kind: 'lull' });
   request.server.say(new Response(modern).ok().bytes);
   worker.confirm();
-  look(worker, 30);
+  poll(worker, 30);
   expect(worker.posted.filter(({ kind }) => kind === 'lull')).toHaveLength(1);
 
   worker.table.receive({ kind: 'hold-ended', isHandedOver: true });
@@ -97,15 +97,15 @@ test('a session of a driver that notices its end is ended between two commands, 
   const worker = new TableUnderTest(here);
   const watchful = worker.login({ driver: 'Node-MySQL-2' });
   const [unknown, idle] = [worker.login(), worker.login({ driver: 'Node-MySQL-2' })];
-  look(worker, 3);
+  poll(worker, 3);
   watchful.client.say(insert);
-  look(worker, 3);
+  poll(worker, 3);
   expect(watchful.client.isEnded).toBe(false);
   watchful.server.say(new Response(modern).ok().bytes);
   worker.confirm();
-  look(worker, 3);
+  poll(worker, 3);
   expect(watchful.client.isEnded).toBe(true);
-  // Until nothing can stop the transfer any more.
+  // The idle session stays until the switchover can no longer be aborted.
   expect(idle.client.isEnded).toBe(false);
   worker.table.receive({ kind: 'hold' });
   expect(worker.posted).toContainEqual({ kind: 'quiet' });
@@ -135,7 +135,7 @@ test('a command that comes when leadership has just ended is answered: it was no
   writing.client.say(insert);
   pooled.client.say(command(CommandCode.ping));
 
-  expect(told(writing)).toMatch(/PROXY_NOT_EXECUTED/);
+  expect(reported(writing)).toMatch(/PROXY_NOT_EXECUTED/);
   expect(pooled.client.take()).toHaveLength(0);
   for (const { client, server } of [writing, pooled]) {
     expect(client.isEnded).toBe(true);
@@ -143,7 +143,7 @@ test('a command that comes when leadership has just ended is answered: it was no
   }
 });
 
-test('looks that come at once are one: the sockets were not read in between', () => {
+test('simultaneous polls count as one, because the sockets were not read in between', () => {
   const worker = new TableUnderTest(here);
   const session = worker.login({ driver: 'Node-MySQL-2' });
   worker.pass(1);
@@ -152,7 +152,7 @@ test('looks that come at once are one: the sockets were not read in between', ()
   expect(worker.posted).not.toContainEqual({ kind: 'lull' });
 });
 
-test('a driver that does not notice the end is told by its next command that it was not executed', () => {
+test('a driver that does not notice a closed session gets "not executed" for its next command', () => {
   const worker = new TableUnderTest(here);
   const driver = 'pymysql';
   const asking = worker.login({ driver });
@@ -170,7 +170,7 @@ test('a driver that does not notice the end is told by its next command that it 
   }
 
   asking.client.say(insert);
-  expect(told(asking)).toMatch(/PROXY_NOT_EXECUTED/);
+  expect(reported(asking)).toMatch(/PROXY_NOT_EXECUTED/);
   for (const { client, says } of quiet) client.say(says);
   worker.pass(2_000);
   for (const { client, server } of [asking, ...quiet]) {

@@ -49,7 +49,7 @@ test('rounds are counted beyond 32 bits', () => {
   expect(gate.isConfirmed(1n)).toBe(true);
 });
 
-test('an epoch is never used twice, and closing takes the lease along', () => {
+test('an epoch is never used twice, and closing the gate clears the lease', () => {
   const gate = SharedGate.allocate(1);
   gate.open('gate');
   gate.open('read-only');

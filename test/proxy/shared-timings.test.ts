@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { quantileUs } from '../../base/histogram-snapshot.ts';
 import { SharedTimings } from '../../proxy/shared-timings.ts';
 
-/** As the main thread and a worker have it. */
+/** The views of the main thread and of a worker on the same memory. */
 function sides(): { main: SharedTimings; worker: SharedTimings } {
   const main = SharedTimings.allocate();
   return { main, worker: new SharedTimings(main.buffer) };
@@ -29,7 +29,7 @@ test('a command that committed nothing is not timed, and no clock is read for it
   expect(main.snapshot().count).toBe(1);
 });
 
-test('of two connections with one slot the earlier one is not timed, and never by the ack of the other', () => {
+test('if two connections share a slot, the earlier one is not timed, rather than timed wrongly', () => {
   const { main, worker } = sides();
   main.acking(7, 1000);
   main.acking(7 + 8192, 1900);
@@ -39,7 +39,7 @@ test('of two connections with one slot the earlier one is not timed, and never b
   expect(main.snapshot()).toMatchObject({ count: 1, sumUs: 100_000 });
 });
 
-test('acks of an earlier life of the server are forgotten: its connections are numbered anew', () => {
+test('acks are forgotten when the server restarts, because its connection ids start again', () => {
   const { main, worker } = sides();
   main.acking(7, 1000);
   main.forgetAcks();
@@ -47,7 +47,7 @@ test('acks of an earlier life of the server are forgotten: its connections are n
   expect(main.snapshot().count).toBe(0);
 });
 
-test('a machine may be up for longer than 32 bits of microseconds, and a connection number use all of its own', () => {
+test('timing works with an uptime above 32 bits of microseconds, and with 32-bit connection ids', () => {
   const { main, worker } = sides();
   const wrapMs = 2 ** 32 / 1000;
   const connection = 0xffff_fff0;

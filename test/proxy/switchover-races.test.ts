@@ -74,20 +74,20 @@ test('a command that waited is passed on when the switchover is given up', () =>
 test('a login that is under way gets time to finish', () => {
   const worker = new TableUnderTest(here);
   const session = beginLogin(worker);
-  const findsLull = () => {
-    for (let look = 0; look < 30; look += 1) {
+  const findsIdlePeriod = () => {
+    for (let poll = 0; poll < 30; poll += 1) {
       worker.pass(1);
       worker.table.receive({ kind: 'look-for-lull' });
     }
     return worker.posted.some(({ kind }) => kind === 'lull');
   };
 
-  expect(findsLull()).toBe(false);
+  expect(findsIdlePeriod()).toBe(false);
   finishLogin(worker, session);
-  expect(findsLull()).toBe(true);
+  expect(findsIdlePeriod()).toBe(true);
 });
 
-test('the forwarding node hears of a switchover that began during the login', () => {
+test('the forwarding node is notified of a switchover that began during the login', () => {
   const worker = new TableUnderTest(here);
   const session = beginLogin(worker, 'forwardReadWrite');
   holdStatements(worker);

@@ -11,7 +11,7 @@ import { SessionTable, sweepMs } from '../../proxy/worker/session-table.ts';
 import type { FromWorker } from '../../proxy/worker/worker-messages.ts';
 import { answer, greeting, modern, Response } from './core/wire.ts';
 
-/** The end of a connection that a session has: what it was given, and what the other end says. */
+/** A session's socket, which records what is written, and lets the test play the peer. */
 export class FakeSocket extends EventEmitter implements SessionSocket {
   readonly remoteAddress = '127.0.0.1';
   readonly remotePort = 1;
@@ -20,7 +20,7 @@ export class FakeSocket extends EventEmitter implements SessionSocket {
   isEnded = false;
   #written: Uint8Array[] = [];
 
-  /** Since the last call. */
+  /** Returns the bytes that were written since the last call. */
   take(): Uint8Array {
     const written = concatBytes(this.#written);
     this.#written = [];
@@ -134,7 +134,7 @@ export class TableUnderTest {
     return client;
   }
 
-  /** `driver`: the name that it gives itself. */
+  /** `driver` is the client's `_client_name`. */
   login({ driver }: { readonly driver?: string } = {}): Pair {
     const client = this.connect();
     const server = this.newestServer;

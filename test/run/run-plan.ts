@@ -11,7 +11,7 @@ export interface PlanOptions extends StageOptions {
 const expectedSkips: readonly string[] =
   process.getuid?.() === 0
     ? ['a folder without write access is refused']
-    : ['root writes for whoever the folder belongs to'];
+    : ['files that root writes belong to the owner of the directory'];
 
 export async function runTestPlan(
   plan: readonly Stage[],

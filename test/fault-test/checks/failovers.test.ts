@@ -26,7 +26,7 @@ test('the write gap of a failover is the longest time without an acknowledged wr
   ]);
 });
 
-test('a leader that was not heard for a moment and still leads its term is no failover', () => {
+test('a leader that briefly does not answer but keeps its term is not counted as a failover', () => {
   const samples = [sample(0, 'n1', 1), sample(5_000, null, 1), sample(5_200, 'n1', 1)];
   const operations = [write(1)];
   expect(failoversOf({ samples, operations, faults: [] })).toEqual([]);
@@ -34,7 +34,7 @@ test('a leader that was not heard for a moment and still leads its term is no fa
   expect(failoversOf({ samples: later, operations, faults: [] })).toHaveLength(1);
 });
 
-test('a leader that served nobody before the next one is no failover of its own', () => {
+test('a leader that is replaced before it acknowledges a write is not a separate failover', () => {
   const operations = [0, 10_000, 20_000, 20_100].map(write);
   const samples = [sample(0, 'n1', 1), sample(15_000, 'n2', 2), sample(16_000, 'n3', 3)];
   expect(failoversOf({ samples, operations, faults: [] })).toEqual([
@@ -69,7 +69,7 @@ test.each<[string, Partial<SeenFault>, boolean]>([
   },
 );
 
-test('what differs between two nodes is named', () => {
+test('the differences between the statuses of two nodes are listed', () => {
   const contents = { schema: ['a'], accounts: ['u'], checksums: ['faults.t 1'] };
   const first = { id: 'n1', contents };
   expect(contentDifferences(first, { id: 'n2', contents })).toEqual([]);

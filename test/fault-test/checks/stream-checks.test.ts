@@ -8,7 +8,7 @@ import { operationsOf, type Sketch } from '../../checker/support/build.ts';
 import { toleratedBy } from '../../faults/judge/control-run.ts';
 import { allWorkloads } from '../../faults/load/workloads/registry.ts';
 
-// Violations planted in what the workloads record, each of which must be named.
+// Plants violations in the histories of the workloads. The checks must report each one.
 
 type Plant = Omit<Sketch, 'at'>;
 
@@ -65,7 +65,7 @@ test('a list that misses an acknowledged append is a violation', async () => {
   expect((await verdictOf('list-append', whole))[0]).toBe('held');
 });
 
-test('at REPEATABLE READ a control that shows G-single allows its rarer form, and one that does not forbids it', async () => {
+test('at REPEATABLE READ, the rarer form of G-single is tolerated only if the control run shows G-single', async () => {
   const at = (plant: Plant): Sketch => ({ ...plant, at: [2, 10] });
   const longFork = operationsOf([
     at(txn([['append', 1, 1]], 0)),
@@ -95,7 +95,7 @@ test('at REPEATABLE READ a control that shows G-single allows its rarer form, an
   expect(violated).toEqual(['violated', 'G-nonadjacent']);
 });
 
-test('at REPEATABLE READ only what the control does not show is a violation, and without a control nothing is tolerated', async () => {
+test('at REPEATABLE READ, only the anomalies of the control run are tolerated, and none without one', async () => {
   const lostUpdate = operationsOf([
     { ...txn([['append', 1, 1]]), at: [0, 1] },
     {
@@ -131,7 +131,7 @@ test('at REPEATABLE READ only what the control does not show is a violation, and
   expect((await verdictOf('list-append-rr', lostUpdate))[0]).toBe('violated');
 });
 
-test('money that came or went is a violation', async () => {
+test('a changed total of the bank accounts is a violation', async () => {
   const transfer: Plant = { f: 'transfer', input: new Map([['amount', 5]]) };
   const accounts = (...balances: readonly number[]): HistoryValue =>
     new Map(balances.map((balance, id) => [String(id), balance]));
@@ -198,7 +198,7 @@ test('a table, or an account, that was acknowledged and is gone is a violation',
   }
 });
 
-test('a read-only connection that goes back is a violation', async () => {
+test('a read-only connection that goes back in time is a violation', async () => {
   const appended: Plant = { f: 'append', input: [0, 7], output: [0, 7, 1] };
   const seen = (length: number): Plant => ({
     process: 5,
@@ -211,7 +211,7 @@ test('a read-only connection that goes back is a violation', async () => {
   ]);
 });
 
-test('an operation that never succeeded shows nothing, so nothing is decided (C11)', async () => {
+test('a history is undecided if one kind of operation never succeeded (C11)', async () => {
   const check = await checkStream(streamNamed('register'), {
     operations: history(
       { f: 'read', input: [1, null], output: [1, null] },
@@ -225,11 +225,11 @@ test('an operation that never succeeded shows nothing, so nothing is decided (C1
   expect(isSound([])).toBe(false);
 });
 
-test('a stream without a model of its own is not judged here', async () => {
+test('a stream without a model is not checked', async () => {
   expect(await checkStream(streamNamed('ddl-alter'), { operations: [], nemesis: [] })).toBeNull();
 });
 
-test('what would have changed something is a write', () => {
+test('an operation counts as a write if its success would change data', () => {
   expect(isWrite({ f: 'read', input: null })).toBe(false);
   expect(isWrite({ f: 'read-latest', input: null })).toBe(false);
   expect(isWrite({ f: 'txn', input: [['r', 1, null]] })).toBe(false);

@@ -5,8 +5,8 @@ import { readHistory } from '../../../checker/parse/read-history.ts';
 import { mergeLogs } from '../../../fault-test/load/merge-logs.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
-function logOf(folder: string, name: string, events: readonly object[], tail = ''): string {
-  const file = join(folder, name);
+function logOf(directory: string, name: string, events: readonly object[], tail = ''): string {
+  const file = join(directory, name);
   writeFileSync(file, events.map((one) => `${JSON.stringify(one)}\n`).join('') + tail);
   return file;
 }
@@ -23,8 +23,8 @@ const event = (time: number, process: number, type: string, change: object = {})
 });
 
 test('logs of several processes become one history by time, in both forms, and one per stream', async () => {
-  using folder = temporaryFolder();
-  const { path } = folder;
+  using directory = temporaryFolder();
+  const { path } = directory;
   const logs = [
     logOf(path, 'a', [event(10, 0, 'invoke'), event(30, 0, 'ok')]),
     logOf(path, 'b', [
@@ -58,12 +58,12 @@ test('logs of several processes become one history by time, in both forms, and o
 });
 
 test('at equal times a call comes first, so that the operations count as concurrent', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryFolder();
   const logs = [
-    logOf(folder.path, 'a', [event(10, 0, 'invoke'), event(20, 0, 'ok')]),
-    logOf(folder.path, 'b', [event(20, 1, 'invoke'), event(30, 1, 'ok')]),
+    logOf(directory.path, 'a', [event(10, 0, 'invoke'), event(20, 0, 'ok')]),
+    logOf(directory.path, 'b', [event(20, 1, 'invoke'), event(30, 1, 'ok')]),
   ];
-  const { jsonLinesFile } = await mergeLogs(logs, [], folder.path);
+  const { jsonLinesFile } = await mergeLogs(logs, [], directory.path);
   const pieces = [readFileSync(jsonLinesFile, 'utf8')];
   const { operations } = readHistory(() => pieces.pop() ?? null);
   const [first, second] = operations;
@@ -71,14 +71,14 @@ test('at equal times a call comes first, so that the operations count as concurr
 });
 
 test('an incomplete line and a missing log are skipped', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryFolder();
   const whole = `${JSON.stringify(event(50, 1, 'invoke'))}\n`;
   const log = logOf(
-    folder.path,
+    directory.path,
     'a',
     [event(10, 0, 'invoke')],
     `{"time":20,"proc\n${whole}{"time":60`,
   );
-  const merged = await mergeLogs([log, join(folder.path, 'none')], [], folder.path);
+  const merged = await mergeLogs([log, join(directory.path, 'none')], [], directory.path);
   expect(merged.eventCount).toBe(2);
 });

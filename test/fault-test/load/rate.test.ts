@@ -3,7 +3,7 @@ import { RatePacer, shareRate } from '../../../fault-test/load/rate.ts';
 
 const all = Number.POSITIVE_INFINITY;
 
-test('a rate is shared evenly, and what one cannot use goes to the others', () => {
+test('a rate is shared evenly, and the part that one workload cannot use goes to the others', () => {
   const shares = shareRate(200, [
     { name: 'set', rateMax: all },
     { name: 'ddl', rateMax: 10 },
@@ -12,7 +12,7 @@ test('a rate is shared evenly, and what one cannot use goes to the others', () =
   expect(Object.fromEntries(shares)).toEqual({ ddl: 10, set: 95, bank: 95 });
 });
 
-test('no more is shared than there is', () => {
+test('the shares never exceed the total rate', () => {
   const shares = shareRate(9, [
     { name: 'a', rateMax: 10 },
     { name: 'b', rateMax: 10 },
@@ -21,7 +21,7 @@ test('no more is shared than there is', () => {
   expect(Object.fromEntries(shares)).toEqual({ c: 1, a: 4, b: 4 });
 });
 
-test('turns are evenly apart, and those missed for long are not made up for', () => {
+test('turns are evenly spaced, and a long stall does not cause a burst', () => {
   let nowMs = 0;
   const pacer = new RatePacer(10, new AbortController().signal, () => nowMs);
   expect([pacer.reserve(), pacer.reserve(), pacer.reserve()]).toEqual([0, 100, 200]);

@@ -17,20 +17,20 @@ function linesOf(file: string): Record<string, unknown>[] {
     .map((line) => JSON.parse(line));
 }
 
-function recorderIn(folder: string): {
+function recorderIn(directory: string): {
   readonly recorder: Recorder;
   readonly tally: Tally;
   readonly file: string;
 } {
-  const file = join(folder, 'client.jsonl');
+  const file = join(directory, 'client.jsonl');
   const tally = new Tally();
   const log = new OperationLog(file, process.hrtime.bigint());
   return { recorder: new Recorder({ log, tally, numbers: new UniqueNumbers(2, 0) }), tally, file };
 }
 
-test('an operation is in the file before it is tried, and its end after', async () => {
-  using folder = temporaryFolder();
-  const { recorder, file } = recorderIn(folder.path);
+test('an operation is logged before it is attempted, and its outcome afterwards', async () => {
+  using directory = temporaryFolder();
+  const { recorder, file } = recorderIn(directory.path);
   const recorded = await recorder.record(asked, () => {
     expect(linesOf(file).map(({ type }) => type)).toEqual(['invoke']);
     return Promise.resolve(8);
@@ -50,8 +50,8 @@ test('an operation is in the file before it is tried, and its end after', async 
 });
 
 test('an unknown outcome is logged as info, retires its process number, and is not retried (C9)', async () => {
-  using folder = temporaryFolder();
-  const { recorder, tally, file } = recorderIn(folder.path);
+  using directory = temporaryFolder();
+  const { recorder, tally, file } = recorderIn(directory.path);
   let attempts = 0;
   const lose = (): Promise<never> => {
     attempts += 1;
@@ -83,8 +83,8 @@ test('an error from a server is definite, unless its SQLSTATE is 08007', () => {
 });
 
 test('a process killed within an operation leaves its call in the log, and its successor appends to it', () => {
-  using folder = temporaryFolder();
-  const file = join(folder.path, 'client.jsonl');
+  using directory = temporaryFolder();
+  const file = join(directory.path, 'client.jsonl');
   const program = `
     const { OperationLog } = await import(${JSON.stringify(new URL('../../../fault-test/load/operation-log.ts', import.meta.url).href)});
     const log = new OperationLog(${JSON.stringify(file)}, 0n);

@@ -7,7 +7,7 @@ import { type PartitionVariant, partitionVariants } from '../../../fault-test/ne
 const sizes = [3, 5] as const;
 const leader = 'n2';
 
-/** Every way in which the luck of many seeds cuts these nodes. */
+/** The links that this variant cuts, for many seeds. */
 function cuts(variant: PartitionVariant, size: number): readonly (readonly FaultyLink[])[] {
   const ids = idsOf(size);
   return Array.from({ length: 40 }, (_, seed) =>
@@ -23,7 +23,7 @@ function isCut(links: readonly FaultyLink[], from: string, to: string): boolean 
   return links.some((link) => link.from === from && link.to === to);
 }
 
-/** Nodes that hear each other both ways, the node itself included. */
+/** The nodes that are connected to a node in both directions, including itself. */
 function reach(
   links: readonly FaultyLink[],
   ids: readonly string[],
@@ -57,7 +57,7 @@ test('a leader in the minority reaches no majority, one in the majority does', (
   }
 });
 
-test('a bridge is one node that hears all, while two sides do not hear each other', () => {
+test('in a bridge, one node reaches all others, and the two sides cannot reach each other', () => {
   for (const size of sizes) {
     const ids = idsOf(size);
     for (const links of cuts('bridge', size)) {
@@ -68,7 +68,7 @@ test('a bridge is one node that hears all, while two sides do not hear each othe
   }
 });
 
-test('in a ring of five each hears its two neighbours, and no two hear the same', () => {
+test('in a ring of five, each node reaches its two neighbours, and sees a different majority', () => {
   const ids = idsOf(5);
   for (const links of cuts('ring', 5)) {
     const reached = ids.map((id) => [...reach(links, ids, id)].sort().join(' '));
@@ -77,7 +77,7 @@ test('in a ring of five each hears its two neighbours, and no two hear the same'
   }
 });
 
-test('in a ring of three each hears one other, which does not hear it', () => {
+test('in a ring of three, each node receives from one other, in one direction only', () => {
   const ids = idsOf(3);
   for (const links of cuts('ring', 3)) {
     for (const id of ids) {
@@ -88,7 +88,7 @@ test('in a ring of three each hears one other, which does not hear it', () => {
   }
 });
 
-test('a mute leader is heard by nobody and hears all, a deaf one the other way round', () => {
+test('a mute leader can receive but not send, and a deaf leader can send but not receive', () => {
   for (const size of sizes) {
     for (const other of idsOf(size).filter((id) => id !== leader)) {
       for (const links of cuts('leader-mute', size)) {
@@ -101,7 +101,7 @@ test('a mute leader is heard by nobody and hears all, a deaf one the other way r
   }
 });
 
-test('a majority is whole where some node can lead one', () => {
+test('a majority counts as intact if some node is connected to a majority', () => {
   const whole = (variant: PartitionVariant, size: number): boolean[] => [
     ...new Set(cuts(variant, size).map((links) => isMajorityWhole(idsOf(size), links))),
   ];

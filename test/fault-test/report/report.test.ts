@@ -76,7 +76,7 @@ async function run(): Promise<CheckedRun> {
   };
 }
 
-test('the table says what held, what did not and why, and the run in numbers', async () => {
+test('the table lists passed checks, failed checks with their reasons, and the totals', async () => {
   const text = verdictTable(await run(), { colours: false });
   expect(text).toMatch(/set +VIOLATED/);
   expect(text).toContain('set: lost: 1 was acknowledged before this read began');
@@ -87,7 +87,7 @@ test('the table says what held, what did not and why, and the run in numbers', a
   expect(text).toContain('not every check held');
 });
 
-test('a program reads the same from the verdicts', async () => {
+test('verdicts.json has the same results as the table', async () => {
   const judged = await run();
   const verdicts = JSON.parse(verdictsJson(judged, { seed: 7 }));
   expect(verdicts.about).toEqual({ seed: 7 });
@@ -131,7 +131,7 @@ test('many faults are not drawn across the charts', async () => {
   expect(reportPage(many, '')).not.toContain('class="band');
 });
 
-test('the script of the page is a script', () => {
+test('the script of the page is valid JavaScript', () => {
   expect(() => new Script(pageScript)).not.toThrow();
 });
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { linearScale, logScale, tickText } from '../../../fault-test/report/scale.ts';
 
-test('a linear axis goes from nothing to a round number', () => {
+test('a linear axis goes from zero to a round number', () => {
   expect(linearScale(2.6).ticks).toEqual([0, 1, 2, 3]);
   expect(linearScale(8912).ticks).toEqual([0, 2000, 4000, 6000, 8000, 10_000]);
   expect(linearScale(100).ticks).toEqual([0, 20, 40, 60, 80, 100]);
@@ -13,7 +13,7 @@ test('a logarithmic axis of few decades marks 1, 2 and 5, one of many marks powe
   expect(logScale(0.1, 900).ticks).toEqual([0.1, 1, 10, 100, 1000]);
 });
 
-test('every value within an axis has its place on it, in order', () => {
+test('values within the range map onto the axis in ascending order', () => {
   const amount = fc.double({ min: 0.001, max: 1e6, noNaN: true });
   fc.assert(
     fc.property(amount, amount, (one, other) => {
@@ -30,7 +30,7 @@ test('every value within an axis has its place on it, in order', () => {
   );
 });
 
-test('marks are written as short as they can be', () => {
+test('tick labels are as short as possible', () => {
   expect([0, 0.5, 5000, 20_000, 2_500_000].map(tickText)).toEqual([
     '0',
     '0.5',

@@ -11,7 +11,7 @@ function session(suspects = new Suspects()): SessionUnderTest {
   return SessionUnderTest.loggedIn(modern, { suspects });
 }
 
-test('a session tells what ran when its server went away, and nothing while nothing ran', () => {
+test('a session reports the statement that ran when its server was lost, if there was one', () => {
   const busy = session();
   busy.client(command(CommandCode.query, sql));
   busy.step({ kind: 'server-lost' });
@@ -33,7 +33,7 @@ test('a refused statement gets an error that names it, never reaches the server,
   expect(node.machine.phase).toBe('idle');
 });
 
-test('a suspect that a server has lived through is told', () => {
+test('a suspected statement is reported when the server survives it', () => {
   const suspects = new Suspects();
   suspects.replace([{ digest, isRefused: false }]);
   const node = session(suspects);

@@ -141,7 +141,7 @@ test('once the gate is closed, nothing that says OK follows; a whole error or si
       for (const step of steps.slice(0, end)) step();
       const before = session.toClient;
       const { inTransaction, isBusy } = session.machine;
-      // Without leave the first command that is answered at all is still with the server.
+      // Without confirmation, the first command that has a response is still in progress.
       const atStake = mayLeave
         ? given.at(-1)
         : given.find((code) => code !== CommandCode.stmtSendLongData);
@@ -169,7 +169,7 @@ test('once the gate is closed, nothing that says OK follows; a whole error or si
   );
 });
 
-test('any bytes from either side end in a refusal or are passed; never in a throw (S1)', () => {
+test('arbitrary bytes from either side are refused or passed on, and never cause an exception (S1)', () => {
   const from = (kind: 'client-bytes' | 'server-bytes', ...packets: readonly Uint8Array[]) => {
     const valid = fc.constantFrom(...packets);
     return fc.tuple(fc.constant(kind), fc.oneof(valid, anyBytes(valid, 80)));

@@ -68,7 +68,7 @@ test('a refused log-in is passed byte for byte and ends the session (S5)', () =>
   expect(session.kinds).toEqual(['turn-ended', 'close']);
 });
 
-test('what is no log-in is refused before anything is kept (S1, S6)', () => {
+test('an invalid login is refused before it is buffered (S1, S6)', () => {
   const refusals: readonly [Uint8Array, string][] = [
     [encodePacket(new Uint8Array(70_000), 1), 'PROXY_PACKET_TOO_LARGE'],
     [new Uint8Array([0xff, 0xff, 0xff, 1, 0]), 'PROXY_PACKET_TOO_LARGE'],
@@ -123,7 +123,7 @@ test('the log-in waits for leadership too: a deposed server may not know the new
   expect(session.toClient).toHaveLength(0);
 });
 
-test('a response that has begun to leave goes on leaving', () => {
+test('once part of a response has been sent, the rest is not held', () => {
   const session = SessionUnderTest.loggedIn();
   const { bytes } = new Response(modern).columns(1).rows(['a', 'b']).end();
   session.client(query('SELECT a FROM t'));
@@ -133,7 +133,7 @@ test('a response that has begun to leave goes on leaving', () => {
   expect(session.toClient).toEqual(bytes);
 });
 
-test('what arrives after a held part leaves behind it', () => {
+test('bytes that arrive after a held part are sent after it', () => {
   const session = SessionUnderTest.loggedIn();
   const { bytes } = new Response(modern).columns(1).rows(['a', 'b']).end();
   session.gate.mayLeave = false;
@@ -154,7 +154,7 @@ test('a held response does not fill the memory: the server is not read any more'
   expect(session.orders.at(-1)).toEqual({ kind: 'read-server', on: true });
 });
 
-test('one command at a time is with the server; what a client sends ahead waits', () => {
+test('the server gets one command at a time, and pipelined commands wait', () => {
   const session = SessionUnderTest.loggedIn();
   const second = query('SELECT 2');
 
@@ -168,7 +168,7 @@ test('one command at a time is with the server; what a client sends ahead waits'
   expect(session.machine.phase).toBe('quit');
 });
 
-test('a client that sends far ahead is not read any more, until it is its turn', () => {
+test('reading from a client pauses while too many of its commands are queued', () => {
   const session = SessionUnderTest.loggedIn();
   session.client(insert);
   session.client(query('x'.repeat(2000)));
@@ -188,7 +188,7 @@ test('commands without a response do not wait for one', () => {
   expect(session.toServer).toEqual(bytes);
 });
 
-test('commands of replication and operation are refused, and the session goes on (H2, H11)', () => {
+test('replication and shutdown commands are refused, and the session goes on (H2, H11)', () => {
   const refused = [
     CommandCode.binlogDump,
     CommandCode.binlogDumpGtid,
@@ -219,7 +219,7 @@ test('a statement that begins with XA is refused, however it is cut, and the ses
   }
 });
 
-test('a statement that is refused behind the beginning of a long command ends the session, and nothing was executed', () => {
+test('a refused statement late in a long command ends the session, and nothing is executed', () => {
   const session = SessionUnderTest.loggedIn();
   const long = query(`INSERT INTO t VALUES ('${'x'.repeat(2000)}'); SHUTDOWN`);
   session.client(long.subarray(0, 1500));
@@ -230,7 +230,7 @@ test('a statement that is refused behind the beginning of a long command ends th
   expect(session.machine.phase).toBe('ended');
 });
 
-test('what is left out of a dump is answered by the server, with a warning', () => {
+test('a skipped statement of a dump is answered by the server with a warning', () => {
   const session = SessionUnderTest.loggedIn();
   const done = new Response(modern).ok().bytes;
   session.client(query('SET @OLD_SQL_NOTES=@@SQL_NOTES, SQL_NOTES=0'));
@@ -297,7 +297,7 @@ test('a change of user is an exchange; a command sent ahead waits for its end', 
   expect(session.machine.login.user).toBe('other');
 });
 
-test('nobody becomes a reserved account by a change of user', () => {
+test('a change of user to a reserved account is refused', () => {
   const session = SessionUnderTest.loggedIn();
   session.client(command(CommandCode.changeUser, 'binraft\0\0\0\x21\0'));
   expect(session.toServer).toHaveLength(0);
@@ -335,7 +335,7 @@ test('a statement held when the session moves was not executed', () => {
   expect(session.error).toEqual({ code: 'PROXY_NOT_EXECUTED', sequence: 1 });
 });
 
-test('a session that ends is told what became of its last statement (C9, H16)', () => {
+test('a session that ends reports the outcome of its last statement (C9, H16)', () => {
   const inTransaction = new Response(modern).ok(ServerStatus.inTransaction).bytes;
   const begin = (session: SessionUnderTest): void => {
     session.client(query('BEGIN'));
@@ -385,7 +385,7 @@ test('a session that ends is told what became of its last statement (C9, H16)', 
   }
 });
 
-test('a read-only session leaves nothing unknown', () => {
+test('a read-only session never ends with an unknown outcome', () => {
   const session = SessionUnderTest.loggedIn(modern, { access: 'read-only' });
   session.client(query('SELECT 1'));
   session.step({ kind: 'server-lost' });
@@ -406,7 +406,7 @@ test('an end in the middle of a packet that the client has begun to read destroy
   expect(session.kinds).toEqual(['abort']);
 });
 
-test('an answer that is whole when the server closes still waits for leave, and goes out', () => {
+test('a response that is complete when the server closes waits for confirmation, and is then sent', () => {
   const session = SessionUnderTest.loggedIn();
   const killed = new Response(modern).err(1317).bytes;
   session.gate.mayLeave = false;
@@ -419,7 +419,7 @@ test('an answer that is whole when the server closes still waits for leave, and 
   expect(session.kinds.at(-1)).toBe('close');
 });
 
-test('a farewell of the server is passed, and the session ends with nothing added', () => {
+test("the server's unsolicited final error is passed on, and the proxy adds no error of its own", () => {
   const session = SessionUnderTest.loggedIn();
   const farewell = new Response(modern, 0).err(4031).bytes;
   session.server(farewell);
@@ -428,7 +428,7 @@ test('a farewell of the server is passed, and the session ends with nothing adde
   expect(session.kinds).toEqual(['close']);
 });
 
-test('an idle session ends without a word when another server serves, as pools expect it', () => {
+test('an idle session is closed without an error when the primary changes, as pools expect', () => {
   for (const input of [
     { kind: 'end', cause: 'moved' },
     { kind: 'end', cause: 'closing' },
@@ -439,10 +439,10 @@ test('an idle session ends without a word when another server serves, as pools e
     expect(session.error).toBeUndefined();
     expect(session.kinds).toEqual(['part']);
   }
-  const told = SessionUnderTest.loggedIn();
-  told.server(new Response(modern, 0).err(1053).bytes);
-  expect(told.toClient).toHaveLength(0);
-  expect(told.kinds).toEqual(['part']);
+  const reported = SessionUnderTest.loggedIn();
+  reported.server(new Response(modern, 0).err(1053).bytes);
+  expect(reported.toClient).toHaveLength(0);
+  expect(reported.kinds).toEqual(['part']);
 });
 
 test("a pool's check is never answered by an error: the session ends as if it were idle", () => {
@@ -467,7 +467,7 @@ test("a pool's check is never answered by an error: the session ends as if it we
   expect(node.error).toEqual({ code: 'PROXY_SESSION_MOVED', sequence: 1 });
 });
 
-test('the last word of another node ends the session at once: no command follows it there', () => {
+test("another node's final error ends the session at once, and no further command is sent there", () => {
   const session = SessionUnderTest.loggedIn();
   session.client(insert);
   session.forget();
@@ -482,27 +482,27 @@ test('the last word of another node ends the session at once: no command follows
   expect(refused.machine.phase).toBe('idle');
 });
 
-test('another node is told why an idle session ends', () => {
+test('a forwarding node gets an error that says why an idle session ends', () => {
   const session = SessionUnderTest.loggedIn(modern, { isForwarded: true });
   session.step({ kind: 'end', cause: 'moved' });
   expect(session.error).toEqual({ code: 'PROXY_SESSION_MOVED', sequence: 0 });
 });
 
-test('a farewell that crosses a command is its answer, under the number that the client expects', () => {
+test('a final error that crosses a command becomes its response, with the expected sequence number', () => {
   const session = SessionUnderTest.loggedIn();
   session.client(insert);
   session.server(new Response(modern, 0).err(1053).bytes);
   expect(session.toClient).toEqual(new Response(modern, 1).err(1053).bytes);
 });
 
-test('after a quit both sides close without a word', () => {
+test('after COM_QUIT both sides close without an error', () => {
   const session = SessionUnderTest.loggedIn();
   session.client(command(CommandCode.quit));
   session.step({ kind: 'server-lost' });
   expect(session.kinds).toEqual(['close']);
 });
 
-test('a client of the old kind, with EOFs, is served as well', () => {
+test('a client without CLIENT_DEPRECATE_EOF is served too', () => {
   const session = SessionUnderTest.loggedIn(classic);
   const { bytes } = new Response(classic).columns(2).rows(['a', 'b']).end();
   session.client(query('SELECT a FROM t'));

@@ -18,7 +18,7 @@ export const machineOptions: SessionMachineOptions = {
   suspects: new Suspects(),
 };
 
-/** A machine with what it ordered, sorted by where it went. */
+/** A session machine with its effects, sorted by their destination. */
 export class SessionUnderTest {
   readonly machine: SessionMachine;
   readonly gate: { mayLeave: boolean; hold: Hold } = { mayLeave: true, hold: 'nothing' };
@@ -76,7 +76,7 @@ export class SessionUnderTest {
     return this.orders.map((order) => order.kind);
   }
 
-  /** The error the client was told, with its sequence number. */
+  /** The error that the client got, with its sequence number. */
   get error(): { readonly code: string; readonly sequence: number } | undefined {
     const error = this.orders.find((order) => order.kind === 'error');
     return error?.kind === 'error' ? { code: error.code, sequence: error.sequence } : undefined;

@@ -9,24 +9,24 @@ test.each([
   ['SELECT /* by a tool */ 1', 'SELECT 2 -- now'],
   ['SELECT a FROM t WHERE id IN (1, 2, 3)', 'SELECT a FROM t WHERE id IN (4)'],
   ['INSERT INTO t VALUES (1, 2), (3, 4), (5, 6)', "INSERT INTO t VALUES ('a', 'b')"],
-])('%s and %s are one statement', (one, other) => {
+])('%s and %s have the same digest', (one, other) => {
   expect(digestOf(one)).toBe(digestOf(other));
   expect(digestOf(one)).not.toBeNull();
 });
 
-test('other tables, other columns and other words make other statements', () => {
+test('other tables, columns or keywords give other digests', () => {
   const digests = ['SELECT a FROM t', 'SELECT b FROM t', 'SELECT a FROM u', 'SELECT a, b FROM t'];
   expect(new Set(digests.map(digestOf)).size).toBe(digests.length);
 });
 
 test.each(['COMMIT', ' /* end */ commit', 'ROLLBACK', 'BEGIN', 'START TRANSACTION', '', ';'])(
-  '%s is never named',
+  '%s has no digest',
   (sql) => {
     expect(digestOf(sql)).toBeNull();
   },
 );
 
-test('statements that differ behind what is shown of them are told apart', () => {
+test('statements that differ only after the truncated text have different digests', () => {
   const long = (end: string): string => `SELECT ${'column_name, '.repeat(80)} ${end}`;
   expect(digestOf(long('a'))).not.toBe(digestOf(long('b')));
   expect(digestOf(long('a'))?.length).toBeLessThan(520);

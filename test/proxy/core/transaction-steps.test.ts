@@ -72,7 +72,7 @@ test.each([
   expect(isHeld(sessionIn(before), query(sql), answered)).toBe(true);
 });
 
-test('a prepared statement is judged by its text, and forgotten with the session state', () => {
+test('a prepared statement is classified by its text, and forgotten with the session state', () => {
   const session = sessionIn(open);
   const prepared = (id: number): Uint8Array =>
     new Response(modern).raw(new Uint8Array([0, id, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0])).bytes;
@@ -119,7 +119,7 @@ test.each([
   expect(isHeld(session, query('SELECT 1'), row(open).bytes)).toBe(waits);
 });
 
-/** What the server reports when the session's isolation level is set. */
+/** The server's report after the session's isolation level is set. */
 function levelSet(name: string): Uint8Array {
   const variable = new ByteWriter().lengthEncodedText('transaction_isolation');
   const change = variable.lengthEncodedText(name).finish();
@@ -131,11 +131,11 @@ const tracked = modern | Capability.sessionTrack;
 const read = 'SELECT a FROM t';
 const write = 'UPDATE t SET a = 1';
 const level = (name: string): string => `SET SESSION TRANSACTION ISOLATION LEVEL ${name}`;
-type Said = string | readonly [sql: string, answer: Uint8Array];
-const outside = (sql: string): Said => [sql, ok(autocommit)];
+type Exchange = string | readonly [sql: string, answer: Uint8Array];
+const outside = (sql: string): Exchange => [sql, ok(autocommit)];
 const commit = outside('COMMIT');
 
-test.each<[string, readonly Said[], string]>([
+test.each<[string, readonly Exchange[], string]>([
   ['reads and writes', ['BEGIN', read, read, write, read, commit], '-W---W'],
   ['only writes', ['BEGIN', write, write, 'SAVEPOINT a', 'ROLLBACK TO a', commit], '-W---W'],
   ['takes its snapshot late', ['BEGIN', write, 'SELECT 1', read, read, 'SELECT 1'], '-WWW--'],

@@ -7,7 +7,7 @@ import {
 } from '../../../mysql-bridge/formats/protocol/handshake.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 
-// What client and server say, as wire bytes.
+// Builds the packets of clients and servers as wire bytes.
 
 export const modern: number =
   Capability.protocol41 |
@@ -17,7 +17,7 @@ export const modern: number =
   Capability.multiResults |
   Capability.localFiles |
   Capability.deprecateEof;
-/** As a client of before 5.7: EOF packets end columns and rows. */
+/** The capabilities of a client before 5.7, for which EOF packets end columns and rows. */
 export const classic: number = modern & ~Capability.deprecateEof;
 
 export const greetingConnectionId = 42;
@@ -77,7 +77,7 @@ export class Response {
     return this.raw(okBody(0x00, status));
   }
 
-  /** What ends rows: EOF, or an OK with its header. */
+  /** Ends the rows with an EOF, or with an OK that has the header of EOF. */
   end(status: number = ServerStatus.autocommit): this {
     return this.#isModern ? this.raw(okBody(0xfe, status)) : this.eof(status);
   }

@@ -65,11 +65,11 @@ async function copy(port: number): Promise<number | undefined> {
   return written?.ledger.index;
 }
 
-test('a backup goes on at a node that lets it in', async () => {
+test('a backup continues at a node that accepts its password', async () => {
   expect(await copy(await serve(['wrong', 'wrong', 'right']))).toBe(2);
 });
 
-test('a backup that no node lets in ends, and says what it needs', async () => {
+test('a backup whose password no node accepts fails, and says what it needs', async () => {
   const port = await serve(['wrong', 'wrong']);
   await expect(copy(port)).rejects.toMatchObject({ code: 'ADMIN_UNAUTHORIZED' });
 });
@@ -81,23 +81,24 @@ test('a backup that follows an idle cluster sends no requests to a bucket', asyn
   const count = (): number =>
     requests.flatMap(({ mock }) => mock.calls.length).reduce((a, b) => a + b);
   const clock = new SystemClock();
-  // Each look at the clock is two seconds later, so every mark of the node is a time to save.
-  const looks = vi
+  // Each reading of the clock is two seconds later, so every heartbeat of the node makes a save
+  // due.
+  const readings = vi
     .spyOn(clock, 'monotonicMs')
-    .mockImplementation(() => 2000 * looks.mock.calls.length);
-  const afterLooks = async (more: number): Promise<void> => {
-    const wanted = looks.mock.calls.length + more;
-    await eventually(async () => looks.mock.calls.length >= wanted || null, 'marks arrive');
+    .mockImplementation(() => 2000 * readings.mock.calls.length);
+  const afterReadings = async (more: number): Promise<void> => {
+    const wanted = readings.mock.calls.length + more;
+    await eventually(async () => readings.mock.calls.length >= wanted || null, 'marks arrive');
   };
   const stop = new AbortController();
   const running = new LogCopy({ store, admin, isFollowed: true }, { terminal, clock }).run(
     stop.signal,
   );
   await eventually(async () => (await completeUntilMs(directory)) || null, 'the log is copied');
-  await afterLooks(4);
+  await afterReadings(4);
 
   const before = count();
-  await afterLooks(8);
+  await afterReadings(8);
 
   expect(count()).toBe(before);
   stop.abort();

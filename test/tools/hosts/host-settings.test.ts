@@ -21,7 +21,7 @@ test('the settings of every host are valid, and name the same members', () => {
     });
 });
 
-test('a host that joins takes over what somebody has added, and no file of the other machine', () => {
+test('a joining host inherits added settings, but no file paths of the other machine', () => {
   const first = hostSettings(plan);
   const changed = {
     ...first,
@@ -50,7 +50,7 @@ test('a host that joins takes over what somebody has added, and no file of the o
   expect(parseNodeConfig(joined)).toMatchObject({ node: 'n2', dataDirectory: 'data', tls: null });
 });
 
-test('a node listens at its address alone where it has one of its own', () => {
+test('a node listens only on its member address if the machine has that address', () => {
   const own = ['10.0.0.1', 'fd00::1'];
   expect(listenHostOf('10.0.0.1', ['10.0.0.1'], own)).toBe('10.0.0.1');
   expect(listenHostOf('fd00::1', ['fd00::1'], own)).toBe('fd00::1');

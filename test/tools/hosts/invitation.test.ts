@@ -19,7 +19,7 @@ import {
 import { until } from '../../support/eventually.ts';
 import { lowPorts } from '../../support/low-port.ts';
 
-// Two hosts on loopback. Each host that joins speaks as `binraft join` does, or not quite.
+// Two hosts on loopback. The joining host follows the protocol of `binraft join`, or deviates.
 
 const host = '127.0.0.1';
 const welcome: z.infer<typeof settingsMessage> = {
@@ -96,7 +96,7 @@ test('the host of a member gets the secrets, once', async () => {
   await expect(again.receive(filesMessage)).rejects.toThrow('n2 has joined already');
 });
 
-test('whoever is not at the address of the member gets no secret, whatever the line', async () => {
+test("a host that is not at the member's address gets no secret, even with a valid token", async () => {
   const line = await call();
   const { challenge } = await line.receive(settingsMessage);
   const [closed = 0, ...ports] = peerPorts(guest);
@@ -141,7 +141,7 @@ test('a guest gets no secret while another host answers its own challenge', asyn
   expect(sent).toEqual([]);
 });
 
-test('without the key nothing is told, and only guests are let in', async () => {
+test('nothing is sent without the key, and only invited members can join', async () => {
   const stranger = await call(Buffer.alloc(16));
   await expect(stranger.receive(settingsMessage)).rejects.toThrow('earlier invitation');
   const other = await call();
@@ -150,7 +150,7 @@ test('without the key nothing is told, and only guests are let in', async () => 
   await expect(other.receive(filesMessage)).rejects.toThrow('n1 is not invited');
 });
 
-test('a line that is not whole is told from one that is', () => {
+test('an incomplete join token is detected', () => {
   const text = writeInvitation({ ...invited, host: 'fd00::1' });
   expect(text).toMatch(/^[A-Za-z0-9][\w-]+$/);
   expect(readInvitation(` ${text}\n`)).toEqual({ ...invited, host: 'fd00::1' });

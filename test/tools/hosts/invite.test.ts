@@ -15,7 +15,7 @@ import { lowPorts } from '../../support/low-port.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const host = '127.0.0.1';
-let folder: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryFolder>;
 let configFile: string;
 let port: number;
 let adminPortOfOthers: number;
@@ -27,10 +27,10 @@ const terminal: Terminal = {
 };
 
 beforeEach(async () => {
-  folder = temporaryFolder();
+  directory = temporaryFolder();
   lines = [];
-  runInitInto({ folder: folder.path, hosts: ['10.0.0.1', 'db2', 'db3'] }, terminal);
-  configFile = join(folder.path, 'n1', 'node.yaml');
+  runInitInto({ folder: directory.path, hosts: ['10.0.0.1', 'db2', 'db3'] }, terminal);
+  configFile = join(directory.path, 'n1', 'node.yaml');
   const [first = 0, raftPort, adminPort, forwardReadWritePort, forwardReadOnlyPort, last = 0] =
     await lowPorts(6);
   adminPortOfOthers = last;
@@ -50,9 +50,9 @@ beforeEach(async () => {
   writeFileSync(configFile, stringify({ ...others, members: all }));
 });
 
-afterEach(() => folder[Symbol.dispose]());
+afterEach(() => directory[Symbol.dispose]());
 
-test('after an hour the line is worth nothing, and who did not join is named', async () => {
+test('the join token expires after an hour, and the hosts that did not join are listed', async () => {
   const clock = new FakeClock();
   const { signal } = new AbortController();
   const inviting = runInvite({ configFile, names: [], port }, { terminal, clock }, signal);
@@ -67,12 +67,12 @@ test('after an hour the line is worth nothing, and who did not join is named', a
   expect((await dialPort({ host, port }, 60_000)).kind).toBe('closed');
 });
 
-test('a host that others know by loopback leads them to themselves, and is refused', () => {
+test('a host with a loopback address is refused, because other hosts could not reach it', () => {
   for (const wrong of ['127.0.0.1', '::1', 'localhost'])
     expect(() =>
-      runInitInto({ folder: join(folder.path, 'new'), hosts: ['db1', wrong, 'db3'] }, terminal),
+      runInitInto({ folder: join(directory.path, 'new'), hosts: ['db1', wrong, 'db3'] }, terminal),
     ).toThrow(`${wrong} is a loopback address`);
-  expect(existsSync(join(folder.path, 'new'))).toBe(false);
+  expect(existsSync(join(directory.path, 'new'))).toBe(false);
 });
 
 test('only other members can be invited', async () => {

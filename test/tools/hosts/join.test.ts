@@ -17,7 +17,7 @@ test('a host is the member that has its address, also where its own name is loop
   expect(here(['127.0.0.1', '10.0.0.3'], ['10.0.0.1', '10.0.0.2', '127.0.1.1'])).toBe('n3');
 });
 
-test('a wrong host, a host that is no member, and one that may be several are told so', () => {
+test('the wrong host, a host that is not a member, and an ambiguous host each get their own error', () => {
   const three = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
   expect(() => here(['10.0.0.1'], three)).toThrow('this is the inviting host n1');
   expect(() => here(['10.0.0.9'], three)).toThrow('no member has an address of this machine');

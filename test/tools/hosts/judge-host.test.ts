@@ -23,19 +23,19 @@ const good: HostFacts = {
   ports: { kind: 'free' },
 };
 
-/** What is not ok, each as one line. */
+/** Returns one line for each finding that is not ok. */
 function complaints(change: Partial<HostFacts>, sizes: Partial<HostNeeds> = {}): readonly string[] {
   return judgeHost({ ...good, ...change }, { ...needs, ...sizes })
     .filter(({ verdict }) => verdict !== 'ok')
     .map(({ check, verdict, found, advice }) => `${verdict}: ${check}: ${found}: ${advice}`);
 }
 
-test('a machine that has everything is ok in every point', () => {
+test('a machine that meets all needs passes every check', () => {
   expect(complaints({})).toEqual([]);
   expect(complaints({ mysql: { kind: 'fetchable' }, openFilesMax: 8000 })).toEqual([]);
 });
 
-test('what keeps a node from starting has failed; what only hurts it later is a warning', () => {
+test('a check fails if the node could not start, and warns of trouble that would come later', () => {
   expect(complaints({ mysql: { kind: 'missing', reason: 'install one' } })).toEqual([
     'failed: MySQL: none that can be used: install one',
   ]);
@@ -67,7 +67,7 @@ test('sizes that are far below what the host allows get a warning with the value
   expect(complaints(large, { ...defaults, hasServer: false })).toEqual([]);
 });
 
-test('a disk is judged by its usual sync, and by one that a primary would not survive', () => {
+test('a disk is rated by its median sync, and fails for a sync that would cause a failover', () => {
   const syncing = (syncsMs: readonly number[] | string): readonly string[] =>
     complaints({ disk: { ...disk, syncsMs } });
   expect(syncing([9, 900, 1, 2, 3])).toEqual([]);
@@ -80,7 +80,7 @@ test('a disk is judged by its usual sync, and by one that a primary would not su
   ]);
 });
 
-test('data that goes with a container or with the power is a warning', () => {
+test('a data directory in a container layer or in memory gets a warning', () => {
   for (const type of [0x01021994, 0x794c7630])
     expect(complaints({ disk: { ...disk, type } })).toEqual([
       expect.stringMatching(/^warning: disk space: .*its data is lost/),

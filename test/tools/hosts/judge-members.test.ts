@@ -49,7 +49,7 @@ test('two nodes that reach each other are ok', () => {
   ]);
 });
 
-test('a firewall is told from a node that does not run, in both directions', () => {
+test('a firewall is distinguished from a stopped node, in both directions', () => {
   expect(verdicts({ there: all('closed') })).toEqual([
     'to n2: warning: db2 is up, but no node is running there',
   ]);
@@ -67,7 +67,7 @@ test('a firewall is told from a node that does not run, in both directions', () 
   expect(back(all('closed'), false)).toBe('from n2: ok: this host answers');
 });
 
-test('a node of the first release tells neither ports nor clock', () => {
+test('a node of the first release reports neither ports nor clock', () => {
   const said = { ...words, here: null, clockAheadMs: null };
   expect(verdicts({ said })).toEqual([
     'to n2: ok: all 4 ports answer',
@@ -75,7 +75,7 @@ test('a node of the first release tells neither ports nor clock', () => {
   ]);
 });
 
-test('clocks a second apart, other versions and another secret are told', () => {
+test('clock skew, different versions and a different secret are reported', () => {
   expect(verdicts({ said: { ...words, clockAheadMs: -1500 } })[2]).toBe(
     'clock of n2: warning: 1.5 s behind',
   );
@@ -89,23 +89,23 @@ test('clocks a second apart, other versions and another secret are told', () => 
   ]);
 });
 
-test('the own name must lead to this machine, and others must be able to follow it', () => {
+test("a host's own name must resolve to it, at an address that others can reach", () => {
   const addresses = ['10.0.0.1', '127.0.0.1'];
-  const judge = (host: string, address: string, listenHost = '0.0.0.0'): string =>
+  const evaluate = (host: string, address: string, listenHost = '0.0.0.0'): string =>
     judgeOwnName({ host, addresses: [address] }, { own: addresses, listenHost }).verdict;
-  expect(judge('10.0.0.1', '10.0.0.1')).toBe('ok');
-  expect(judge('db1', '10.0.0.1')).toBe('ok');
-  expect(judge('127.0.0.1', '127.0.0.1')).toBe('ok');
-  expect(judge('db1', '127.0.1.1')).toBe('ok');
-  expect(judge('db1', '127.0.1.1', 'db1')).toBe('failed');
-  expect(judge('10.0.0.9', '10.0.0.9')).toBe('warning');
+  expect(evaluate('10.0.0.1', '10.0.0.1')).toBe('ok');
+  expect(evaluate('db1', '10.0.0.1')).toBe('ok');
+  expect(evaluate('127.0.0.1', '127.0.0.1')).toBe('ok');
+  expect(evaluate('db1', '127.0.1.1')).toBe('ok');
+  expect(evaluate('db1', '127.0.1.1', 'db1')).toBe('failed');
+  expect(evaluate('10.0.0.9', '10.0.0.9')).toBe('warning');
   expect(
     judgeOwnName({ host: 'db1', fault: 'ENOTFOUND' }, { own: addresses, listenHost: 'db1' })
       .verdict,
   ).toBe('failed');
 });
 
-test('a witness has no MySQL, which is no difference of versions', () => {
+test('a witness without MySQL does not count as a version mismatch', () => {
   expect(verdicts({ said: { ...words, mysqlVersion: '' } }).at(-1)).toMatch(/^version of n2: ok/);
   expect(verdicts({}, { mysqlVersion: '' }).at(-1)).toMatch(/^version of n2: ok/);
 });

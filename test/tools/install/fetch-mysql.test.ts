@@ -11,9 +11,8 @@ import {
 } from '../../../tools/install/fetch-mysql.ts';
 import { fakeProgram, temporaryFolder } from '../../mysql-bridge/replication/server/fixtures.ts';
 
-// apt-get and dpkg-deb are stood in for by shell scripts: what is tested is what is done with them.
-// That the real ones bring a MySQL is seen whenever the integration tests run on a machine without
-// one.
+// Shell scripts stand in for apt-get and dpkg-deb. The real programs are exercised whenever the
+// integration tests run on a machine without MySQL.
 
 const ubuntu: HostSystem = {
   platform: 'linux',
@@ -30,10 +29,10 @@ interface FakeApt {
 }
 
 /** A search path on which apt-get and dpkg-deb are fakes that log what they are asked. */
-async function installFakes(folder: string, apt: FakeApt = {}): Promise<string> {
+async function installFakes(directory: string, apt: FakeApt = {}): Promise<string> {
   const { update = 'true', version = '9.9.1', serverPackage = 'mysql-server-core' } = apt;
-  const calls = join(folder, 'calls');
-  const bin = join(folder, 'bin');
+  const calls = join(directory, 'calls');
+  const bin = join(directory, 'bin');
   const loader = `#!/bin/sh\\necho "mysqld  Ver ${version} for Linux on x86_64 ((Ubuntu))"`;
   await fakeProgram(join(bin, 'apt-get'), [
     `echo "$@" >> '${calls}'`,
@@ -60,10 +59,10 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-function optionsIn(folder: string, changes: Partial<FetchOptions> = {}): FetchOptions {
+function optionsIn(directory: string, changes: Partial<FetchOptions> = {}): FetchOptions {
   return {
     machine: ubuntu,
-    cacheDirectory: join(folder, 'cache'),
+    cacheDirectory: join(directory, 'cache'),
     clock: new SystemClock(),
     logger: silentLogger,
     ...changes,
@@ -71,18 +70,18 @@ function optionsIn(folder: string, changes: Partial<FetchOptions> = {}): FetchOp
 }
 
 test('a fetch ends as one complete tree, verified by running it, with nothing left beside it', async () => {
-  await using folder = await temporaryFolder();
-  await installFakes(folder.path);
+  await using directory = await temporaryFolder();
+  await installFakes(directory.path);
   const phases: FetchProgress['phase'][] = [];
 
   const found = await fetchMySql(
-    optionsIn(folder.path, { onProgress: ({ phase }) => phases.push(phase) }),
+    optionsIn(directory.path, { onProgress: ({ phase }) => phases.push(phase) }),
   );
 
-  const place = join(folder.path, 'cache/mysql/ubuntu-amd64-9.9.1');
+  const place = join(directory.path, 'cache/mysql/ubuntu-amd64-9.9.1');
   expect(found).toMatchObject({ origin: 'fetched', version: '9.9.1' });
   expect(found.mysqldCommand.at(-1)).toBe(join(place, 'usr/sbin/mysqld'));
-  expect(await readdir(join(folder.path, 'cache/mysql'))).toEqual(['ubuntu-amd64-9.9.1']);
+  expect(await readdir(join(directory.path, 'cache/mysql'))).toEqual(['ubuntu-amd64-9.9.1']);
   expect(JSON.parse(await readFile(join(place, 'binraft-tree.json'), 'utf8'))).toEqual({
     version: '9.9.1',
     architecture: 'amd64',
@@ -92,10 +91,10 @@ test('a fetch ends as one complete tree, verified by running it, with nothing le
 });
 
 test('the package whose name carries its version is found where there is no other', async () => {
-  await using folder = await temporaryFolder();
-  const calls = await installFakes(folder.path, { serverPackage: 'mysql-server-core-8.0' });
+  await using directory = await temporaryFolder();
+  const calls = await installFakes(directory.path, { serverPackage: 'mysql-server-core-8.0' });
 
-  await fetchMySql(optionsIn(folder.path));
+  await fetchMySql(optionsIn(directory.path));
 
   const downloads = (await readFile(calls, 'utf8')).split('\n').filter((line) => /only/.test(line));
   expect(downloads).toEqual([
@@ -103,13 +102,13 @@ test('the package whose name carries its version is found where there is no othe
   ]);
 });
 
-test('two that fetch at once share one download', async () => {
-  await using folder = await temporaryFolder();
-  const calls = await installFakes(folder.path, { update: 'sleep 0.3' });
+test('two concurrent fetches share one download', async () => {
+  await using directory = await temporaryFolder();
+  const calls = await installFakes(directory.path, { update: 'sleep 0.3' });
 
   const [left, right] = await Promise.all([
-    fetchMySql(optionsIn(folder.path)),
-    fetchMySql(optionsIn(folder.path)),
+    fetchMySql(optionsIn(directory.path)),
+    fetchMySql(optionsIn(directory.path)),
   ]);
 
   expect(left).toEqual(right);
@@ -122,25 +121,25 @@ test.each([
   ['what it has is too old', { version: '8.0.20' }, /8\.0\.26 or newer/],
   ['what it has is MariaDB', { version: '10.6.1-MariaDB' }, /MariaDB/],
 ] as const)('a fetch fails, and leaves nothing, when %s', async (_when, apt, message) => {
-  await using folder = await temporaryFolder();
-  await installFakes(folder.path, apt);
+  await using directory = await temporaryFolder();
+  await installFakes(directory.path, apt);
 
-  await expect(fetchMySql(optionsIn(folder.path))).rejects.toMatchObject({
+  await expect(fetchMySql(optionsIn(directory.path))).rejects.toMatchObject({
     code: 'MYSQL_FETCH_FAILED',
     message: expect.stringMatching(message),
   });
-  expect(await readdir(join(folder.path, 'cache/mysql'))).toEqual([]);
+  expect(await readdir(join(directory.path, 'cache/mysql'))).toEqual([]);
 });
 
 test('a fetch that is aborted leaves nothing', async () => {
-  await using folder = await temporaryFolder();
-  await installFakes(folder.path, { update: 'sleep 30' });
+  await using directory = await temporaryFolder();
+  await installFakes(directory.path, { update: 'sleep 30' });
   const abort = new AbortController();
-  const options = optionsIn(folder.path, {
+  const options = optionsIn(directory.path, {
     signal: abort.signal,
     onProgress: () => abort.abort(),
   });
 
   await expect(fetchMySql(options)).rejects.toThrow();
-  expect(await readdir(join(folder.path, 'cache/mysql'))).toEqual([]);
+  expect(await readdir(join(directory.path, 'cache/mysql'))).toEqual([]);
 });

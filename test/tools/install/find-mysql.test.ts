@@ -16,25 +16,25 @@ const mysqlAnswer = 'echo "mysqld  Ver 8.4.3 for Linux on x86_64 (MySQL Communit
 const mariaDbAnswer = 'echo "mysqld  Ver 10.11.6-MariaDB for debian-linux-gnu on x86_64 (Debian)"';
 const oldAnswer = 'echo "mysqld  Ver 8.0.25 for Linux on x86_64 (MySQL Community Server - GPL)"';
 
-function optionsIn(folder: string, changes: Partial<FindMySqlOptions> = {}): FindMySqlOptions {
+function optionsIn(directory: string, changes: Partial<FindMySqlOptions> = {}): FindMySqlOptions {
   return {
     mysqld: null,
     // Without apt in the search path nothing is ever fetched by these tests.
-    searchPath: join(folder, 'bin'),
-    cacheDirectory: join(folder, 'cache'),
+    searchPath: join(directory, 'bin'),
+    cacheDirectory: join(directory, 'cache'),
     clock: new SystemClock(),
     logger: silentLogger,
     ...changes,
   };
 }
 
-test('the server that the user names is taken before any other, its clients from beside it', async () => {
-  await using folder = await temporaryFolder();
-  const named = await fakeProgram(join(folder.path, 'own/mysqld'), [mysqlAnswer]);
-  const client = await fakeProgram(join(folder.path, 'own/mysql'), ['true']);
-  await fakeProgram(join(folder.path, 'bin/mysqld'), [mysqlAnswer]);
+test('the server that the user names is preferred, with the clients from its directory', async () => {
+  await using directory = await temporaryFolder();
+  const named = await fakeProgram(join(directory.path, 'own/mysqld'), [mysqlAnswer]);
+  const client = await fakeProgram(join(directory.path, 'own/mysql'), ['true']);
+  await fakeProgram(join(directory.path, 'bin/mysqld'), [mysqlAnswer]);
 
-  const found = await findMySql(optionsIn(folder.path, { mysqld: named }));
+  const found = await findMySql(optionsIn(directory.path, { mysqld: named }));
 
   expect(found).toMatchObject({
     origin: 'option',
@@ -50,52 +50,52 @@ test.each([
   ['a program that fails', 'echo broken >&2; exit 3', 'MYSQL_NOT_FOUND', /broken/],
   ['a program that says nothing of use', 'echo hello', 'MYSQL_NOT_FOUND', /hello/],
 ])('a named server is refused when it is %s', async (_what, answer, code, message) => {
-  await using folder = await temporaryFolder();
-  const named = await fakeProgram(join(folder.path, 'mysqld'), [answer]);
+  await using directory = await temporaryFolder();
+  const named = await fakeProgram(join(directory.path, 'mysqld'), [answer]);
 
-  await expect(findMySql(optionsIn(folder.path, { mysqld: named }))).rejects.toMatchObject({
+  await expect(findMySql(optionsIn(directory.path, { mysqld: named }))).rejects.toMatchObject({
     code,
     message: expect.stringMatching(message),
   });
 });
 
 test('a named server that is not there is refused by name', async () => {
-  await using folder = await temporaryFolder();
-  const named = join(folder.path, 'nowhere/mysqld');
+  await using directory = await temporaryFolder();
+  const named = join(directory.path, 'nowhere/mysqld');
 
-  await expect(findMySql(optionsIn(folder.path, { mysqld: named }))).rejects.toMatchObject({
+  await expect(findMySql(optionsIn(directory.path, { mysqld: named }))).rejects.toMatchObject({
     code: 'MYSQL_NOT_FOUND',
     message: expect.stringContaining(named),
   });
 });
 
-test('a MariaDB on the search path is reported and passed over for a MySQL behind it', async () => {
-  await using folder = await temporaryFolder();
-  const mariaDb = await fakeProgram(join(folder.path, 'first/mysqld'), [mariaDbAnswer]);
-  const mysql = await fakeProgram(join(folder.path, 'bin/mysqld'), [mysqlAnswer]);
+test('a MariaDB on the search path is reported, and skipped for a later MySQL', async () => {
+  await using directory = await temporaryFolder();
+  const mariaDb = await fakeProgram(join(directory.path, 'first/mysqld'), [mariaDbAnswer]);
+  const mysql = await fakeProgram(join(directory.path, 'bin/mysqld'), [mysqlAnswer]);
   const warnings: unknown[] = [];
   const logger: Logger = { ...silentLogger, warn: (_event, fields) => warnings.push(fields) };
-  const searchPath = `${join(folder.path, 'first')}:${join(folder.path, 'bin')}`;
+  const searchPath = `${join(directory.path, 'first')}:${join(directory.path, 'bin')}`;
 
-  const found = await findMySql(optionsIn(folder.path, { searchPath, logger }));
+  const found = await findMySql(optionsIn(directory.path, { searchPath, logger }));
 
   expect(found).toMatchObject({ origin: 'path', mysqldCommand: [mysql] });
   expect(warnings).toEqual([{ path: mariaDb, reason: expect.stringContaining('MariaDB') }]);
 });
 
 test('with nothing installed, nothing fetched and no apt there is one message with what to do', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
 
-  await expect(findMySql(optionsIn(folder.path))).rejects.toMatchObject({
+  await expect(findMySql(optionsIn(directory.path))).rejects.toMatchObject({
     code: 'MYSQL_NOT_FOUND',
     message: expect.stringMatching(/no MySQL server found; .*--mysqld PATH.*not MariaDB/s),
   });
 });
 
-test('of the trees fetched earlier the newest that runs is used, through its own loader', async () => {
-  await using folder = await temporaryFolder();
+test('the newest working server of earlier fetches is used, through its own loader', async () => {
+  await using directory = await temporaryFolder();
   const { architecture } = await readHostSystem();
-  const cache = join(folder.path, 'cache/mysql');
+  const cache = join(directory.path, 'cache/mysql');
   for (const [name, version, loader] of [
     ['older', '9.2.0', 'exit 0'],
     ['newer', '9.10.0', 'exit 0'],
@@ -112,7 +112,7 @@ test('of the trees fetched earlier the newest that runs is used, through its own
   }
   await symlink('nowhere', join(cache, 'dangling'));
 
-  const found = await findMySql(optionsIn(folder.path));
+  const found = await findMySql(optionsIn(directory.path));
 
   expect(found).toMatchObject({ origin: 'fetched', version: '9.10.0', mysqlCommand: null });
   expect(found.mysqldCommand[0]).toContain('/newer/usr/lib');

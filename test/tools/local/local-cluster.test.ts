@@ -56,7 +56,7 @@ test('planning leaves no trace', () => {
   expect(existsSync(directory)).toBe(false);
 });
 
-test('what is written is a valid configuration of every node, with paths that exist', () => {
+test('every node gets a valid configuration, with paths that exist', () => {
   using folder = temporaryFolder();
   const cluster = plannedAndWritten(optionsFor(folder.path, { nodeCount: 5, reads: 'lease' }));
   for (const node of cluster.nodes) {
@@ -93,7 +93,7 @@ test('a node that may still go back to an earlier release gets no field that it 
   expect(ports).toEqual([null, 7210, 7310]);
 });
 
-test('what somebody adds to a node.yaml stays, and what up decides does not (S1)', () => {
+test("a user's additions to node.yaml stay, and the fields that up sets are overwritten (S1)", () => {
   using folder = temporaryFolder();
   const options = optionsFor(folder.path, { tickMs: 200 });
   const [node] = plannedAndWritten(options).nodes;
@@ -145,7 +145,7 @@ test('a second start finds the same cluster and the same secrets', () => {
   expect(read()).toEqual(secrets);
 });
 
-test('a new cluster has an account for administrators, which goes when somebody removes it', () => {
+test('a new cluster has an administrator account, which stays removed if the user removes it', () => {
   using folder = temporaryFolder();
   const [node] = plannedAndWritten(optionsFor(folder.path)).nodes;
   const path = node?.configPath ?? '';
@@ -180,7 +180,7 @@ test.each([
   expect(readdirSync(folder.path)).toEqual([]);
 });
 
-test('more nodes than the folder holds wait to be added, also after an interruption', () => {
+test('additional nodes wait to be added to the cluster, also after an interruption', () => {
   using folder = temporaryFolder();
   plannedAndWritten(optionsFor(folder.path, { nodeCount: 3 }));
 
@@ -193,7 +193,7 @@ test('more nodes than the folder holds wait to be added, also after an interrupt
   expect(configs[4]).toMatchObject({ newcomer: true, accounts: configs[0]?.accounts });
 });
 
-test('fewer nodes than the folder holds are refused', () => {
+test('asking for fewer nodes than the cluster has is refused', () => {
   using folder = temporaryFolder();
   plannedAndWritten(optionsFor(folder.path, { nodeCount: 3 }));
   expect(() => planLocalCluster(optionsFor(folder.path, { nodeCount: 1 }))).toThrow(

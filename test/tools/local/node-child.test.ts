@@ -38,22 +38,24 @@ function supervised(): {
   readonly processes: FakeProcess[];
   readonly told: string[];
 } & Disposable {
-  const folder = temporaryFolder();
+  const directory = temporaryFolder();
   const clock = new FakeClock();
   const processes: FakeProcess[] = [];
-  const told: string[] = [];
+  const reported: string[] = [];
   const node = {
     id: 'n1',
     ports: localPorts(7000, 1),
-    configPath: join(folder.path, 'node.yaml'),
-    logPath: join(folder.path, 'node.log'),
+    configPath: join(directory.path, 'node.yaml'),
+    logPath: join(directory.path, 'node.log'),
   };
   const events = {
-    onProgress: (_: unknown, text: string) => told.push(`progress: ${text}`),
-    onFatal: (_: unknown, code: string, message: string) => told.push(`fatal: ${code}: ${message}`),
-    onRestart: (_: unknown, why: string) => told.push(`restart: ${why}`),
-    onWait: (_: unknown, code: string, message: string) => told.push(`wait: ${code}: ${message}`),
-    onReturn: () => told.push('return'),
+    onProgress: (_: unknown, text: string) => reported.push(`progress: ${text}`),
+    onFatal: (_: unknown, code: string, message: string) =>
+      reported.push(`fatal: ${code}: ${message}`),
+    onRestart: (_: unknown, why: string) => reported.push(`restart: ${why}`),
+    onWait: (_: unknown, code: string, message: string) =>
+      reported.push(`wait: ${code}: ${message}`),
+    onReturn: () => reported.push('return'),
   };
   const child = new NodeChild(node, clock, events, () => {
     const process = new FakeProcess();
@@ -61,16 +63,22 @@ function supervised(): {
     return process;
   });
   child.start();
-  return { child, clock, processes, told, [Symbol.dispose]: () => folder[Symbol.dispose]() };
+  return {
+    child,
+    clock,
+    processes,
+    told: reported,
+    [Symbol.dispose]: () => directory[Symbol.dispose](),
+  };
 }
 
-/** Lets time pass, and then what waited for it. */
+/** Advances the clock, and lets the expired timers run. */
 async function pass(clock: FakeClock, ms: number): Promise<void> {
   clock.advance(ms);
   await new Promise(setImmediate);
 }
 
-test('a node that died is started again, and its return is told', async () => {
+test('a node that died is restarted, and its return is reported', async () => {
   using node = supervised();
   node.processes[0]?.dies(1);
   await pass(node.clock, 199);
@@ -81,7 +89,7 @@ test('a node that died is started again, and its return is told', async () => {
   expect(node.told).toEqual(['restart: exit status 1', 'return']);
 });
 
-test('quick deaths make the pauses grow, a healthy run makes them short again', async () => {
+test('the restart delay grows after quick exits, and is reset by a healthy run', async () => {
   using node = supervised();
   for (const pauseMs of [200, 400, 800]) {
     node.processes.at(-1)?.dies();
@@ -101,7 +109,7 @@ test('quick deaths make the pauses grow, a healthy run makes them short again', 
   expect(node.processes).toHaveLength(6);
 });
 
-test('a reason that does not pass by itself keeps a node down', async () => {
+test('a node stays down after a permanent error', async () => {
   using node = supervised();
   node.processes[0]?.says({ kind: 'fatal', code: 'DATA_FOREIGN', message: 'not ours' });
   node.processes[0]?.dies(12);
@@ -111,7 +119,7 @@ test('a reason that does not pass by itself keeps a node down', async () => {
   expect(node.told).toEqual(['fatal: DATA_FOREIGN: not ours']);
 });
 
-test('a node that could not tell its reason is judged by its exit status', async () => {
+test('the exit status classifies the error of a node that could not report it', async () => {
   using node = supervised();
   node.processes[0]?.dies(10);
   await pass(node.clock, 60_000);
@@ -119,7 +127,7 @@ test('a node that could not tell its reason is judged by its exit status', async
   expect(node.told).toEqual([expect.stringMatching(/^fatal: CONFIG_INVALID: see .*node\.log$/)]);
 });
 
-test('a reason that may pass is tried again, and told', async () => {
+test('a transient error is reported, and the node is restarted', async () => {
   using node = supervised();
   node.processes[0]?.says({ kind: 'fatal', code: 'DATA_IN_USE', message: 'held by another' });
   node.processes[0]?.dies(13);
@@ -129,7 +137,7 @@ test('a reason that may pass is tried again, and told', async () => {
   expect(node.told).toEqual(['restart: exit status 13: held by another']);
 });
 
-test('a node that waits for room is told, and its return too', () => {
+test('a node that waits for disk space is reported, and so is its return', () => {
   using node = supervised();
   node.processes[0]?.says({ kind: 'waiting', code: 'DISK_FULL', message: 'no room' });
   node.processes[0]?.says({ kind: 'open' });
@@ -137,7 +145,7 @@ test('a node that waits for room is told, and its return too', () => {
   expect(node.processes).toHaveLength(1);
 });
 
-test('a taken port keeps a node down that never had it, and no other', async () => {
+test('a taken port is a permanent error only for a node that never had the port', async () => {
   using fresh = supervised();
   using used = supervised();
   used.processes[0]?.says({ kind: 'open' });
@@ -185,7 +193,7 @@ test('a node that is silent while it should stop is killed', async () => {
   expect(node.processes[0]?.signals).toEqual(['SIGKILL']);
 });
 
-test('a node that waits to be started again is not, once all stop', async () => {
+test('a pending restart is cancelled when the cluster stops', async () => {
   using node = supervised();
   node.processes[0]?.dies();
   await node.child.stop(8000);

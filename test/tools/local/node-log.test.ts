@@ -7,7 +7,7 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const trimMs = 10_000;
 
-test('a log that grows too large in one run is kept as .1 and begun anew, while its writer goes on', () => {
+test('an oversize log is copied to .1 and truncated, while its writer continues', () => {
   using folder = temporaryFolder();
   const clock = new FakeClock();
   const path = join(folder.path, 'node.log');
@@ -40,7 +40,7 @@ test('a log within its maximum is left alone', () => {
   log.close();
 });
 
-test('a log whose folder is gone troubles nobody', () => {
+test('a deleted log directory causes no error', () => {
   const clock = new FakeClock();
   const log = new NodeLog('/nonexistent/node.log', clock);
   expect(() => clock.advance(trimMs)).not.toThrow();

@@ -43,7 +43,7 @@ test.each([
   expect(statementMatcher(wanted)({ schema, text })).toBe(false);
 });
 
-test('nothing is like no statement', () => {
+test('an empty search text matches no statement', () => {
   expect(statementMatcher(' ; ')({ schema: 'shop', text: 'DROP TABLE orders' })).toBe(false);
 });
 

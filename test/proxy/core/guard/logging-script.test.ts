@@ -35,7 +35,7 @@ test.each([
   expect(sent.includes(`CREATE TABLE d.t ${definition}`)).toBe(isReplaced);
 });
 
-/** What the proxy sends to MySQL 8.4. `answers` has a row for each beginning of a statement. */
+/** Returns what the proxy sends to MySQL 8.4. `answers` has a row for each statement prefix. */
 function ownStatements(
   sql: string,
   answers: Readonly<Record<string, readonly string[]>>,

@@ -32,7 +32,7 @@ const refused = {
     'RESTART',
     "CLONE LOCAL DATA DIRECTORY = '/tmp/x'",
     'ALTER INSTANCE DISABLE INNODB REDO_LOG',
-    // However it is written.
+    // The spelling of a statement does not matter.
     '  \n\tShutdown ;',
     '/* a */ -- b\n SHUTDOWN',
     '/*!80000 SHUTDOWN */',
@@ -231,7 +231,7 @@ const passing = [
   'GRANT SELECT ON `x\\_dev`.* TO a',
   'GRANT SELECT ON `100\\%`.* TO a',
   'REVOKE SELECT ON `x%`.* FROM a',
-  // Names and data are no statements.
+  // Keywords in names and data are not statements.
   'CREATE PROCEDURE p() SELECT CASE WHEN id > 0 THEN restart ELSE shutdown END FROM dev',
   "CREATE PROCEDURE p() BEGIN SELECT COUNT(*) restart, 'a' clone, data xa FROM dev; END",
   'CREATE PROCEDURE p() restart: LOOP IF (1) THEN ITERATE restart; END IF; END LOOP restart',
@@ -285,7 +285,7 @@ test('LOCK INSTANCE is refused on the read-only port alone', () => {
   );
 });
 
-test('names without a schema are of the one that was chosen, if the server agreed', () => {
+test('unqualified names belong to the selected schema, if the server accepted the selection', () => {
   expect(codeOf('DROP TABLE user', { schema: 'mysql' })).toBe('PROXY_SYSTEM_TABLE');
   const guard = guardOf('read-write');
   const codeIn = (sql: string): string | undefined =>
@@ -302,7 +302,7 @@ test('names without a schema are of the one that was chosen, if the server agree
   expect(codeIn('DROP TABLE user')).toBe('PROXY_SYSTEM_TABLE');
 });
 
-test('a long text is judged by its beginning, and what begins later where it begins', () => {
+test('a long statement is checked by its beginning, and so is each later statement of the command', () => {
   const insert = utf8(`INSERT INTO t VALUES ('${'x;'.repeat(20_000)}'); DROP TABLE mysql.user`);
   const guard = guardOf('read-write');
   const goOn = (from: number, to: number): string | undefined =>
@@ -354,7 +354,7 @@ test('while a file of mysqldump is loaded, system tables are left out, and only 
   expect(isLeftOut('DROP TABLE `user`')).toBe(false);
 });
 
-test('each restricted setting has one row, harmless values, and words for whoever sets it', () => {
+test('each restricted setting is listed once, with its harmless values and an error text', () => {
   const names = sessionSettings.map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
   for (const { name, standard, reason, instead } of sessionSettings) {

@@ -20,7 +20,7 @@ test.each([
   ['198.51.100.0/24', '198.51.0.1', false],
   ['198.51.100.4/30', '198.51.100.7', true],
   ['198.51.100.4/30', '198.51.100.8', false],
-  // An address within its own network is none that could match.
+  // A network with host bits set matches no address.
   ['198.51.100.1/24', '198.51.100.1', false],
   ['198.51.100.1/255.255.255.0', '198.51.100.1', false],
   ['198.51.0.0/255.0.255.0', '198.51.0.1', false],
@@ -42,8 +42,8 @@ test.each([
   expect(matchesHost(host, address)).toBe(isMatch);
 });
 
-test('a pattern of many wildcards is judged without trying each way to place them', () => {
-  // There are more ways than anybody could wait for.
+test('a pattern with many wildcards is matched without exponential backtracking', () => {
+  // Trying every combination would never finish.
   expect(matchesHost(`${'%1'.repeat(120)}x`, '1'.repeat(45))).toBe(false);
 });
 

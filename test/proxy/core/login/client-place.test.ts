@@ -23,18 +23,21 @@ test.each([
   ['10.0.0.5', ['%', '10.%', '10.0.0.0/24'], '10.0.0.1'],
   ['10.7.0.5', ['%', '10.%'], '10.7.0.1'],
   ['10.0.0.1', ['%', '10.0.0.1'], '10.0.0.1'],
-  // An account for this machine alone is for none of its neighbours.
+  // An account for only this machine must not match its neighbours.
   ['10.0.0.5', ['%', '10.0.0.1'], '10.7.0.1'],
   ['10.0.0.5', ['%', '10.0.0.1', '10.7.%'], strangerAddress],
   ['10.9.0.5', ['%', '10.0.%', '10.7.%'], strangerAddress],
-  // Nobody stands for all of these: the fewest differences count.
+  // No local address matches the same accounts, so the one with the fewest differences is chosen.
   ['10.9.0.5', ['%', '10.%', '10.%.5', '10.0.%', '10.7.%'], '10.0.0.1'],
   ['192.168.0.9', ['%', '10.%'], strangerAddress],
   ['2001:db8::9', ['%', '10.%'], strangerAddress],
-])('for %s stands, with accounts for %j, %s', (client, accountHosts, expected) => {
-  const ownAddresses = ['10.7.0.1', '10.0.0.1'];
-  expect(addressAtServer(client, { ownAddresses, accountHosts })).toBe(expected);
-});
+])(
+  'the client %s, with accounts for %j, appears to the server as %s',
+  (client, accountHosts, expected) => {
+    const ownAddresses = ['10.7.0.1', '10.0.0.1'];
+    expect(addressAtServer(client, { ownAddresses, accountHosts })).toBe(expected);
+  },
+);
 
 const caller = { user: 'app', address: '10.0.0.5' };
 
@@ -51,7 +54,7 @@ test('a client gets the account that is for its own address, or none', () => {
   expect(mayLogIn(strangerAddress, '%', '10.%')).toBe(false);
   expect(mayLogIn(strangerAddress, '%', '127.%')).toBe(false);
   expect(mayLogIn(strangerAddress, '127.0.0.0/8')).toBe(false);
-  // What the server refuses by itself is left to it.
+  // A login that the server refuses anyway is passed on.
   expect(mayLogIn(strangerAddress, '10.%')).toBe(true);
   expect(mayLogIn(strangerAddress)).toBe(true);
 
@@ -75,12 +78,12 @@ test('a client keeps only an account that is for its own name and address', () =
 });
 
 test('the socket is for loopback clients, and comes first if no account needs their address', () => {
-  const places = (client: string, ...accountHosts: string[]) =>
+  const sourceHosts = (client: string, ...accountHosts: string[]) =>
     placesFor(client, { ownAddresses: [], accountHosts });
-  expect(places('10.0.0.5', '%', 'localhost')).not.toContain('localhost');
-  expect(places('127.0.0.1', '%', 'localhost')[0]).toBe('localhost');
-  expect(places('127.0.0.1', '%').at(-1)).toBe('localhost');
-  expect(places('127.0.0.1', '127.%', 'localhost')[0]).toBe('127.0.0.1');
+  expect(sourceHosts('10.0.0.5', '%', 'localhost')).not.toContain('localhost');
+  expect(sourceHosts('127.0.0.1', '%', 'localhost')[0]).toBe('localhost');
+  expect(sourceHosts('127.0.0.1', '%').at(-1)).toBe('localhost');
+  expect(sourceHosts('127.0.0.1', '127.%', 'localhost')[0]).toBe('127.0.0.1');
 });
 
 test.each([

@@ -13,7 +13,7 @@ const certificate = { issuer: Uint8Array.of(1, 2), subject: new Uint8Array(300).
 const said = Uint8Array.of(9);
 const answer = encodePacket(said, 1);
 
-test('the names in a certificate go ahead of the answer, and without one nothing does', () => {
+test('a preamble precedes the handshake response only if the client has a certificate', () => {
   const both = withNote({ certificate }, said, 1);
   const note = both.subarray(0, both.length - answer.length);
   expect(concatBytes([note, answer])).toEqual(both);
@@ -22,9 +22,9 @@ test('the names in a certificate go ahead of the answer, and without one nothing
   expect(readCertificateNote(note.subarray(wireHeaderBytes, 20))).toBeNull();
 });
 
-test('no client writes a note, whatever it answers to the greeting', () => {
+test('a client cannot forge a certificate preamble with any handshake response', () => {
   const flags = fc.oneof(fc.constant(0xffff_ffff), fc.nat(0xffff_ffff));
-  // The fields of an answer behind its capabilities. Its zeros read as two empty names of a note.
+  // The fields after the capabilities. Their zeros read as the two empty names of a preamble.
   const fields = writeHandshakeResponse({
     capabilities: 0xffff_ffff,
     packetBytesMax: 1 << 24,

@@ -33,8 +33,8 @@ function response(password: string, authPlugin = 'caching_sha2_password'): Uint8
   return encodePacket(payload, 1);
 }
 
-/** Where each packet goes, with its number and what it says. */
-function hear(known: KnownPassword, payload: Uint8Array, sequence: number): readonly unknown[] {
+/** Returns the destination, sequence number and content of each resulting packet. */
+function receive(known: KnownPassword, payload: Uint8Array, sequence: number): readonly unknown[] {
   return known.fromServer(encodePacket(payload, sequence)).map((effect) => {
     if (effect.kind === 'abort') return effect.kind;
     return [effect.kind, effect.bytes[3], effect.bytes.subarray(4)];
@@ -44,13 +44,13 @@ function hear(known: KnownPassword, payload: Uint8Array, sequence: number): read
 test('a client that knows the password is not asked for it', () => {
   const known = knowing('secret');
   known.fromSession(response('secret'));
-  expect(hear(known, fullAuthentication, 2)).toEqual([['to-server', 3, Uint8Array.of(2)]]);
-  const [[to, number, sealed]] = hear(known, utf8('\u0001PEM'), 4) as [
+  expect(receive(known, fullAuthentication, 2)).toEqual([['to-server', 3, Uint8Array.of(2)]]);
+  const [[to, number, sealed]] = receive(known, utf8('\u0001PEM'), 4) as [
     [string, number, Uint8Array],
   ];
   expect([to, number, fromUtf8(sealed.subarray(0, 4))]).toEqual(['to-server', 5, 'PEM:']);
   expect(fromUtf8(maskClearPassword(sealed.subarray(4), nonce))).toBe('secret\0');
-  expect(hear(known, ok, 6)).toEqual([
+  expect(receive(known, ok, 6)).toEqual([
     ['to-session', 2, Uint8Array.of(1, 3)],
     ['to-session', 3, ok],
   ]);
@@ -64,35 +64,35 @@ test.each([
 ])('a client with %s is asked by the server itself', (_what, password, plugin) => {
   const known = knowing('secret');
   known.fromSession(response(password, plugin));
-  expect(hear(known, fullAuthentication, 2)).toEqual([['to-session', 2, fullAuthentication]]);
+  expect(receive(known, fullAuthentication, 2)).toEqual([['to-session', 2, fullAuthentication]]);
   expect(known.isOver).toBe(true);
 });
 
-test('a proof that the server asks for anew counts, in whatever pieces it comes', () => {
+test('a scramble after an authentication switch counts, however it is split into chunks', () => {
   const known = knowing('secret');
   known.fromSession(response('', 'mysql_native_password'));
   const second = new Uint8Array(20).fill(9);
   const initialBytes = concatBytes([second, Uint8Array.of(0)]);
   const request = writeAuthSwitchRequest({ plugin: 'caching_sha2_password', initialBytes });
-  expect(hear(known, request, 2)).toEqual([['to-session', 2, request]]);
+  expect(receive(known, request, 2)).toEqual([['to-session', 2, request]]);
   const proof = encodePacket(fastAuthProof('secret', second, sha256), 3);
   known.fromSession(proof.subarray(0, 9));
   known.fromSession(proof.subarray(9));
-  expect(hear(known, fullAuthentication, 4)).toEqual([['to-server', 5, Uint8Array.of(2)]]);
+  expect(receive(known, fullAuthentication, 4)).toEqual([['to-server', 5, Uint8Array.of(2)]]);
 });
 
-test('what the server refuses has the number that the client waits for', () => {
+test("the server's refusal gets the sequence number that the client expects", () => {
   const known = knowing('secret');
   known.fromSession(response('secret'));
-  hear(known, fullAuthentication, 2);
-  hear(known, utf8('\u0001PEM'), 4);
-  expect(hear(known, error, 6)).toEqual([['to-session', 2, error]]);
+  receive(known, fullAuthentication, 2);
+  receive(known, utf8('\u0001PEM'), 4);
+  expect(receive(known, error, 6)).toEqual([['to-session', 2, error]]);
   expect(known.isOver).toBe(true);
 });
 
-test('a server that remembers the password is not helped', () => {
+test('the node does not intervene if the server has the password cached', () => {
   const known = knowing('secret');
   known.fromSession(response('secret'));
-  expect(hear(known, Uint8Array.of(1, 3), 2)).toEqual([['to-session', 2, Uint8Array.of(1, 3)]]);
+  expect(receive(known, Uint8Array.of(1, 3), 2)).toEqual([['to-session', 2, Uint8Array.of(1, 3)]]);
   expect(known.isOver).toBe(true);
 });

@@ -19,7 +19,7 @@ test.each([
 });
 
 test.each(['PROXY UNKNOWN\r\n', 'PROXY UNKNOWN ffff:f...f:ffff ffff:f...f:ffff 65535 65535\r\n'])(
-  '%j speaks for its sender',
+  "%j marks the connection as the sender's own",
   (text) => {
     expect(readProxyHeader(utf8(text))).toEqual({ kind: 'sender', bytes: text.length });
   },
@@ -36,16 +36,16 @@ test.each([
   '\r\n\r\n\0\r\nQUIT\n\x31\x11\0\x0c            ',
   '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x04    ',
   '\r\n\r\n\0\r\nQUIT\n\x21\x31\0\x0c            ',
-])('%j is no header', (text) => {
+])('%j is not a valid header', (text) => {
   expect(readProxyHeader(utf8(text))).toEqual({ kind: 'invalid' });
 });
 
-test('a health check speaks for itself', () => {
+test('the header of a health check names no client', () => {
   const local = utf8('\r\n\r\n\0\r\nQUIT\n\x20\0\0\0');
   expect(readProxyHeader(local)).toEqual({ kind: 'sender', bytes: 16 });
 });
 
-test('what one node says of a client, another reads', () => {
+test("the client's address in a header that one node writes is read by another", () => {
   const address = fc.oneof(
     fc.ipV4(),
     fc.ipV6().map((text) => new URL(`http://[${text}]`).hostname.slice(1, -1)),

@@ -24,7 +24,7 @@ function switchTo(plugin: string): Uint8Array {
   return new ByteWriter().u8(0xfe).nulTerminated(plugin).bytes(zeros).u8(0).finish();
 }
 
-/** With a seal that can be read, and a nonce that hides nothing. */
+/** Runs a login with a readable stand-in for RSA, and a nonce of zeros that masks nothing. */
 class Dialogue {
   readonly #login = new SecureLogin({
     nonce: zeros,
@@ -74,12 +74,12 @@ function readable(payload: Uint8Array): string {
   return JSON.stringify(fromUtf8(payload)).slice(1, -1).replaceAll('\\u00', '\\');
 }
 
-test('a password that the server knows passes as a proof, under numbers that fit each side', () => {
+test('the scramble of a cached password passes, with the sequence numbers that each side expects', () => {
   const dialogue = Dialogue.begun().server(2, Uint8Array.of(1, 3)).server(3, ok);
   expect(dialogue.lines).toEqual(['← 3 \\01\\03', `← 4 ${readable(ok)}`]);
 });
 
-test('a password that is asked for reaches the server only under its key', () => {
+test('in full authentication, the password reaches the server only encrypted with its key', () => {
   const dialogue = Dialogue.begun()
     .server(2, fullLogin)
     .client(4, password)
@@ -95,7 +95,7 @@ test('a password that is asked for reaches the server only under its key', () =>
   ]);
 });
 
-test('a wrong password is refused in the words of the server', () => {
+test("a wrong password gets the server's own error", () => {
   const dialogue = Dialogue.begun().server(2, fullLogin).client(4, password).server(4, key);
   dialogue.lines.length = 0;
   expect(dialogue.server(6, denied).lines).toEqual([`← 5 ${readable(denied)}`]);
@@ -106,19 +106,19 @@ test('an empty password needs no key', () => {
   expect(dialogue.lines).toEqual(['← 3 \\01\\04', '→ 3 \\00', `← 5 ${readable(ok)}`]);
 });
 
-test('sha256_password is asked for its key in its own way', () => {
+test('sha256_password uses its own request for the public key', () => {
   const dialogue = Dialogue.begun().server(2, switchTo('sha256_password'));
   dialogue.lines.length = 0;
   dialogue.client(4, password).server(4, key).server(6, ok);
   expect(dialogue.lines).toEqual(['→ 3 \\01', '→ 5 PEM:secret\\00', `← 5 ${readable(ok)}`]);
 });
 
-test('a change of user is a log-in again, and answers to earlier commands are none', () => {
+test('a change of user is handled as a login, but responses to earlier commands are not', () => {
   const dialogue = Dialogue.begun().server(2, ok);
   const change = command(0x11, 'other\0\0\0');
   dialogue.lines.length = 0;
   dialogue.clientBytes(concatBytes([query('SELECT 1'), change]));
-  // It begins as a request for a password does.
+  // This response begins like a request for the password.
   dialogue.server(1, fullLogin).again();
   dialogue.server(1, switchTo('caching_sha2_password')).client(2, utf8('proof'));
   dialogue.server(3, fullLogin).client(4, password).server(5, key).server(7, ok);
@@ -134,7 +134,7 @@ test('a change of user is a log-in again, and answers to earlier commands are no
   ]);
 });
 
-test('a password that comes unasked is taken out, and the server asks for it', () => {
+test('an unsolicited cleartext password is removed, so that the server asks for it', () => {
   const response = {
     capabilities: modern,
     packetBytesMax: 1 << 24,
@@ -160,7 +160,7 @@ test('a password that comes unasked is taken out, and the server asks for it', (
   );
 });
 
-test('what would show a password, or is no log-in, is refused', () => {
+test('a login is refused if it would expose the password, or is malformed', () => {
   const asked = (): Dialogue => Dialogue.begun().server(2, fullLogin);
   const refusals: readonly [Dialogue, string][] = [
     [Dialogue.begun().server(2, switchTo('mysql_clear_password')), 'refused 3 PROXY_ACCESS_DENIED'],
@@ -178,7 +178,7 @@ test('what would show a password, or is no log-in, is refused', () => {
   }
 });
 
-test('it does not matter how the bytes of a client are cut', () => {
+test("a login gives the same result however the client's bytes are split", () => {
   const packets = concatBytes([answer().subarray(0, 3), Uint8Array.of(2), answer().subarray(4)]);
   const whole = new Dialogue().clientBytes(packets).lines;
   fc.assert(

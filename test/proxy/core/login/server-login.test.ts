@@ -12,7 +12,7 @@ const denied = encodePacket(
 );
 const ok = new Response(modern, 2).ok().bytes;
 
-/** What the session is given; null when the log-in is broken off. */
+/** Returns the bytes for the session; null if the login is aborted. */
 function toSession(effects: readonly ServerLoginEffect[]): Uint8Array | null {
   const parts: Uint8Array[] = [];
   for (const effect of effects) {
@@ -38,7 +38,7 @@ function messageOf(packet: Uint8Array | null): string {
   return packet === null ? '' : readErr(packet.subarray(4)).message;
 }
 
-test('an error of a log-in names the address that the client has, however it is cut', () => {
+test("a login error names the client's real address, however it is split into chunks", () => {
   for (let cut = 0; cut <= denied.length; cut += 1) {
     const login = newLogin();
     expect(toSession(login.fromServer(greeting()))).toEqual(greeting());
@@ -49,7 +49,7 @@ test('an error of a log-in names the address that the client has, however it is 
   }
 });
 
-test('behind a log-in nothing is changed, until the user changes', () => {
+test('after a login all bytes pass unchanged, until the user changes', () => {
   const login = newLogin();
   const both = concatBytes([ok, denied]);
   expect(toSession(login.fromServer(both))).toEqual(both);
@@ -59,12 +59,12 @@ test('behind a log-in nothing is changed, until the user changes', () => {
   expect(messageOf(toSession(login.fromServer(denied)))).toBe("denied for 'app'@'10.0.0.5'");
 });
 
-test('a packet that no log-in has is not passed', () => {
+test('a packet that cannot be part of a login is not passed on', () => {
   const effects = newLogin().fromServer(encodePacket(new Uint8Array(2000), 0));
   expect(effects).toEqual([{ kind: 'abort' }]);
 });
 
-test('a server with TLS hears the password as it is, and its session sees no TLS', () => {
+test('over TLS the server gets the cleartext password, and the session does not notice TLS', () => {
   const login = newLogin();
   login.fromServer(greeting());
   const nonce = new Uint8Array(20).fill(7);
@@ -99,7 +99,7 @@ test('no packet of a login is renumbered into a command', () => {
   expect(login.fromSession(encodePacket(utf8('\u0003DO 1'), 255))).toEqual([{ kind: 'abort' }]);
 });
 
-test('a password that was sealed for somebody else ends the log-in', () => {
+test('a password that was encrypted with another key ends the login', () => {
   const login = newLogin();
   login.secured();
   login.fromSession(encodePacket(utf8('response'), 1));

@@ -3,7 +3,7 @@ import { utf8 } from '../../../../base/bytes.ts';
 import { killScript } from '../../../../proxy/core/move/kill-script.ts';
 import { SharedMovedIds } from '../../../../proxy/shared-moved-ids.ts';
 
-/** What goes to the server, on which the session that was greeted with 15 has the id 40. */
+/** Returns the SQL for a server on which the session that was greeted with 15 has the id 40. */
 function sent(sql: string, processes: readonly string[], isAdministrator = false): unknown {
   const ids = SharedMovedIds.allocate(2);
   ids.add(15, 39)();

@@ -21,7 +21,7 @@ function prepared(id: number): Uint8Array {
   return new Response(modern).raw(head).definitions(1).bytes;
 }
 
-/** With the value 9 as a TINYINT. */
+/** A COM_STMT_EXECUTE with the value 9 as a TINYINT. */
 function execution(id: number, { hasTypes }: { readonly hasTypes: boolean }): Uint8Array {
   const parameters = Uint8Array.of(0, 1, 0, 0, 0, 0, ...(hasTypes ? [1, 1, 0] : [0]), 9);
   return command(CommandCode.stmtExecute, concatBytes([idBytes(id), parameters]));
@@ -46,7 +46,7 @@ function withStatement(): SessionUnderTest {
   return session;
 }
 
-test('a prepared statement keeps its id, and the new server is told its types once', () => {
+test('a prepared statement keeps its id, and the new server gets its parameter types once', () => {
   const session = withStatement();
   expect(session.machine.record.prepares).toEqual([prepare('DO ?')]);
   move(session, [1]);

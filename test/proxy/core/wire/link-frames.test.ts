@@ -22,7 +22,7 @@ function read(wire: Uint8Array, sizes: readonly number[]): (readonly [number, nu
   return seen;
 }
 
-test('every byte arrives behind its mark, however the stream is cut', () => {
+test('every byte arrives after its log mark, however the stream is split', () => {
   const writes = fc.array(fc.tuple(fc.uint8Array({ minLength: 1 }), fc.nat(3)));
   fc.assert(
     fc.property(writes, pieceSizes, (written, sizes) => {
@@ -35,7 +35,7 @@ test('every byte arrives behind its mark, however the stream is cut', () => {
   );
 });
 
-test('what a node of an earlier release sends passes as it is', () => {
+test('the unframed bytes of an earlier release pass unchanged', () => {
   fc.assert(
     fc.property(fc.uint8Array(), pieceSizes, (rest, sizes) => {
       const wire = concatBytes([greeting(), rest]);

@@ -77,7 +77,7 @@ test.each([
   }
 });
 
-test('with EOFs, a cursor ends the response behind its columns', () => {
+test('with EOFs, a cursor ends the response after its columns', () => {
   const stream = new ResponseStream(classic);
   stream.begin('results');
   const status = ServerStatus.cursorExists;
@@ -89,7 +89,7 @@ test('with EOFs, a cursor ends the response behind its columns', () => {
   expect(stream.isAnswered).toBe(true);
 });
 
-test('with EOFs, an OK behind the columns ends the response of a statement that had a cursor before', () => {
+test('with EOFs, an OK after the columns ends the response of a statement that had a cursor before', () => {
   // As 9.7.4 answers COM_STMT_EXECUTE without a cursor after one with a cursor: there is no EOF and
   // no row.
   const stream = new ResponseStream(classic);
@@ -102,7 +102,7 @@ test('with EOFs, an OK behind the columns ends the response of a statement that 
   expect(stream.isAnswered).toBe(true);
 });
 
-test('a row with a value of 16 MiB is no end of rows, though it begins with 0xfe (H19)', () => {
+test('a row with a value of 16 MiB does not end the rows, although it begins with 0xfe (H19)', () => {
   const value = new ByteWriter(0x1000010).lengthEncodedBytes(new Uint8Array(0xffffff + 1)).finish();
   const stream = new ResponseStream(modern);
   stream.begin('results');
@@ -124,7 +124,7 @@ test('the transaction state is read from the status, of OK and of EOF', () => {
   }
 });
 
-test('an error keeps the transaction in view, a deadlock ends it', () => {
+test('a transaction counts as open after an error, but not after a deadlock', () => {
   const stream = new ResponseStream(modern);
   const send = (response: Response): boolean => {
     stream.begin('results');
@@ -138,7 +138,7 @@ test('an error keeps the transaction in view, a deadlock ends it', () => {
   expect(send(new Response(modern).err(1062))).toBe(true);
 });
 
-test('what breaks the protocol is refused: bytes nobody asked for, a file nobody allowed, a short OK', () => {
+test('unsolicited bytes, a forbidden file request and a short OK are protocol violations', () => {
   const unasked = new ResponseStream(modern);
   expect(unasked.follow(new Response(modern).ok().bytes)).toBeNull();
 
@@ -152,7 +152,7 @@ test('what breaks the protocol is refused: bytes nobody asked for, a file nobody
   expect(short.follow(new Response(modern).raw(new Uint8Array([0, 0, 0])).bytes)).toBeNull();
 });
 
-test('an ERR that nobody asked for is a farewell', () => {
+test('an unsolicited ERR is recognised as the final error of the session', () => {
   const stream = new ResponseStream(modern);
   expect(stream.follow(new Response(modern, 0).err(4031).bytes)).not.toBeNull();
   expect(stream.hasFarewell).toBe(true);

@@ -52,7 +52,7 @@ test('columns and an OK end an execution without a cursor, when the first one ha
   expect(turn(session, execute(1, 0), withoutRows())).toBe('idle');
 });
 
-test('rows that come nevertheless are followed to their end', () => {
+test('rows that arrive instead of the expected OK are followed to their end', () => {
   const session = SessionUnderTest.loggedIn(modern);
   turn(session, execute(1, 1), opened(modern));
 
@@ -98,7 +98,7 @@ test.each<[string, (session: SessionUnderTest) => void]>([
       turn(session, command(0x11, utf8('app\0')), new Response(modern).ok().bytes);
     },
   ],
-])('what looks like an OK is a row of a statement that was %s', (_, prepare) => {
+])('a packet that looks like an OK is a row if the statement was %s', (_, prepare) => {
   const session = SessionUnderTest.loggedIn(modern);
   prepare(session);
 
@@ -106,7 +106,7 @@ test.each<[string, (session: SessionUnderTest) => void]>([
   expect(turn(session, execute(1, 0), withoutRows())).toBe('turn');
 });
 
-test('with EOFs nothing has to be remembered', () => {
+test('with EOFs, the end of the response is found without knowing of earlier cursors', () => {
   const session = SessionUnderTest.loggedIn(classic);
   turn(session, execute(1, 1), opened(classic));
   const columns = new Response(classic).raw(Uint8Array.of(1)).raw(utf8('\x03def'));

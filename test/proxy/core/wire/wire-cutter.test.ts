@@ -36,7 +36,7 @@ test('runs join to the same bytes, and begin and end with the packets', () => {
   );
 });
 
-test('a packet is kept back until its beginning is clear, it is all there, or 256 bytes are', () => {
+test('a packet is buffered until it can be classified, is complete, or has 256 bytes', () => {
   const small = encodePacket(new Uint8Array([3, 1, 2, 4, 5, 6, 7]), 0);
   const large = encodePacket(new Uint8Array(300).fill(1), 1);
   const bytes = concatBytes([small, encodePacket(new Uint8Array([3, 1]), 2), large]);
@@ -58,7 +58,7 @@ test('a packet is kept back until its beginning is clear, it is all there, or 25
   expect(never.next(() => false)?.bytes.length).toBe(256);
 });
 
-test('a look ahead takes nothing', () => {
+test('peek consumes no bytes', () => {
   const cutter = new WireCutter();
   cutter.push(encodePacket(new Uint8Array([3, 1, 2]), 7));
 
