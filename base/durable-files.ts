@@ -1,4 +1,6 @@
+import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { open, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 
 /** A rename survives a power loss only after its directory has been synced. */
 export async function syncFolder(path: string): Promise<void> {
@@ -16,17 +18,39 @@ export async function syncFile(path: string): Promise<void> {
   await file.datasync();
 }
 
+const newPrivateFile = { mode: 0o600, flag: 'wx', flush: true } as const;
+
 /**
- * Replaces a file atomically, with mode 0600. The content is durable on return, but the rename
- * needs `syncDirectory`. Each attempt writes a new file, because after a failed sync the kernel may
- * mark pages as clean that never reached the disk.
+ * Creates or replaces a file atomically, with mode 600. The new content survives a power loss once
+ * the promise resolves. Each attempt writes a new file, because after a failed sync the kernel may
+ * count the pages of the old one as written.
  */
 export async function replaceFile(
   path: string,
-  text: string | Uint8Array | AsyncIterable<Uint8Array>,
+  content: string | Uint8Array | AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const unfinished = `${path}.unfinished`;
+  const unfinished = unfinishedPathOf(path);
   await rm(unfinished, { force: true });
-  await writeFile(unfinished, text, { mode: 0o600, flag: 'wx', flush: true });
+  await writeFile(unfinished, content, newPrivateFile);
   await rename(unfinished, path);
+  await syncFolder(dirname(path));
+}
+
+/** The blocking form of `replaceFile`, for files that are written rarely. */
+export function replaceFileSync(path: string, content: string): void {
+  const unfinished = unfinishedPathOf(path);
+  rmSync(unfinished, { force: true });
+  writeFileSync(unfinished, content, newPrivateFile);
+  renameSync(unfinished, path);
+  const directory = openSync(dirname(path), 'r');
+  try {
+    fsyncSync(directory);
+  } finally {
+    closeSync(directory);
+  }
+}
+
+/** The file that a crash in the middle of `replaceFile` leaves behind. */
+export function unfinishedPathOf(path: string): string {
+  return `${path}.unfinished`;
 }

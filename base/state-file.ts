@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { replaceFile, syncFolder } from './durable-files.ts';
+import { replaceFile } from './durable-files.ts';
 import { codeOf } from './errors.ts';
 
 /** A small text file that is always replaced as a whole. */
@@ -23,9 +22,6 @@ export function stateFile(path: string): StateFile {
         throw thrown;
       }
     },
-    async replace(text: string): Promise<void> {
-      await replaceFile(path, text);
-      await syncFolder(dirname(path));
-    },
+    replace: (text) => replaceFile(path, text),
   };
 }

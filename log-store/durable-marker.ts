@@ -1,8 +1,7 @@
 import { writeSync } from 'node:fs';
-import { type FileHandle, open, rename } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { type FileHandle, open } from 'node:fs/promises';
 import type { Clock } from '../base/clock.ts';
-import { syncFolder } from '../base/durable-files.ts';
+import { replaceFile } from '../base/durable-files.ts';
 import { codeOf } from '../base/errors.ts';
 import { logStoreCorrupt } from './errors.ts';
 import {
@@ -42,17 +41,12 @@ export class DurableMarker {
 
   /** Creates the file atomically and durably. */
   static async create(path: string, mark: DurableMark): Promise<DurableMarker> {
-    const unfinished = `${path}.new`;
-    const file = await open(unfinished, 'w+');
     const bytes = new Uint8Array(slotDistance * slotCount);
     for (let slot = 0; slot < slotCount; slot += 1) {
       bytes.set(encodeDurableMark(mark), slot * slotDistance);
     }
-    await file.writeFile(bytes);
-    await file.sync();
-    await rename(unfinished, path);
-    await syncFolder(dirname(path));
-    return new DurableMarker(file);
+    await replaceFile(path, bytes);
+    return new DurableMarker(await open(path, 'r+'));
   }
 
   /** Returns null if the file is missing. Rejects with LOG_STORE_CORRUPT if no slot is intact. */

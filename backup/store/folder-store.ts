@@ -27,7 +27,6 @@ export function folderStore(place: string): ObjectStore {
       atStore(`write to ${place}`, async () => {
         makeFolder(place);
         await replaceFile(join(place, name), bytes);
-        await syncFolder(place);
       }),
     remove: (name) =>
       atStore(`remove ${name} in ${place}`, () => rm(join(place, name), { force: true })),

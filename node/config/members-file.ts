@@ -1,5 +1,6 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { z } from 'zod';
+import { replaceFileSync } from '../../base/durable-files.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { memberSchema } from './config-schema.ts';
@@ -32,8 +33,7 @@ export function writeMembersFile(
   const path = dataPath(config.dataDirectory, 'members');
   const known = { listed: config.members.map(({ id }) => id), ...current };
   if (JSON.stringify(known) === JSON.stringify(readMembersFile(config))) return;
-  writeFileSync(`${path}.new`, `${JSON.stringify(known)}\n`, { mode: 0o600, flush: true });
-  renameSync(`${path}.new`, path);
+  replaceFileSync(path, `${JSON.stringify(known)}\n`);
 }
 
 /** The settings with the members that the node knew last, and the node itself. */

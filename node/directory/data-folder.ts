@@ -1,6 +1,6 @@
-import { existsSync, readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder } from '../../base/durable-files.ts';
+import { replaceFileSync, syncFolder } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
@@ -61,13 +61,6 @@ export function checkDataFolder(directory: string, identity: DataIdentity): void
 /** Whether the directory already belongs to some node. */
 export function isClaimed(directory: string): boolean {
   return existsSync(dataPath(directory, 'identity'));
-}
-
-/** Creates a file atomically with mode 600; for secrets and identities. */
-export function writePrivateFile(path: string, text: string): void {
-  const temporary = `${path}.new`;
-  writeFileSync(temporary, text, { mode: 0o600, flush: true });
-  renameSync(temporary, path);
 }
 
 export function readIdentity(directory: string): DataIdentity | null {
@@ -173,7 +166,7 @@ export function retiredError(directory: string): FatalError {
 }
 
 function writeIdentity(directory: string, identity: DataIdentity): void {
-  writePrivateFile(dataPath(directory, 'identity'), `${JSON.stringify(identity, null, 2)}\n`);
+  replaceFileSync(dataPath(directory, 'identity'), `${JSON.stringify(identity, null, 2)}\n`);
 }
 
 function notWritable(directory: string, cause: unknown): FatalError {

@@ -21,8 +21,8 @@ export function openMarkFile(dataDirectory: string, name: keyof typeof texts): M
   return {
     wasSetAtStart: existsSync(path),
     async write(isSet: boolean): Promise<void> {
-      if (isSet) await replaceFile(path, texts[name]);
-      else await rm(path, { force: true });
+      if (isSet) return await replaceFile(path, texts[name]);
+      await rm(path, { force: true });
       await syncFolder(dataDirectory);
     },
   };

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { replaceFile, syncFolder } from '../../base/durable-files.ts';
+import { replaceFile } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
@@ -29,7 +29,6 @@ export async function writePredecessor(
   makeFolder(dataDirectory);
   const text = JSON.stringify(predecessorSchema.parse(predecessor), null, 2);
   await replaceFile(dataPath(dataDirectory, 'predecessor'), `${text}\n`);
-  await syncFolder(dataDirectory);
 }
 
 /** Null if there is no such file. Throws FatalError CONFIG_INVALID if the file cannot be used. */

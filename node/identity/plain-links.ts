@@ -1,5 +1,5 @@
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { replaceFileSync } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { PlainLinkPolicy, PlainLinkRule } from '../../raft/tcp/link-security.ts';
@@ -55,7 +55,7 @@ export class PlainLinks implements PlainLinkPolicy {
   #keep(rule: PlainLinkRule): void {
     this.#rule = rule;
     this.#isKept = false;
-    replaceDurably(this.#path, `${rule}\n`);
+    replaceFileSync(this.#path, `${rule}\n`);
     this.#isKept = true;
     this.#logger.info('links-without-tls', { rule });
   }
@@ -80,18 +80,5 @@ function readRule(directory: string): PlainLinkRule | null {
   } catch (thrown) {
     if (codeOf(thrown) === 'ENOENT') return null;
     throw thrown;
-  }
-}
-
-/** Synchronous I/O is acceptable here, because it happens once or twice in the life of a node. */
-function replaceDurably(path: string, text: string): void {
-  const unfinished = `${path}.new`;
-  writeFileSync(unfinished, text, { flush: true });
-  renameSync(unfinished, path);
-  const folder = openSync(dirname(path), 'r');
-  try {
-    fsyncSync(folder);
-  } finally {
-    closeSync(folder);
   }
 }

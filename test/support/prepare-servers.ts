@@ -1,6 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
+import { replaceFileSync } from '../../base/durable-files.ts';
+import { isClaimed } from '../../node/directory/data-folder.ts';
 import { copyInitialised, testClusterSecret } from './mysql-server.ts';
 
 /**
@@ -14,5 +15,5 @@ export async function prepareServers(directory: string, ids: readonly string[]):
     await mkdir(server, { recursive: true, mode: 0o700 });
     await copyInitialised(server);
   }
-  writePrivateFile(join(directory, 'cluster.secret'), `${testClusterSecret}\n`);
+  replaceFileSync(join(directory, 'cluster.secret'), `${testClusterSecret}\n`);
 }

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import type { Clock } from '../../base/clock.ts';
+import { replaceFileSync } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeFolder } from '../../base/make-folder.ts';
@@ -12,7 +13,7 @@ import { poll } from '../../base/poll.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import type { ClusterSecrets } from '../../node/config/secret-files.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import { formatOf, isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
+import { formatOf, isClaimed } from '../../node/directory/data-folder.ts';
 import { authoritiesOf } from '../../node/identity/authorities.ts';
 import { mayChange } from '../../node/identity/secret-change.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
@@ -179,7 +180,7 @@ export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOp
     keepSecret(join(directory, 'binlog.password'), null);
     for (const { node, config } of configs) {
       makeFolder(join(directory, node.id));
-      writePrivateFile(node.configPath, `${configHead}${stringify(config)}`);
+      replaceFileSync(node.configPath, `${configHead}${stringify(config)}`);
     }
   });
 }
@@ -196,7 +197,7 @@ export function writeClusterIdentity({
     ...(members < nodes.length && { members }),
   };
   writing(directory, () =>
-    writePrivateFile(join(directory, identityFile), `${JSON.stringify(identity, null, 2)}\n`),
+    replaceFileSync(join(directory, identityFile), `${JSON.stringify(identity, null, 2)}\n`),
   );
 }
 
@@ -279,7 +280,7 @@ function readIdentity(path: string): ClusterIdentity | null {
 /** Keeps an existing secret unless a value is given, and generates one the first time. */
 function keepSecret(path: string, given: string | null): void {
   if (given === null && existsSync(path)) return;
-  writePrivateFile(path, `${given ?? randomBytes(18).toString('base64url')}\n`);
+  replaceFileSync(path, `${given ?? randomBytes(18).toString('base64url')}\n`);
 }
 
 function writing<Result>(directory: string, write: () => Result): Result {

@@ -4,8 +4,9 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
+import { replaceFileSync } from '../../base/durable-files.ts';
 import { makeFolder } from '../../base/make-folder.ts';
-import { isClaimed, writePrivateFile } from '../../node/directory/data-folder.ts';
+import { isClaimed } from '../../node/directory/data-folder.ts';
 import type { MySqlOptions } from './restore-options.ts';
 
 const manifestName = 'restore.json';
@@ -40,7 +41,7 @@ export function claimRestoreFolder(
   makeFolder(directory);
   if (readdirSync(directory).length > 0) throw taken(`${directory} is not empty`);
   const password = randomBytes(24).toString('base64url');
-  writePrivateFile(path, `${JSON.stringify({ version: 1, clusterId, password, mysqlOptions })}\n`);
+  replaceFileSync(path, `${JSON.stringify({ version: 1, clusterId, password, mysqlOptions })}\n`);
   return { password };
 }
 

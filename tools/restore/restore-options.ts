@@ -1,9 +1,9 @@
 import { parseDocument } from 'yaml';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
+import { replaceFileSync } from '../../base/durable-files.ts';
 import { readConfigText, readNodeConfig } from '../../node/config/config.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
-import { writePrivateFile } from '../../node/directory/data-folder.ts';
 
 // The server options of a restored server: where they come from, and how a new cluster gets them.
 
@@ -64,5 +64,5 @@ export function addOptionsTo(configFile: string, options: MySqlOptions): void {
   if (missing.length === 0) return;
   const document = parseDocument(readConfigText(configFile));
   for (const [name, value] of missing) document.setIn(['mysql', 'options', name], value);
-  writePrivateFile(configFile, document.toString());
+  replaceFileSync(configFile, document.toString());
 }

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { openArchive } from '../../backup/archive.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { aborted } from '../../base/aborted.ts';
+import { replaceFileSync } from '../../base/durable-files.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import { rootPasswordName } from '../../mysql-bridge/replication/server/data-folder.ts';
-import { writePrivateFile } from '../../node/directory/data-folder.ts';
 import { writeClientScript } from '../local/client-script.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { type CopyBackTarget, copyBack } from './copy-back.ts';
@@ -81,7 +81,7 @@ function usageText(
   const client = join(into, 'client.cnf');
   const password = readFileSync(join(into, rootPasswordName), 'utf8').trim();
   const settings = `user="root"\npassword="${password}"\nsocket="${server.socketPath}"`;
-  writePrivateFile(client, `[client]\n${settings}\n`);
+  replaceFileSync(client, `[client]\n${settings}\n`);
   const mysql = quoteForShell(writeClientScript(into, installation));
   writeClientScript(into, installation, 'mysqldump');
   return [

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
+import { replaceFileSync } from '../../base/durable-files.ts';
 import { readPassword, readSecret } from '../../node/config/secret-files.ts';
-import { writePrivateFile } from '../../node/directory/data-folder.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import {
   type LocalClusterOptions,
@@ -87,5 +87,5 @@ function adjustConfig(
   config.mysql.timeZones = false;
   for (const [section, fields] of Object.entries(settings))
     config[section] = { ...config[section], ...fields };
-  writePrivateFile(configPath, stringify(config));
+  replaceFileSync(configPath, stringify(config));
 }

@@ -1,6 +1,6 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { replaceFile, syncFolder } from '../../../base/durable-files.ts';
+import { replaceFile } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { FatalError } from '../../../base/fatal.ts';
 
@@ -51,7 +51,6 @@ export async function removeBinlog(options: {
   const names = (await namesIn(dataDirectory)).filter((name) => name.startsWith(`${baseName}.`));
   if (names.length === 0) return;
   await replaceFile(join(dataDirectory, index), '');
-  await syncFolder(dataDirectory);
   for (const name of names) {
     if (name !== index) await rm(join(dataDirectory, name), { force: true });
   }

@@ -1,9 +1,10 @@
-import { mkdir, readFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { z } from 'zod';
 import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
 import { replaceFile } from '../../../base/durable-files.ts';
-import { codeOf, messageOf } from '../../../base/errors.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { stateFile } from '../../../base/state-file.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
@@ -98,14 +99,7 @@ export async function writeCheckpoint(
 }
 
 const realFiles: CheckpointFiles = {
-  read: async (path) => {
-    try {
-      return await readFile(path, 'utf8');
-    } catch (cause) {
-      if (codeOf(cause) === 'ENOENT') return null;
-      throw cause;
-    }
-  },
+  read: (path) => stateFile(path).read(),
   replace: async (path, text) => {
     await mkdir(dirname(path), { recursive: true });
     await replaceFile(path, text);

@@ -1,6 +1,7 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { replaceFile } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { writeSecret } from './data-folder.ts';
 import type { InternalAccount } from './mysql-server.ts';
@@ -22,7 +23,7 @@ export async function writeAccountMark(dataDirectory: string, password: string):
   if ((await readAccountMark(dataDirectory, password)) === 'same') return;
   const salt = randomBytes(saltBytes).toString('base64url');
   const text = `${salt} ${digestOf(salt, password).toString('base64url')}\n`;
-  await writeFile(join(dataDirectory, markName), text, { mode: 0o600, flush: true });
+  await replaceFile(join(dataDirectory, markName), text);
 }
 
 /** Whether this data was last used with this password; `unknown` where no version noted one. */

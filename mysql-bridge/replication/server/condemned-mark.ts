@@ -1,8 +1,8 @@
-import { type FileHandle, lstat, open, readFile, rename, rm } from 'node:fs/promises';
+import { lstat, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
-import { syncFolder } from '../../../base/durable-files.ts';
+import { replaceFile, unfinishedPathOf } from '../../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import { condemnationOf } from '../role/core/role-types.ts';
 import { MySqlServerError } from './errors.ts';
@@ -17,7 +17,7 @@ const markName = 'binraft-condemned.json';
  * Until it is whole. Found by a start, it says as much: it is only ever written after a
  * condemnation.
  */
-const unfinishedName = `${markName}.unfinished`;
+const unfinishedName = unfinishedPathOf(markName);
 const markBytesMax = 1024 * 1024;
 /** More than a person reads. The mark condemns the whole folder, whatever it names. */
 const textCharactersMax = 64 * 1024;
@@ -33,39 +33,16 @@ const markSchema = z.object({
   at: z.string().refine((text) => !Number.isNaN(Date.parse(text))),
 });
 
-/**
- * Marks a data folder as condemned. Settles when mark and name are on disk. Each attempt writes a
- * new file: after a failed sync the pages of the old one may count as written although they are
- * not.
- */
+/** Marks a data directory for a rebuild. The mark is durable when the promise resolves. */
 export async function writeCondemnedMark(
   dataDirectory: string,
   mark: CondemnedMark,
 ): Promise<void> {
-  const unfinished = join(dataDirectory, unfinishedName);
-  await rm(unfinished, { force: true });
-  const file = await createIn(dataDirectory, unfinished);
-  if (file === null) return;
   try {
-    await file.writeFile(encodeMark(mark));
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await rename(unfinished, join(dataDirectory, markName));
-  await syncFolder(dataDirectory);
-}
-
-/**
- * Null without a data folder: then there is nothing that a server could start on, and the next one
- * begins with a new folder.
- */
-async function createIn(dataDirectory: string, path: string): Promise<FileHandle | null> {
-  try {
-    return await open(path, 'wx', 0o600);
+    await replaceFile(join(dataDirectory, markName), encodeMark(mark));
   } catch (thrown) {
-    if (codeOf(thrown) === 'ENOENT' && !(await isThere(dataDirectory))) return null;
-    throw thrown;
+    // A directory that is gone needs no mark, because no server can start on it.
+    if (codeOf(thrown) !== 'ENOENT' || (await isThere(dataDirectory))) throw thrown;
   }
 }
 

@@ -1,6 +1,7 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { replaceFile } from '../../../base/durable-files.ts';
 import { pathExists } from './machine.ts';
 import { chosenOptions } from './option-names.ts';
 
@@ -35,7 +36,7 @@ export async function noteInitialOptions(
   extraOptions: Options,
 ): Promise<void> {
   const text = JSON.stringify(unchangeableValues(extraOptions));
-  await writeFile(notePath(dataDirectory), text, { mode: 0o600 });
+  await replaceFile(notePath(dataDirectory), text);
 }
 
 /** One sentence for each option that does not fit the data directory, if there is one. */

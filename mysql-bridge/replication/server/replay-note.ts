@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
-import { replaceFile, syncFolder } from '../../../base/durable-files.ts';
+import { replaceFile } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 
 /**
@@ -33,7 +33,6 @@ export async function writeReplayNote(
     at: new Date(atMs).toISOString(),
   };
   await replaceFile(join(directory, noteName), encodeChecked(fields));
-  await syncFolder(directory);
 }
 
 /** Null where no server was rebuilt. Rejects when there is a note that cannot be read. */

@@ -2,6 +2,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { replaceFile } from '../../../base/durable-files.ts';
 import { allowedComponents } from './server-extras.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
@@ -47,7 +48,7 @@ export async function noteComponents(
   });
   const urns = new Set(rows.map((row) => textOf(row, 'urn')));
   const installed = allowedComponents.filter((name) => urns.has(`file://${name}`));
-  await writeFile(notePath(options.dataDirectory), JSON.stringify(installed), { mode: 0o600 });
+  await replaceFile(notePath(options.dataDirectory), JSON.stringify(installed));
   return options.components.filter((name) => !installed.includes(name));
 }
 

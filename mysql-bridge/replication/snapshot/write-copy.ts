@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
-import { replaceFile, syncFolder } from '../../../base/durable-files.ts';
+import { replaceFile } from '../../../base/durable-files.ts';
 import { rootPasswordName } from '../server/data-folder.ts';
 import { clonePeer } from './clone-peer.ts';
 import { cloneServer } from './clone-server.ts';
@@ -59,7 +59,6 @@ export async function writeCopy(
     source.kind === 'own' ? await readRootPassword(serverDirectory) : source.offer.rootPassword;
   const note = { ...head, reachesAtMost, rootPassword, files };
   await replaceFile(join(directory, noteName), encodeNote(note));
-  await syncFolder(directory);
   return note;
 }
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { writePrivateFile } from '../../../node/directory/data-folder.ts';
+import { replaceFileSync } from '../../../base/durable-files.ts';
 import { usualMember } from '../../../node/member-book.ts';
 import type { NodeHosts, ScratchNode } from '../../../tools/scratch/scratch-files.ts';
 import { scratchNode, writeScratchFiles } from '../../../tools/scratch/scratch-files.ts';
@@ -86,7 +86,7 @@ export function writeNewcomer(
     mysql: { ...model.mysql, port: ports.mysql, adminPort: ports.mysqlAdmin },
     snapshots: { ...usualSnapshots, ...snapshots },
   };
-  writePrivateFile(configPath, stringify(config));
+  replaceFileSync(configPath, stringify(config));
 }
 
 /** All goes but `node.yaml`, `node.log` and what belongs to the machine. */

@@ -1,7 +1,8 @@
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { claimDataFolder, writePrivateFile } from '../../../node/directory/data-folder.ts';
+import { replaceFileSync } from '../../../base/durable-files.ts';
+import { claimDataFolder } from '../../../node/directory/data-folder.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const identity = { formatVersion: 1, clusterId: '12345678', node: 'n1' } as const;
@@ -69,7 +70,7 @@ test('a private file is readable by its owner alone, and replaced as a whole', (
   using folder = temporaryFolder();
   const path = join(folder.path, 'secret');
   writeFileSync(path, 'an older and much longer one', { mode: 0o644 });
-  writePrivateFile(path, 'new');
+  replaceFileSync(path, 'new');
   expect(readFileSync(path, 'utf8')).toBe('new');
   expect(statSync(path).mode & 0o777).toBe(0o600);
   expect(readdirSync(folder.path)).toEqual(['secret']);
