@@ -9,6 +9,7 @@ import { EventScanner, type EventSink } from '../mysql-bridge/formats/binlog/eve
 import { EventType } from '../mysql-bridge/formats/binlog/event-types.ts';
 import { formatGtid } from '../mysql-bridge/formats/binlog/gtid.ts';
 import { readQueryEvent } from '../mysql-bridge/formats/binlog/statement-events.ts';
+import { tableIdOf } from '../mysql-bridge/formats/rows/rows-event.ts';
 import { readLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
 import { TransactionScan } from '../mysql-bridge/replication/ledger/transaction-scan.ts';
 import { EntryKind } from '../raft/core/entry.ts';
@@ -19,7 +20,7 @@ import type { Archive } from './archive-state.ts';
 import { decodeBefore, type PieceRecord } from './piece-record.ts';
 import { commitTimeOf } from './read-entry.ts';
 import type { MappedTable, RowOperation } from './row-events.ts';
-import { countRows, readTableMap, rowOperations, tableIdOf } from './row-events.ts';
+import { countRows, mappedTableOf, rowOperations } from './row-events.ts';
 
 // The transactions of an archive, as people look for them: when each committed, and what it did.
 
@@ -122,14 +123,11 @@ class TransactionContent implements EventSink {
   }
 
   onEventEnd({ type }: EventHeader, head: Uint8Array): void {
-    const body = head.subarray(eventHeaderBytes);
+    const body = Buffer.from(head.buffer, head.byteOffset, head.length).subarray(eventHeaderBytes);
     const operation = rowOperations.get(type);
     if (operation !== undefined) this.#takeRows(type, operation, body);
     else if (type === EventType.query) this.#takeStatement(body);
-    else if (type === EventType.tableMap) {
-      const table = readTableMap(body);
-      this.#tables.set(table.id, table);
-    }
+    else if (type === EventType.tableMap) this.#tables.set(tableIdOf(body), mappedTableOf(body));
   }
 
   #takeStatement(body: Uint8Array): void {
@@ -139,7 +137,7 @@ class TransactionContent implements EventSink {
       this.#statement ??= { schema: lenientText.decode(schema), text };
   }
 
-  #takeRows(type: number, operation: RowOperation, body: Uint8Array): void {
+  #takeRows(type: number, operation: RowOperation, body: Buffer): void {
     const table = this.#tables.get(tableIdOf(body));
     if (table === undefined) return;
     const key = JSON.stringify([operation, table.schema, table.name]);

@@ -7,6 +7,7 @@ import {
   eventHeaderBytes,
 } from '../../formats/binlog/event-header.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
+import { readQueryStatus } from '../../formats/binlog/query-status.ts';
 import type { ReplicatedStatement } from '../../formats/binlog/statement-events.ts';
 import {
   type QueryEvent,
@@ -43,28 +44,13 @@ export function readStatement(entry: Pick<Entry, 'kind' | 'payload'>): Replicate
 
 function textOf(query: QueryEvent): Omit<ReplicatedStatement, 'isCut'> {
   const { schema, statement, statusVariables } = query;
-  const hasUndecoded = statement.some((byte) => byte > 0x7f) && !isUtf8(statusVariables);
+  const hasUndecoded =
+    statement.some((byte) => byte > 0x7f) &&
+    !isUtf8Collation(readQueryStatus(statusVariables).clientCollation);
   const bytes = hasUndecoded
     ? Uint8Array.from(statement, (byte) => (byte > 0x7f ? 0x20 : byte))
     : statement;
   return { schema: decoder.decode(schema), text: decoder.decode(bytes), hasUndecoded };
-}
-
-/** Codes of the status variables that MySQL writes first, in this order. */
-const variable = { flags: 0, sqlMode: 1, catalog: 6, autoIncrement: 3, charset: 4 } as const;
-
-/** Whether `character_set_client` was utf8mb3 or utf8mb4. */
-function isUtf8(statusVariables: Uint8Array): boolean {
-  const reader = new ByteReader(statusVariables);
-  while (reader.left > 0) {
-    const code = reader.u8();
-    if (code === variable.charset) return isUtf8Collation(reader.u16());
-    if (code === variable.flags || code === variable.autoIncrement) reader.bytes(4);
-    else if (code === variable.sqlMode) reader.bytes(8);
-    else if (code === variable.catalog) reader.bytes(reader.u8());
-    else return false;
-  }
-  return false;
 }
 
 function isUtf8Collation(id: number): boolean {
