@@ -1,3 +1,6 @@
+import { utf8Collation } from '../replay/statements/logged-sql.ts';
+import { loggedTokens } from '../replay/statements/statement-text.ts';
+
 /** As `information_schema.EVENTS` names it in MySQL 8.2 and later. */
 export type EventStatus = 'ENABLED' | 'DISABLED' | 'REPLICA_SIDE_DISABLED';
 
@@ -20,9 +23,6 @@ export interface StatementSession {
   readonly schema: string;
   readonly sqlMode: bigint;
 }
-
-const ansiQuotes = 1n << 2n;
-const noBackslashEscapes = 1n << 20n;
 
 /**
  * Reads the head of a statement from the binlog, up to the event's body. The server has accepted
@@ -75,30 +75,35 @@ function unquoted(token: string): string {
   return token.slice(1, -1).replaceAll(quote + quote, quote);
 }
 
-/**
- * White space and comments. The content of a versioned comment is code: the server has turned
- * those that it did not execute into ordinary comments before it logged the statement.
- */
-const ignored = String.raw`\s+|/\*!(?:\d{5,6})?|\*/|/\*.*?\*/|(?:#|--\s)[^\n]*`;
+/** The tokens as they are written. A host or a variable is one token with its `@`. */
+function writtenTokens(sql: string, sqlMode: bigint): readonly string[] {
+  const bytes = Buffer.from(sql);
+  const text = bytes.toString('latin1');
+  const written: string[] = [];
+  let previousEnd = 0;
+  for (const { start, end } of loggedTokens({ text, sqlMode, clientCollation: utf8Collation })) {
+    const token = bytes.toString('utf8', start, end);
+    const joined = `${written.at(-1) ?? ''}${token}`;
+    if (start === previousEnd && hostOrVariable.test(joined)) written.splice(-1, 1, joined);
+    else written.push(token);
+    previousEnd = end;
+  }
+  return written;
+}
+
+const hostOrVariable = /^@(?:[\w$.]+|([`'"]).*\1)$/s;
 
 class Tokens {
-  /** The next token with its quotes; empty at the end. */
-  current = '';
-  readonly #sql: string;
-  readonly #pattern: RegExp;
+  readonly #tokens: readonly string[];
+  #at = 0;
 
   constructor(sql: string, sqlMode: bigint) {
-    const hasEscapes = (sqlMode & noBackslashEscapes) === 0n;
-    const quoted = [
-      quotedPattern('`', false),
-      quotedPattern("'", hasEscapes),
-      quotedPattern('"', hasEscapes && (sqlMode & ansiQuotes) === 0n),
-    ].join('|');
-    const word = String.raw`[\w$\u0080-\uffff]+`;
-    const hostOrVariable = String.raw`@(?:${quoted}|[\w$.]*)`;
-    this.#sql = sql;
-    this.#pattern = new RegExp(`${ignored}|(${quoted}|${word}|${hostOrVariable}|.)`, 'sy');
-    this.take();
+    this.#tokens = writtenTokens(sql, sqlMode);
+  }
+
+  /** The next token with its quotes; empty at the end. */
+  get current(): string {
+    return this.#tokens[this.#at] ?? '';
   }
 
   get isAtEnd(): boolean {
@@ -107,12 +112,7 @@ class Tokens {
 
   take(): string {
     const taken = this.current;
-    let match: RegExpExecArray | null;
-    do match = this.#pattern.exec(this.#sql);
-    while (match !== null && match[1] === undefined);
-    // A pattern that finds nothing would begin again at the start.
-    if (match === null) this.#pattern.lastIndex = this.#sql.length;
-    this.current = match?.[1] ?? '';
+    this.#at += 1;
     return taken;
   }
 
@@ -132,9 +132,4 @@ class Tokens {
       if (token === ')') depth -= 1;
     } while (depth > 0 && !this.isAtEnd);
   }
-}
-
-function quotedPattern(quote: string, hasEscapes: boolean): string {
-  const inner = hasEscapes ? String.raw`[^${quote}\\]|\\.` : `[^${quote}]`;
-  return `${quote}(?:${inner}|${quote}${quote})*${quote}`;
 }

@@ -39,7 +39,7 @@ export const SqlMode = {
 /** The statement has opened a temporary table. */
 const threadSpecificFlag = 0x4;
 /** utf8mb4_0900_ai_ci */
-const utf8Collation = 255;
+export const utf8Collation = 255;
 
 /** Throws `BytesError`. */
 export function readLoggedSql(event: Uint8Array): LoggedSql {
@@ -77,7 +77,7 @@ export function withLoggedSql(event: Uint8Array, statement: LoggedSql): Uint8Arr
   return buildEvent(decodeEventHeader(event), body.finish());
 }
 
-export function hasMode({ sqlMode }: LoggedSql, mode: bigint): boolean {
+export function hasMode({ sqlMode }: Pick<LoggedSql, 'sqlMode'>, mode: bigint): boolean {
   return (sqlMode & mode) !== 0n;
 }
 

@@ -28,7 +28,9 @@ export function readPrintedName(printed: string): string {
   return Buffer.from(printed.slice(1, -1).replaceAll(quote + quote, quote), 'latin1').toString();
 }
 
-export function loggedTokens(statement: LoggedSql): readonly LoggedToken[] {
+export function loggedTokens(
+  statement: Pick<LoggedSql, 'text' | 'sqlMode' | 'clientCollation'>,
+): readonly LoggedToken[] {
   const tokens: LoggedToken[] = [];
   let depth = 0;
   const lexer = new SqlLexer((token, start, end) => {

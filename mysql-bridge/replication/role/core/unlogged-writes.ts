@@ -1,3 +1,6 @@
+import { fromLatin1, utf8 } from '../../../../base/bytes.ts';
+import { tokensOf } from '../../../formats/sql/sql-lexer.ts';
+
 // Detects statements that set `sql_log_bin` to OFF. Writes after them bypass the log.
 
 /** A statement, or a statement digest, from `performance_schema`. */
@@ -54,25 +57,25 @@ function detailOf({ account, program }: StatementTrace): number {
  * not show counts as OFF. Reading the variable, as `mysqldump` does, does not count.
  */
 export function turnsBinlogOff(text: string): boolean {
-  const tokens = tokensOf(text);
+  const tokens = wordsOf(text);
   const begin = tokens[0] === 'execute' ? 1 : 0;
   if (tokens[begin] !== 'set') return false;
   return assignmentsOf(tokens.slice(begin + 1)).some(isOff);
 }
 
-const plainlyOn: ReadonlySet<string> = new Set(['on', 'true', '1', "'on'", '"on"', 'default']);
+const plainlyOn: ReadonlySet<string> = new Set(['on', 'true', '1', "'on'", 'default']);
 const scopes: ReadonlySet<string> = new Set(['session', 'local']);
 
 function isOff(tokens: readonly string[]): boolean {
-  const [name, assign, ...value] = withoutScope(tokens);
-  if (name !== 'sql_log_bin' || (assign !== '=' && assign !== ':=')) return false;
+  const [name, assign, ...value] = withoutScope(tokens).filter((token) => token !== ':');
+  if (name !== 'sql_log_bin' || assign !== '=') return false;
   return value.length !== 1 || !plainlyOn.has(value[0] ?? '');
 }
 
 /** `SESSION x`, `@@x`, `@@session.x` and `x` are one variable. */
 function withoutScope(tokens: readonly string[]): readonly string[] {
-  const isSystem = tokens[0] === '@@';
-  const named = isSystem ? tokens.slice(1) : tokens;
+  const isSystem = tokens[0] === '@' && tokens[1] === '@';
+  const named = isSystem ? tokens.slice(2) : tokens;
   if (!scopes.has(named[0] ?? '')) return named;
   return isSystem && named[1] === '.' ? named.slice(2) : named.slice(1);
 }
@@ -96,21 +99,10 @@ function assignmentsOf(tokens: readonly string[]): readonly (readonly string[])[
  */
 const gluedSet = /^\s*SET(?=\S)/i;
 
-/**
- * Returns lower-case tokens, without comments and backticks. The content of a versioned comment is
- * part of the statement. MySQL has already parsed the text, so anything unrecognized is not an
- * assignment.
- */
-function tokensOf(text: string): readonly string[] {
-  const found = text
-    .replace(gluedSet, 'SET ')
-    .matchAll(
-      /(?<comment>\/\*!(?:\d{5,6})?|\*\/|\/\*(?!!)[\s\S]*?\*\/|--\s[^\n]*|#[^\n]*)|(?<string>'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*")|`(?<quoted>(?:[^`]|``)*)`|(?<word>@@|:=|[\w$@?]+|[^\s\w])/g,
-    );
-  const tokens: string[] = [];
-  for (const { groups } of found) {
-    const token = groups?.['string'] ?? groups?.['quoted'] ?? groups?.['word'];
-    if (token !== undefined) tokens.push(token.toLowerCase());
-  }
-  return tokens;
+/** The tokens in lower case. A string keeps quotes, so that it is never taken for a name or mark. */
+function wordsOf(statement: string): readonly string[] {
+  const bytes = fromLatin1(utf8(statement.replace(gluedSet, 'SET ')));
+  return tokensOf(bytes).map(({ kind, text }) =>
+    kind === 'text' || kind === 'either' ? `'${text.toLowerCase()}'` : text,
+  );
 }
