@@ -1,5 +1,13 @@
-import { createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
+import {
+  createHash,
+  generateKeyPairSync,
+  type KeyObject,
+  sign,
+  X509Certificate,
+} from 'node:crypto';
 import { isIP } from 'node:net';
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
+import * as asn from '@peculiar/asn1-x509';
 import { ipv6Bytes } from './ip-address.ts';
 
 // Creates X.509 certificates, which Node's crypto module can only read.
@@ -55,36 +63,8 @@ export const withoutEnd: Validity = {
   untilMs: Date.UTC(9999, 11, 31, 23, 59, 59),
 };
 
-/** Tags of DER (X.690). */
-const Tag = {
-  boolean: 0x01,
-  integer: 0x02,
-  bits: 0x03,
-  octets: 0x04,
-  objectId: 0x06,
-  utf8: 0x0c,
-  utcTime: 0x17,
-  generalizedTime: 0x18,
-  sequence: 0x30,
-  set: 0x31,
-  dnsName: 0x82,
-  ipAddress: 0x87,
-  version: 0xa0,
-  extensions: 0xa3,
-} as const;
-const isTrue = der(Tag.boolean, Buffer.of(0xff));
-/** The extended key usages serverAuth and clientAuth. */
-const serverUse = objectId(0x2b, 6, 1, 5, 5, 7, 3, 1);
-const clientUse = objectId(0x2b, 6, 1, 5, 5, 7, 3, 2);
-const ecdsaWithSha256 = sequence(objectId(0x2a, 0x86, 0x48, 0xce, 0x3d, 0x04, 0x03, 0x02));
-/** The first year that `utcTime` cannot represent (RFC 5280, 4.1.2.5). */
-const utcTimeEnd = 2050;
-
-/** The extensions of a leaf certificate: it is not a CA, and its key usage is digitalSignature. */
-const leafExtensions = [
-  extension(19, { isCritical: true }, sequence()),
-  extension(15, { isCritical: true }, der(Tag.bits, Buffer.of(7, 0b1000_0000))),
-];
+const ecdsaWithSha256 = new asn.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' });
+const NameAttribute = { organization: '2.5.4.10', common: '2.5.4.3' } as const;
 
 /**
  * Creates a CA certificate in PEM, self-signed or cross-signed by `by`. It does not expire, because
@@ -92,11 +72,11 @@ const leafExtensions = [
  */
 export function authorityCertificate(authority: Issuer, by: Issuer = authority): string {
   const { name: subject, publicKey } = authority;
-  return certificate({ subject, publicKey, validity: withoutEnd }, by, [
-    extension(19, { isCritical: true }, sequence(isTrue)),
-    // The key usages keyCertSign and cRLSign.
-    extension(15, { isCritical: true }, der(Tag.bits, Buffer.of(1, 0b0000_0110))),
-  ]);
+  return certificate(
+    { subject, publicKey, validity: withoutEnd },
+    by,
+    keyLimits({ isAuthority: true }),
+  );
 }
 
 /** Creates a TLS server certificate in PEM for these host names and addresses. */
@@ -106,115 +86,112 @@ export function serverCertificate(
   authority: Signer,
 ): string {
   return certificate(server, authority, [
-    ...leafExtensions,
-    extension(37, {}, sequence(serverUse)),
-    extension(17, {}, sequence(...hosts.map(subjectAlternative))),
+    ...keyLimits({ isAuthority: false }),
+    extension(asn.id_ce_extKeyUsage, new asn.ExtendedKeyUsage([asn.id_kp_serverAuth])),
+    extension(asn.id_ce_subjectAltName, new asn.SubjectAlternativeName(hosts.map(hostName))),
   ]);
 }
 
 /** Creates a PEM certificate for both client and server use. It has a subject, but no hosts. */
 export function peerCertificate(peer: CertificateOwner, authority: Issuer): string {
+  const purposes = new asn.ExtendedKeyUsage([asn.id_kp_serverAuth, asn.id_kp_clientAuth]);
   return certificate(peer, authority, [
-    ...leafExtensions,
-    extension(37, {}, sequence(serverUse, clientUse)),
+    ...keyLimits({ isAuthority: false }),
+    extension(asn.id_ce_extKeyUsage, purposes),
   ]);
 }
 
-/** RFC 5280, 4.1. */
+/** The library only encodes. Node signs, because the callers cannot wait for WebCrypto. */
 function certificate(
-  owner: CertificateOwner,
+  { subject, publicKey, validity }: CertificateOwner,
   authority: Issuer,
-  extensions: readonly Buffer[],
+  extensions: readonly asn.Extension[],
 ): string {
-  const publicKey = owner.publicKey.export({ type: 'spki', format: 'der' });
-  const toBeSigned = sequence(
-    der(Tag.version, der(Tag.integer, Buffer.of(2))),
-    // The serial number is positive, and differs for each pair of key and issuer.
-    der(Tag.integer, Buffer.of(1), serialOf(publicKey, authority).subarray(0, 15)),
-    ecdsaWithSha256,
-    distinguishedName(authority.name),
-    sequence(time(owner.validity.fromMs), time(owner.validity.untilMs)),
-    distinguishedName(owner.subject),
-    publicKey,
-    der(
-      Tag.extensions,
-      sequence(
-        ...extensions,
-        extension(14, {}, der(Tag.octets, keyId(owner.publicKey))),
-        extension(35, {}, sequence(der(0x80, keyId(authority.publicKey)))),
+  const keyIdentifier = new asn.KeyIdentifier(keyId(authority.publicKey));
+  const tbsCertificate = new asn.TBSCertificate({
+    version: asn.Version.v3,
+    serialNumber: serialOf(publicKey, authority),
+    signature: ecdsaWithSha256,
+    issuer: distinguishedName(authority.name),
+    validity: new asn.Validity({
+      notBefore: new Date(validity.fromMs),
+      notAfter: new Date(validity.untilMs),
+    }),
+    subject: distinguishedName(subject),
+    subjectPublicKeyInfo: AsnConvert.parse(encodedKey(publicKey), asn.SubjectPublicKeyInfo),
+    extensions: new asn.Extensions([
+      ...extensions,
+      extension(asn.id_ce_subjectKeyIdentifier, new asn.SubjectKeyIdentifier(keyId(publicKey))),
+      extension(
+        asn.id_ce_authorityKeyIdentifier,
+        new asn.AuthorityKeyIdentifier({ keyIdentifier }),
       ),
-    ),
-  );
-  const signature = sign('sha256', toBeSigned, authority.privateKey);
-  const whole = sequence(toBeSigned, ecdsaWithSha256, der(Tag.bits, Buffer.of(0), signature));
-  const lines = whole.toString('base64').match(/.{1,64}/g) ?? [];
-  return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
+    ]),
+  });
+  const signature = sign('sha256', encoded(tbsCertificate), authority.privateKey);
+  const signed = new asn.Certificate({
+    tbsCertificate,
+    signatureAlgorithm: ecdsaWithSha256,
+    signatureValue: Uint8Array.from(signature).buffer,
+  });
+  return new X509Certificate(encoded(signed)).toString();
 }
 
-function serialOf(publicKey: Buffer, authority: Issuer): Buffer {
-  return digest(Buffer.concat([publicKey, keyId(authority.publicKey)]));
+/** An authority signs certificates and revocation lists. Any other key signs TLS handshakes. */
+function keyLimits({ isAuthority }: { readonly isAuthority: boolean }): readonly asn.Extension[] {
+  const { keyCertSign, cRLSign, digitalSignature } = asn.KeyUsageFlags;
+  const usage = new asn.KeyUsage(isAuthority ? keyCertSign | cRLSign : digitalSignature);
+  return [
+    extension(asn.id_ce_basicConstraints, new asn.BasicConstraints({ cA: isAuthority }), {
+      critical: true,
+    }),
+    extension(asn.id_ce_keyUsage, usage, { critical: true }),
+  ];
 }
 
-function time(ms: number): Buffer {
-  const date = new Date(ms);
-  const text = `${date.toISOString().replaceAll(/[-:T]|\..*/g, '')}Z`;
-  return date.getUTCFullYear() < utcTimeEnd
-    ? der(Tag.utcTime, Buffer.from(text.slice(2)))
-    : der(Tag.generalizedTime, Buffer.from(text));
+function extension(id: string, value: object, { critical } = { critical: false }): asn.Extension {
+  return new asn.Extension({ extnID: id, critical, extnValue: new OctetString(encoded(value)) });
 }
 
-function subjectAlternative(host: string): Buffer {
-  switch (isIP(host)) {
-    case 4:
-      return der(Tag.ipAddress, Buffer.from(host.split('.').map(Number)));
-    case 6:
-      return der(Tag.ipAddress, Buffer.from(ipv6Bytes(host)));
-    default:
-      return der(Tag.dnsName, Buffer.from(host));
-  }
+/** A positive number that differs for each key and authority. */
+function serialOf(publicKey: KeyObject, authority: Issuer): ArrayBuffer {
+  const hash = digest(Buffer.concat([encodedKey(publicKey), keyId(authority.publicKey)]));
+  return Uint8Array.of(1, ...hash.subarray(0, 15)).buffer;
 }
 
-function distinguishedName(name: CertificateName | EncodedName): Buffer {
-  if (name instanceof Uint8Array) return Buffer.from(name);
-  const { organization, common } = name;
-  return sequence(nameAttribute(10, organization), nameAttribute(3, common));
+function hostName(host: string): asn.GeneralName {
+  if (isIP(host) === 0) return new asn.GeneralName({ dNSName: host });
+  if (isIP(host) === 4) return new asn.GeneralName({ iPAddress: host });
+  // The library misreads an IPv6 address that ends with an IPv4 address, so it gets eight groups.
+  const groups = Buffer.from(ipv6Bytes(host)).toString('hex').match(/.{4}/g) ?? [];
+  return new asn.GeneralName({ iPAddress: groups.join(':') });
 }
 
-function nameAttribute(type: number, value: string): Buffer {
-  return der(Tag.set, sequence(objectId(0x55, 4, type), der(Tag.utf8, Buffer.from(value))));
+function distinguishedName(name: CertificateName | EncodedName): asn.Name {
+  if (name instanceof Uint8Array) return AsnConvert.parse(name, asn.Name);
+  return new asn.Name([
+    nameAttribute(NameAttribute.organization, name.organization),
+    nameAttribute(NameAttribute.common, name.common),
+  ]);
 }
 
-/** One of the standard extensions, 2.5.29.`type`. */
-function extension(
-  type: number,
-  { isCritical = false }: { readonly isCritical?: boolean },
-  value: Buffer,
-): Buffer {
-  const critical = isCritical ? [isTrue] : [];
-  return sequence(objectId(0x55, 29, type), ...critical, der(Tag.octets, value));
+function nameAttribute(type: string, utf8String: string): asn.RelativeDistinguishedName {
+  const value = new asn.AttributeValue({ utf8String });
+  return new asn.RelativeDistinguishedName([new asn.AttributeTypeAndValue({ type, value })]);
 }
 
 function keyId(key: KeyObject): Buffer {
-  return digest(key.export({ type: 'spki', format: 'der' })).subarray(0, 20);
+  return digest(encodedKey(key)).subarray(0, 20);
+}
+
+function encodedKey(key: KeyObject): Buffer {
+  return key.export({ type: 'spki', format: 'der' });
+}
+
+function encoded(value: object): Buffer {
+  return Buffer.from(AsnConvert.serialize(value));
 }
 
 function digest(bytes: Buffer): Buffer {
   return createHash('sha256').update(bytes).digest();
-}
-
-/** `bytes` are already DER-encoded, so the first one stands for two components. */
-function objectId(...bytes: readonly number[]): Buffer {
-  return der(Tag.objectId, Buffer.from(bytes));
-}
-
-function sequence(...parts: readonly Buffer[]): Buffer {
-  return der(Tag.sequence, ...parts);
-}
-
-function der(tag: number, ...parts: readonly Buffer[]): Buffer {
-  const body = Buffer.concat(parts);
-  const { length } = body;
-  if (length < 0x80) return Buffer.concat([Buffer.of(tag, length), body]);
-  if (length < 0x100) return Buffer.concat([Buffer.of(tag, 0x81, length), body]);
-  return Buffer.concat([Buffer.of(tag, 0x82, length >> 8, length & 0xff), body]);
 }
