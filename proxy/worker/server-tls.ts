@@ -12,12 +12,15 @@ import {
 import type { ServerTrust } from '../options.ts';
 import type { SessionSocket } from './session-socket.ts';
 
+const issuedMax = 1000;
+
 /** TLS to the local server, for accounts that ask for it. */
 export class ServerTls {
   readonly #trust: ServerTrust;
   /** The keys of the local signers of client certificates, and of those certificates. */
   readonly #signing = newKeys();
   readonly #keys = newKeys();
+  readonly #issued = new Map<string, string>();
 
   constructor(trust: ServerTrust) {
     this.#trust = trust;
@@ -37,7 +40,7 @@ export class ServerTls {
     const secured = connect({
       socket: plain,
       ca: this.#trust.authority,
-      ...(certificate === null ? {} : this.#standIn(certificate)),
+      ...(certificate === null ? {} : this.#substituteFor(certificate)),
       // The name needs no check, because this CA has signed only the server's certificate.
       checkServerIdentity: () => undefined,
     });
@@ -49,11 +52,19 @@ export class ServerTls {
    * Issues a substitute certificate, because only the client has the key of its own. The server
    * checks the names in it, and that its issuer is signed by the CA that the server trusts.
    */
-  #standIn({ issuer, subject }: CertificateNames): { readonly cert: string; readonly key: string } {
-    const { publicKey, privateKey } = this.#keys;
+  #issue({ issuer, subject }: CertificateNames): string {
+    const { publicKey } = this.#keys;
     const signer = { name: issuer, ...this.#signing };
     const certificate = peerCertificate({ subject, publicKey, validity: withoutEnd }, signer);
-    const chain = `${certificate}${authorityCertificate(signer, this.#trust.voucher)}`;
-    return { cert: chain, key: pemOf(privateKey) };
+    return `${certificate}${authorityCertificate(signer, this.#trust.voucher)}`;
+  }
+
+  /** Issuing takes milliseconds, so the logins of one client share a certificate. */
+  #substituteFor(names: CertificateNames): { readonly cert: string; readonly key: string } {
+    const id = Buffer.concat([names.issuer, names.subject]).toString('latin1');
+    const cert = this.#issued.get(id) ?? this.#issue(names);
+    if (this.#issued.size === issuedMax) this.#issued.clear();
+    this.#issued.set(id, cert);
+    return { cert, key: pemOf(this.#keys.privateKey) };
   }
 }
