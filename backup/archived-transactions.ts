@@ -10,7 +10,7 @@ import { EventType } from '../mysql-bridge/formats/binlog/event-types.ts';
 import { formatGtid } from '../mysql-bridge/formats/binlog/gtid.ts';
 import { readQueryEvent } from '../mysql-bridge/formats/binlog/statement-events.ts';
 import { tableIdOf } from '../mysql-bridge/formats/rows/rows-event.ts';
-import { readLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
+import { type ReadableLog, readLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
 import { TransactionScan } from '../mysql-bridge/replication/ledger/transaction-scan.ts';
 import { EntryKind } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
@@ -73,8 +73,8 @@ export async function* transactionsOf(
   }
 }
 
-async function* transactionsBetween(
-  log: ArchiveLog,
+export async function* transactionsBetween(
+  log: ReadableLog,
   range: { readonly first: LogIndex; readonly last: LogIndex },
 ): AsyncGenerator<ArchivedTransaction> {
   const scan = new TransactionScan(logIndex(range.first - 1));
