@@ -23,3 +23,20 @@ export function poll(
   if (startsNow) void run();
   return stop;
 }
+
+/**
+ * Runs `task` again and again until `signal` is aborted, with a pause after each run. Unlike
+ * `poll`, it rests even after a slow run, and rejects if `task` does.
+ */
+export async function pollUntilAborted(
+  clock: Clock,
+  { pauseMs, signal }: { readonly pauseMs: number | (() => number); readonly signal: AbortSignal },
+  task: () => Promise<void>,
+): Promise<void> {
+  while (!signal.aborted) {
+    await task();
+    if (signal.aborted) return;
+    const ms = typeof pauseMs === 'number' ? pauseMs : pauseMs();
+    await clock.delay(ms, { signal }).catch(() => undefined);
+  }
+}

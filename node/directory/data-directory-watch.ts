@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
+import { pollUntilAborted } from '../../base/poll.ts';
 import { dataPath } from './layout.ts';
 
 // Linux lets a process write to and sync a file that has been deleted. Without this watch, a node
@@ -25,10 +26,9 @@ export class DataDirectoryWatch implements Disposable {
   /** Rejects with FatalError DATA_MISSING; resolves when the watch is disposed of. */
   async run(clock: Clock): Promise<void> {
     const { signal } = this.#stop;
-    while (!signal.aborted) {
+    await pollUntilAborted(clock, { pauseMs: pollMs, signal }, async () => {
       for (const entry of watchedEntries) await this.#check(dataPath(this.#directory, entry));
-      await clock.delay(pollMs, { signal }).catch(() => undefined);
-    }
+    });
   }
 
   async #check(path: string): Promise<void> {

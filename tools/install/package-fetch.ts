@@ -5,6 +5,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import { makeFolder } from '../../base/make-folder.ts';
+import { poll } from '../../base/poll.ts';
 import { MySqlServerError } from '../../mysql-bridge/replication/server/errors.ts';
 import { type HostSystem, pathExists } from '../../mysql-bridge/replication/server/machine.ts';
 import {
@@ -248,7 +249,7 @@ export class PackageFetch {
     watched: { readonly folders: readonly string[]; readonly total: number | null },
     work: () => Promise<Result>,
   ): Promise<Result> {
-    const poll = async (): Promise<void> => {
+    const measure = async (): Promise<void> => {
       const bytes = await Promise.all(watched.folders.map((directory) => bytesIn(directory)));
       this.#report({
         phase,
@@ -256,12 +257,12 @@ export class PackageFetch {
         total: watched.total,
       });
     };
-    const stop = this.#options.clock.every(progressEveryMs, () => void poll());
+    const stop = poll(this.#options.clock, { everyMs: progressEveryMs }, measure);
     try {
       return await work();
     } finally {
       stop();
-      await poll();
+      await measure();
     }
   }
 

@@ -3,6 +3,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
+import { pollUntilAborted } from '../../../base/poll.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { readQueryStatus } from '../../formats/binlog/query-status.ts';
@@ -79,11 +80,10 @@ export class EventKeeper {
 
   async #poll(): Promise<void> {
     const { signal } = this.#stopped;
-    while (!signal.aborted) {
+    await pollUntilAborted(this.#parts.clock, { pauseMs: pollMs, signal }, async () => {
       // Recording first would replace the former primary's records with the replica's status.
       await this.#attempt(() => (this.#isResumed ? this.#record() : this.#resume()));
-      await this.#parts.clock.delay(pollMs, { signal }).catch(() => undefined);
-    }
+    });
   }
 
   async #attempt(work: () => Promise<void>): Promise<void> {

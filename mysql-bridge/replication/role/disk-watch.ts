@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
+import { pollUntilAborted } from '../../../base/poll.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 
 const pollMs = 1000;
@@ -30,7 +31,7 @@ export class DiskWatch {
     readonly ask: (timeoutMs: number) => Promise<string | null>;
   }): Promise<void> {
     const { signal } = this.#stop;
-    while (!signal.aborted) {
+    await pollUntilAborted(this.#clock, { pauseMs: pollMs, signal }, async () => {
       if (options.isWanted()) {
         const fault = await askUnpaused({
           clock: this.#clock,
@@ -40,8 +41,7 @@ export class DiskWatch {
         });
         if (!signal.aborted && options.isWanted()) this.#onFault(fault);
       }
-      await this.#clock.delay(pollMs, { signal }).catch(() => undefined);
-    }
+    });
   }
 
   stop(): void {
