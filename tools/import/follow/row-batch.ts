@@ -107,9 +107,9 @@ export class RowBatch implements FeedOutput {
   }
 
   async #send(commands: readonly RowCommand[]): Promise<void> {
-    for (const { statements, position } of commands) {
+    for (const { sql, position } of commands) {
       try {
-        await this.#options.link.change(statements);
+        await this.#options.link.run(sql);
       } catch (thrown) {
         if (!(thrown instanceof MySqlServerError)) throw thrown;
         throw new RowsRefused(thrown, position, this.transactions);

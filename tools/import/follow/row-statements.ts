@@ -12,9 +12,9 @@ import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/
 import { wireText } from '../cluster-connection.ts';
 import { rowSessionSql } from './session-sql.ts';
 
-/** Statements that are sent together. */
+/** One statement. The answer to BINLOG would not announce the results of further ones. */
 export interface RowCommand {
-  readonly statements: string[];
+  readonly sql: string;
   /** The position of its only row event, if a careful form must know when that one is refused. */
   readonly position: number;
 }
@@ -57,7 +57,7 @@ export class RowStatements {
   addSql(sql: string): void {
     this.#endBinlogStatement();
     this.#bytes += sql.length;
-    this.#push(sql, ordinaryPosition);
+    this.#commands.push({ sql, position: ordinaryPosition });
   }
 
   /** Removes everything that was added. That may be in the middle of a statement of the source. */
@@ -93,14 +93,8 @@ export class RowStatements {
     const last = this.#events.at(-1);
     if (last === undefined) return;
     if (this.#mapped > 0) this.#events.push(endOfStatement(last));
-    this.#push(binlogSql(this.#events), position);
+    this.#commands.push({ sql: binlogSql(this.#events), position });
     this.#events = [];
     this.#mapped = 0;
-  }
-
-  #push(sql: string, position: number): void {
-    const last = this.#commands.at(-1);
-    if (last?.position === position) last.statements.push(sql);
-    else this.#commands.push({ statements: [sql], position });
   }
 }

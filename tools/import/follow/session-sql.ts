@@ -39,7 +39,7 @@ export function ddlSessionSql(
     `auto_increment_offset = ${steps?.u16() ?? 1}`,
     `explicit_defaults_for_timestamp = ${isExplicit ?? Number(defaults.hasExplicitDefaults)}`,
     `timestamp = ${decodeEventHeader(event).timestamp}.${microseconds.padStart(6, '0')}`,
-  ].join(', ')}`;
+  ].join(', ')} /*!80400 , restrict_fk_on_non_standard_key = OFF */`;
 }
 
 function commonSettings(variables: Uint8Array, zone: string, modes: bigint): readonly string[] {
