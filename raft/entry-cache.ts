@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { Entry } from './core/entry.ts';
 import type { LogIndex } from './core/types.ts';
 
-/** What an entry costs in memory besides its payload, roughly. */
+/** The approximate memory of an entry besides its payload. */
 const entryOverheadBytes = 128;
 /**
  * A large payload counts several times, so that it leaves while it is still in V8's young

@@ -30,7 +30,7 @@ import { Writes } from './writes.ts';
 
 const incarnationsMax = 2 ** 32;
 
-/** What must be durable before an effect leaves: nothing, term and vote, or the log as well. */
+/** The writes that a message waits for: none, term and vote, or the log as well. */
 export type Condition = 'nothing' | 'hard-state' | 'everything';
 
 /** Another node's disk, according to its latest introduction. */

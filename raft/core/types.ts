@@ -39,8 +39,8 @@ export interface EntryId {
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 /**
- * What must survive a crash besides the log (Raft thesis figure 3.1); written in one synced batch
- * with entries.
+ * The state that must survive a crash besides the log (Raft thesis figure 3.1). It is written in
+ * the same synced batch as the entries.
  */
 export interface HardState {
   readonly term: Term;

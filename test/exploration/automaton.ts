@@ -1,6 +1,6 @@
 import type { Fields, LoadedCore } from './core-loader.ts';
 
-/** What a step of a core did: the state it is in now, and its orders. */
+/** The result of one step of a core: its new state, and its effects. */
 export interface Transition<Effect> {
   readonly next: number;
   readonly effects: readonly Effect[];
@@ -11,9 +11,9 @@ interface Steppable<Input, Effect> {
 }
 
 /**
- * A core as the finite automaton it is: states are numbers, a step of each is computed once by the
- * real code and remembered. Two states are one if their private fields are equal after `normalise`,
- * which may only forget what no later step can show.
+ * A core as a finite automaton with numbered states. The real code computes each transition once,
+ * and the result is cached. Two states are equal if their private fields are equal after
+ * `normalise`, which may drop only fields that cannot affect a later step.
  */
 export class Automaton<Input extends object, Effect> {
   readonly #core: LoadedCore<Steppable<Input, Effect>>;

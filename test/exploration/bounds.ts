@@ -1,9 +1,7 @@
 import type { Cost } from './node-actions.ts';
 import type { WorldOptions } from './world.ts';
 
-/**
- * What is explored: the cluster, the faults that may come, where it begins, and how deep it goes.
- */
+/** The scope of one exploration: the cluster, the allowed faults, the initial state, the depth. */
 export interface Bound {
   readonly name: string;
   readonly root: 'settled' | 'blank';
@@ -19,7 +17,7 @@ const noFaults: Readonly<Record<Cost, number>> = {
   meddle: 0,
 };
 
-/** Deep enough for every state there is, which `explore` then says. */
+/** Deep enough to reach every state, so that `explore` reports `complete`. */
 const unbounded = 1000;
 
 export function boundOf(
@@ -88,7 +86,7 @@ export const testedBounds: readonly Bound[] = [
   }),
 ];
 
-/** Whole, and small enough to be searched in both directions; see `recovery.ts`. */
+/** Bounds without a depth limit that are small enough to search backwards too (`recovery.ts`). */
 export const recoveredBounds: readonly Bound[] = [
   boundOf('one write and a second leader, whole', { transactions: 1, termMax: 2 }),
   boundOf('a transfer and a second leader, whole', {

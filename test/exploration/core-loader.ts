@@ -33,10 +33,9 @@ const runtimeImports: Readonly<Record<string, unknown>> = {
 };
 
 /**
- * Loads a class from the product's own source text, as it is but for two static methods that copy
- * its private fields out and in. The list of fields is read from the text, so a field added
- * tomorrow is part of the state tomorrow. No API of the product exists for this, and planted bugs
- * stay outside of it too.
+ * Loads a class from the product's source text, and adds two static methods that copy its private
+ * fields out and in. The fields are found in the text, so a new field becomes part of the state
+ * automatically. This keeps test hooks and planted bugs out of the product.
  */
 export function loadCore<Instance>(options: {
   readonly file: string;
@@ -85,7 +84,7 @@ function accessors(names: readonly string[]): string {
   static restoreFields(instance, fields) { ${into} }`;
 }
 
-/** What the loader needs of a class, besides what the product needs of it. */
+/** The two static methods that the loader adds. */
 interface OpenedClass {
   new (options: unknown): unknown;
   captureFields(instance: unknown): Fields;

@@ -24,10 +24,7 @@ export type TrustRules = Pick<
   'judgeEqual' | 'judgeErrantWrite' | 'judgeExecuted'
 >;
 
-/**
- * Task ids are compared for equality alone, so the one that runs and the one that ends can always
- * have the same two.
- */
+/** Task ids are only compared for equality, so the running and the ending task get fixed ids. */
 export const runningTaskId = 2;
 export const endingTaskId = 1;
 
@@ -40,8 +37,7 @@ export interface RoleFields {
 }
 
 export function roleFieldsOf(role: RoleAutomaton, id: number): RoleFields {
-  // The gateway from private fields, which `createRoleAutomaton` names, to what they are known to
-  // be.
+  // `createRoleAutomaton` lists these private fields, whose types are known.
   return role.fields(id) as unknown as RoleFields;
 }
 
@@ -57,9 +53,9 @@ export function createRoleAutomaton(edits: readonly TextEdit[] = []): RoleAutoma
 }
 
 /**
- * Task ids are renamed. Of the failures counted only "some" remains: more make a pause longer, and
- * a pause has no length here. Healthy ticks are never told, so their count stays 0. Effects of the
- * step before are no state.
+ * Normalizes the task ids, and reduces the count of failures to none or some: more only lengthen a
+ * backoff, and the model has no time. Healthy ticks are never fed, so their count stays 0. The
+ * effects of the previous step are not state.
  */
 function normaliseRole(fields: Fields): Fields {
   return {
@@ -83,7 +79,7 @@ export function createAckQueueAutomaton(edits: readonly TextEdit[] = []): AckQue
   return new Automaton({ core, createWith: { term: 0 }, normalise: normaliseAckQueue });
 }
 
-/** Acked places that were not given up yet are waste, not state. */
+/** Acknowledged positions that are still in the array are not state. */
 function normaliseAckQueue(fields: Fields): Fields {
   const pending = pendingOf(fields);
   return { ...fields, pending: pending.slice(Number(fields['head'])), head: 0 };
@@ -99,10 +95,7 @@ function pendingOf(fields: Fields): readonly unknown[] {
   return pending;
 }
 
-/**
- * The rules of the protocol; those for what is only found by looking again and again have no place
- * here.
- */
+/** Loads the trust rules of the protocol. Those that depend on polling are not modelled. */
 export function loadTrustRules(edits: readonly TextEdit[] = []): TrustRules {
   return loadFunctions<TrustRules>({
     file: serverTrustFile,

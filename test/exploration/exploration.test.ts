@@ -30,7 +30,7 @@ test.for(testedBounds)(
   },
 );
 
-test('every role was reached, and clients heard everything they can hear (C11)', () => {
+test('every role was reached, and clients got every possible outcome (C11)', () => {
   const roles: readonly RoleState['kind'][] = [
     'undecided',
     'cutting',

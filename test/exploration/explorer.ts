@@ -26,9 +26,9 @@ export interface ExploreOptions {
   readonly roots: readonly WorldState[];
   readonly depthMax: number;
   readonly statesMax: number;
-  /** At the beginning of each level, and every so many states within it. */
+  /** Called at the start of each level, and periodically within it. */
   readonly onProgress?: (progress: Progress) => void;
-  /** Each state once, in the order of its number. */
+  /** Called once for each state, in the order of their numbers. */
   readonly onState?: (state: WorldState) => void;
   /** Each step between two states, by their numbers in the order in which they were found. */
   readonly onStep?: (step: NumberedStep) => void;
@@ -37,7 +37,7 @@ export interface ExploreOptions {
 export interface NumberedStep {
   readonly from: number;
   readonly to: number;
-  /** Neither a fault nor a client's doing. */
+  /** True unless the step is a fault or a client's action. */
   readonly isFree: boolean;
 }
 
@@ -148,7 +148,7 @@ function retrace(options: ExploreOptions, table: StateTable, end: number): Count
     path.push({ label: step.label, state: step.next });
     state = step.next;
   }
-  // Renaming changes no step: what violates there, violates here.
+  // Renaming the nodes changes no step, so the same violation occurs here.
   const last = world.steps(state).find(({ violation }) => violation !== null);
   if (last === undefined || last.violation === null)
     throw new Error('the violation is found again');

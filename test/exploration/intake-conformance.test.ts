@@ -8,9 +8,9 @@ import { createAckQueueAutomaton, createRoleAutomaton, loadTrustRules } from './
 import { blankNode, transactionOf } from './node-state.ts';
 import { type Model, NodeStep } from './node-step.ts';
 
-// Goal: the intake of the model is `BinlogIntake`. Method: the same facts in the same order to
-// both, the real one with bytes on its dump; then what was proposed, what was acked, what waits and
-// whether a write was called errant must be equal after each.
+// Checks the model's intake against the real `BinlogIntake`. Both get the same inputs, the real one
+// as bytes on its dump. After each input they must agree on the proposed, acknowledged and waiting
+// transactions, and on whether a write is errant.
 
 type Fact =
   | {
@@ -56,8 +56,7 @@ class IntakePair {
 
   constructor(real: IntakeNode) {
     this.#real = real;
-    // The role machine in its first state hears of nothing that an intake reports: the intake is on
-    // its own.
+    // In its initial state the role machine ignores the intake, which is therefore tested alone.
     const role = model.role.initial();
     this.#step = new NodeStep(model, { ...blankNode, isUp: true, isServerUp: true, role }, 0);
     this.#step.attachIntake();
@@ -76,7 +75,7 @@ class IntakePair {
         this.#commit(Math.min(node.commitIndex + 1, node.log.length));
         return;
       case 'lead':
-        // Terms never go back, and whoever leads a term anew has restarted.
+        // Terms never decrease, and a node leads the same term again only after a restart.
         if (fact.term > node.term) this.#lead(fact.term);
         return;
       case 'follow':

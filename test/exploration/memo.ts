@@ -1,6 +1,6 @@
 const entriesMax = 1_000_000;
 
-/** Remembers answers that can be computed again; forgets all of them when there are too many. */
+/** A cache that is cleared completely when it is full. */
 export class Memo<Key, Value> {
   readonly #answers = new Map<Key, Value>();
 

@@ -23,7 +23,7 @@ import {
 } from './server-model.ts';
 import { canProceed, mayFail, proceed, type TaskSlot } from './task-steps.ts';
 
-/** What of the shared budget a step takes, so that the world stays finite. */
+/** The budget that a step uses up. Budgets keep the state space finite. */
 export type Cost = 'crash' | 'alarm' | 'transfer' | 'kill' | 'meddle';
 
 /** One step that a node can take by itself, and its outcome. */
@@ -176,7 +176,7 @@ function listFaults(model: Model, node: NodeState, list: Listing): void {
       },
       crash,
     );
-    list('its sidecar crashes, mysqld lives on', ({ node: next }) => endSidecar(next), crash);
+    list('its sidecar crashes, mysqld lives on', ({ node: next }) => endNodeProcess(next), crash);
     listOperators(model, node, list);
   }
   list(
@@ -188,7 +188,7 @@ function listFaults(model: Model, node: NodeState, list: Listing): void {
     'sidecar and mysqld crash',
     ({ node: next }) => {
       endServer(next);
-      endSidecar(next);
+      endNodeProcess(next);
     },
     crash,
   );
@@ -210,7 +210,7 @@ function listOperators(model: Model, node: NodeState, list: Listing): void {
       'it is stopped politely',
       ({ node: next }) => {
         stopPolitely(next);
-        endSidecar(next);
+        endNodeProcess(next);
       },
       { cost: 'crash' },
     );
@@ -253,8 +253,8 @@ function startSidecar(model: Model, step: NodeStep): void {
   step.tellRaft();
 }
 
-/** Everything that was only in the process's memory. */
-function endSidecar(node: NodeState): void {
+/** Clears the node process's memory. */
+function endNodeProcess(node: NodeState): void {
   raft.stepDown(node);
   Object.assign(node, blankSidecar);
 }

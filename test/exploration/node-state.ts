@@ -2,9 +2,8 @@
 // number or a list of such, so that equal states have equal keys.
 
 /**
- * A transaction as binlog, log and engine hold it: what it is (`content`: which client's write) and
- * what it is called (its GTID: server and number). Both, because after a cut a server gives a GTID
- * out again. As a number: content, server + 1, number.
+ * A transaction, encoded as a number from its content (which client's write it is), its server + 1,
+ * and its GTID number. The GTID alone is not enough, because a server reuses it after a cut.
  */
 export type Transaction = number;
 
@@ -73,18 +72,18 @@ export type TaskKind =
 export interface Task {
   readonly kind: TaskKind;
   readonly term: number;
-  /** How many of its awaits are behind it. */
+  /** The number of awaits that the task has passed. */
   readonly stage: number;
-  /** What a catch-up waits for. */
+  /** The log index that a catch-up waits for. */
   readonly target: number;
 }
 
 export interface NodeState {
-  // On disk, the sidecar's.
+  // The node's state on disk.
   term: number;
   log: readonly Entry[];
 
-  // The sidecar's memory. All of it is as after a start while the process is down.
+  // The node's state in memory, which has its initial values while the process is down.
   isUp: boolean;
   isLeader: boolean;
   hasLeader: boolean;
@@ -113,15 +112,15 @@ export interface NodeState {
   ackQueue: number;
   /** An errant write arrived, and whether it waits for its ack is being asked. */
   isJudging: boolean;
-  /** mysqld ended by itself, and the sidecar was not told yet. */
+  /** mysqld has exited, and the node has not noticed yet. */
   isExitUntold: boolean;
 
-  // On disk, the server's.
+  // MySQL's state on disk.
   /** Visible transactions in the order they became so. */
   engine: readonly Transaction[];
   /** The newest file. What is in it and not in the engine is prepared, and recovery commits it. */
   binlog: readonly Transaction[];
-  /** The mark is in the data folder. */
+  /** The data directory is marked for rebuild. */
   isCondemned: boolean;
 
   // mysqld's memory.
@@ -130,16 +129,13 @@ export interface NodeState {
   isFollowing: boolean;
   /** The statement that lifts read-only was sent. */
   isLifting: boolean;
-  /** Up to how many transactions of the binlog the acks reach that mysqld has been sent. */
+  /** The number of binlog transactions that the acks sent to mysqld cover. */
   acked: number;
   /** Contents of writes that the proxy sent and mysqld did not execute yet. */
   arriving: readonly number[];
 }
 
-/**
- * What a sidecar's death takes along: all that is in its memory alone, but for what leaving a
- * leadership resets.
- */
+/** The fields that a crash of the node process resets, besides those that a step-down resets. */
 export const blankSidecar: Readonly<
   Pick<
     NodeState,
@@ -243,7 +239,7 @@ export function executedOf(node: NodeState): readonly number[] {
   return node.engine.map(gtidOf);
 }
 
-/** What this node's ledger says is committed. */
+/** The transactions that this node knows to be committed. */
 export function committedOf(node: NodeState): readonly Transaction[] {
   return transactionsIn(node.log.slice(0, node.commitIndex));
 }

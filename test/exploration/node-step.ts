@@ -33,7 +33,7 @@ import {
 import type { Plant } from './plants.ts';
 import { appendOwn, viewOf } from './raft-model.ts';
 
-/** What a step did that somebody outside of the node sees, or that a checker asks about. */
+/** An effect of a step that is visible outside the node, or that a checker needs. */
 export type NodeEvent =
   | {
       readonly kind: 'acked';
@@ -43,7 +43,7 @@ export type NodeEvent =
   | { readonly kind: 'answered-ok'; readonly transaction: Transaction; readonly leads: boolean }
   | { readonly kind: 'answered-error'; readonly content: number }
   | { readonly kind: 'committed'; readonly log: readonly Entry[] }
-  /** The data folder is changed, or a mysqld started on it, while one runs. */
+  /** The data directory is changed, or a mysqld started on it, while one runs. */
   | { readonly kind: 'overlapped'; readonly task: TaskKind };
 
 /** The product's code, and how the model around it is made. */
@@ -85,7 +85,7 @@ export class NodeStep {
     return this.node.isLeader && this.node.term === this.node.gateTerm;
   }
 
-  /** Tells the role machine, then the intake, what Raft says now. In this order they subscribed. */
+  /** Reports Raft's status to the role machine and then the intake, as they subscribed. */
   tellRaft(): void {
     const view = viewOf(this.node, this.has('tail-decided-by-earlier-terms'));
     const { leadership } = roleFieldsOf(this.model.role, this.node.role);
@@ -94,7 +94,7 @@ export class NodeStep {
     this.#intakeOnRaft();
   }
 
-  /** Steps are never nested: what arises while orders are carried out waits until they are. */
+  /** Steps never nest: an input that arises while effects run waits until they are done. */
   feed(input: RoleInput): void {
     this.#inputs.push(input);
     if (this.#isFeeding) return;
@@ -132,8 +132,7 @@ export class NodeStep {
         node.isElectable = effect.isElectable;
         return;
       case 'condemn':
-        // A crash before the mark is durable is one before the condemnation: so the write takes no
-        // time.
+        // The write takes no time: a crash before it is like one before the decision to rebuild.
         node.isCondemned = true;
         this.feedCondemned();
         return;
@@ -161,7 +160,7 @@ export class NodeStep {
     }
   }
 
-  /** `RoleTasks.feedJudged`. Which words it uses is no state. */
+  /** Feeds the verdict on the server as `RoleTasks` does. Its message is not state. */
   feedJudged({ kind }: Trust): void {
     if (kind === 'restart') this.feed({ kind: 'server-unsafe', reason: 'judged' });
     else if (kind === 'rebuild') this.feed({ kind: 'errant-found', reason: 'judged', gtids: '' });
@@ -267,7 +266,7 @@ export class NodeStep {
       term: termOf(node.term),
       needsAck: true,
     });
-    // The longer log is news as any other.
+    // The longer log is a change of Raft's status.
     this.tellRaft();
   }
 

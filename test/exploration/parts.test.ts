@@ -16,8 +16,8 @@ import { settledCluster } from './roots.ts';
 import { StateTable } from './state-table.ts';
 import { World, type WorldState } from './world.ts';
 
-// What the exploration rests on: that a state is captured whole, that equal states are told from
-// others, that names do not matter.
+// The exploration's assumptions: a state is captured completely, only equal states are merged, and
+// the names of nodes do not matter.
 
 type Fact =
   | { readonly kind: 'input'; readonly input: RoleInput }
@@ -138,7 +138,7 @@ class MachinePair {
   }
 }
 
-test('the role machine as an automaton gives the orders that the role machine gives', () => {
+test('the automaton emits the same effects as the role machine', () => {
   const automaton = createRoleAutomaton();
   const check = (facts: readonly Fact[]): void => {
     const pair = new MachinePair(automaton);
@@ -162,7 +162,7 @@ test('a private field of the role machine that is added tomorrow is part of the 
   });
 });
 
-test('a planted bug whose place is gone from the source is refused, not passed over', () => {
+test('a planted bug whose source text no longer exists is refused', () => {
   const load = (): unknown => createRoleAutomaton([{ find: 'this text is nowhere', replace: '' }]);
 
   expect(load).toThrow(/has 0 places that read "this text is nowhere"/);

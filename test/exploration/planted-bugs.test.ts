@@ -3,9 +3,9 @@ import { plantedBugs, redundantRules } from './planted-bugs.ts';
 import { reportOf } from './report.ts';
 import { runBound } from './run-bound.ts';
 
-// Goal: the exploration bites. Method: take one rule out of the protocol, in a copy of its source
-// or in the model of a shell, and explore a bound that is part of what every test run explores. A
-// source that no longer holds the planted text fails the load.
+// Checks that the exploration finds bugs. Each test removes one rule, from a copy of the source or
+// from the model, and explores a part of the usual bounds. Loading fails if the source no longer
+// has the text to replace.
 
 const statesMax = 200_000;
 

@@ -7,7 +7,7 @@ export type Plant =
   | 'no-cut'
   /** The cut asks what is in the log, not what is committed in it. */
   | 'cut-keeps-uncommitted'
-  /** A server is stopped politely where it must be killed. */
+  /** A server is shut down gracefully where it must be killed. */
   | 'polite-kill'
   /** KILL of a waiting session lets its commit go on, as MariaDB does. */
   | 'kill-releases-waiter'
@@ -23,9 +23,9 @@ export type Plant =
   | 'apply-newest-first'
   /** The intake does not look at Raft again once it proposes. */
   | 'intake-keeps-proposing'
-  /** A start that has not spawned its mysqld yet does not hear of the kill. */
+  /** A kill does not cancel a start that has not spawned its mysqld yet. */
   | 'start-survives-kill'
-  /** A sidecar that starts does not look for a server that an earlier one left behind. */
+  /** A node process that starts does not look for a server that an earlier one left behind. */
   | 'left-behind-survives'
   /**
    * A leader's server starts while the log holds what an earlier life of it proposed in the same

@@ -4,7 +4,7 @@ import { entryOf, termOfEntry } from './node-state.ts';
 // A Raft small enough to explore: terms, logs, elections, truncation, commit. What it leaves out
 // and why is in DESIGN.md.
 
-/** What the role machine and the intake are told; see `leadershipView`. */
+/** The Raft status for the role machine and the intake; see `leadershipView`. */
 export interface RaftView {
   readonly isLeader: boolean;
   readonly term: number;
@@ -33,7 +33,7 @@ export function isUpToDate(candidate: NodeState, voter: NodeState): boolean {
   return own > theirs || (own === theirs && candidate.log.length >= voter.log.length);
 }
 
-/** In a term above its own, and knowing no leader of it. */
+/** Moves the node to a higher term, without a known leader. */
 export function adoptTerm(node: NodeState, term: number): void {
   node.term = term;
   node.isLeader = false;

@@ -26,7 +26,7 @@ test.for(recoveredBounds)(
   },
 );
 
-test('a task that was cancelled and whose end goes unheard leaves states that are stuck', () => {
+test('states are stuck if the end of a cancelled task is ignored', () => {
   const bound = boundOf('a cluster that starts', { transactions: 0, termMax: 2, root: 'blank' });
   const whole = recoveryOf(bound, { statesMax });
   const { stuck } = recoveryOf(bound, {

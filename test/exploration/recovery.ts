@@ -5,17 +5,16 @@ import { type BoundRun, runBound } from './run-bound.ts';
 import type { World, WorldState } from './world.ts';
 
 export interface Recovery extends BoundRun {
-  /** How many states a way to a serving cluster is owed from. */
+  /** The number of states from which a serving cluster must be reachable. */
   readonly owed: number;
-  /** Those of them that have none. */
+  /** The states among them from which it is not. */
   readonly stuck: readonly WorldState[];
 }
 
 /**
- * HAZARDS C10, as far as it can be said without time: from every state there is a way, without any
- * fault, to a cluster with one primary whose gate is open and replicas else. A server is promoted
- * once in a term, so nothing is owed where the bound allows no further leader, and the present one
- * has been primary already.
+ * Liveness (HAZARDS C10), as far as a model without time can show it: from every state, steps
+ * without faults lead to one serving primary with replicas. A server is promoted only once per
+ * term, so a state is exempt if its leader has been primary and the bound allows no further term.
  */
 export function recoveryOf(
   bound: Bound,
@@ -52,9 +51,9 @@ interface Steps {
   readonly to: number[];
 }
 
-/** Which states reach a goal, by the steps read against their direction. */
+/** Finds the states that can reach a goal, by following the steps backwards. */
 function backwards(steps: Steps, isGoal: readonly boolean[]): Uint8Array {
-  // The steps into a state, one state behind the other: `ends` says where those of each begin.
+  // The steps are grouped by target state, and `ends` has the offsets of the groups.
   const ends = new Int32Array(isGoal.length + 1);
   for (const to of steps.to) ends[to + 1] = (ends[to + 1] ?? 0) + 1;
   for (let id = 0; id < isGoal.length; id += 1)

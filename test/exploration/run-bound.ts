@@ -29,7 +29,7 @@ export function runBound(
   return { world, exploration: explore({ world, roots: [root], depthMax, ...limits }) };
 }
 
-/** One line of numbers. */
+/** One line of statistics for a run. */
 export function summaryOf(name: string, { world, exploration }: BoundRun): string {
   const { outcome, states, transitions, depth, tableBytes } = exploration;
   const parts = [

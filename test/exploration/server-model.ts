@@ -72,9 +72,7 @@ function release(step: NodeStep, transaction: Transaction): void {
   }
 }
 
-/**
- * What replication from the own log would apply next; null when there is nothing, or it may not.
- */
+/** The next transaction that replication would apply; null if there is none, or it must wait. */
 export function nextToApply(step: NodeStep): Transaction | null {
   const { node } = step;
   if (!node.isServerUp || !node.isFollowing || !node.isUp) return null;

@@ -16,14 +16,11 @@ export function nameOfClientState(client: number): 'unsent' | 'sent' | 'refused'
   }
 }
 
-/**
- * What is true of the whole cluster: the log as ever committed, what clients know, and which faults
- * may still come.
- */
+/** The state of the whole cluster: the committed log, the clients, and the remaining faults. */
 export interface Shared {
   /** The committed entries, by whichever leader knew first. It only grows. */
   readonly ledger: readonly Entry[];
-  /** For each write a `clientState`, or the transaction that its client heard OK for. */
+  /** For each write a `clientState`, or the transaction that its client got an OK for. */
   readonly clients: readonly number[];
   readonly budget: Readonly<Record<Cost, number>>;
 }

@@ -30,7 +30,7 @@ export class StateTable {
     return this.#tuples.byteLength + this.#parents.byteLength + this.#slots.byteLength;
   }
 
-  /** Its number, new or not. Numbers are given in order from 0. */
+  /** Returns the number of a state, new or known. States are numbered in order from 0. */
   add(tuple: readonly number[], parent: number): number {
     let slot = this.#hash(tuple);
     for (;;) {

@@ -18,15 +18,14 @@ import {
   stopPolitely,
 } from './server-model.ts';
 
-// The tasks of `RoleTasks`, cut where they await. Between two of these pieces anything may happen,
-// also the cancelling of the task: a piece that begins with a check of the signal fails, every
-// other goes on.
+// The tasks of `RoleTasks`, split into stages at their awaits. Anything may happen between two
+// stages, including a cancellation. Only a stage that begins by checking the signal then fails.
 
 export type TaskSlot = 'running' | 'ending';
 
 const needsNoServer: readonly TaskKind[] = ['cut-binlog', 'start-server', 'rebuild'];
 
-/** Whether the next piece of a task can be done now, or waits for something. */
+/** Whether the next stage of a task can run now. */
 export function canProceed(step: NodeStep, task: Task, slot: TaskSlot): boolean {
   const { node } = step;
   // mysqld owes the answer to a statement that was sent.
@@ -45,10 +44,7 @@ export function canProceed(step: NodeStep, task: Task, slot: TaskSlot): boolean 
   }
 }
 
-/**
- * A deadline, a lost connection: what may end a task at any time. A kill that fails is asked again,
- * so it only delays.
- */
+/** Whether a timeout or a lost connection may end the task. A failed kill is only retried. */
 export function mayFail(task: Task, slot: TaskSlot): boolean {
   return slot === 'running' && task.kind !== 'kill-server' && task.kind !== 'rebuild';
 }
@@ -58,7 +54,7 @@ function isCutOff(node: NodeState): boolean {
   return !node.isServerUp || node.intake === 'none';
 }
 
-/** How a piece ended its task, or null when the task goes on. */
+/** How a stage ended its task, or null if the task continues. */
 type Ending = 'done' | 'failed' | null;
 
 export function proceed(step: NodeStep, task: Task, slot: TaskSlot): void {
@@ -68,7 +64,7 @@ export function proceed(step: NodeStep, task: Task, slot: TaskSlot): void {
   }
   const ending = pieceOf(step, task, slot);
   if (ending === null) return;
-  // What the piece found out may have cancelled its own task.
+  // The stage's own result may have cancelled its task.
   const isCancelled = slot === 'running' && node.running === null;
   step.endTask(isCancelled ? 'ending' : slot, ending);
 }
@@ -111,10 +107,7 @@ function cut(step: NodeStep): Ending {
   return 'failed';
 }
 
-/**
- * Stage 0: nothing is spawned yet. Stage 1: mysqld runs, recovered and read-only, and nobody has
- * looked at it.
- */
+/** Stage 0: nothing is spawned yet. Stage 1: mysqld runs read-only, and is not validated yet. */
 function start(step: NodeStep, task: Task, slot: TaskSlot): Ending {
   const { node } = step;
   if (task.stage === 0) {
@@ -200,7 +193,7 @@ function isCaughtUp(node: NodeState, task: Task): boolean {
   );
 }
 
-/** As a GTID set in text: which they are changes nothing. */
+/** A GTID set as text. Only whether it is empty matters. */
 function textOfSome(gtids: readonly number[]): string {
   return gtids.length === 0 ? '' : 'some';
 }

@@ -38,7 +38,7 @@ export interface Step {
   readonly label: string;
   readonly next: WorldState;
   readonly violation: Violation | null;
-  /** Neither a fault nor a client's doing. */
+  /** True unless the step is a fault or a client's action. */
   readonly isFree: boolean;
 }
 
@@ -58,10 +58,7 @@ interface LinkedAction {
   readonly next: number;
 }
 
-/**
- * What a node does with a step of another one: it answers a candidate, or takes what a leader
- * sends.
- */
+/** The result of a step between two nodes: a vote, or an append. */
 interface PairOutcome {
   readonly voter: number;
   readonly candidate: number;
@@ -114,10 +111,7 @@ export class World {
     return this.model.role.size;
   }
 
-  /**
-   * What happened at all: the roles that a node had, and what clients heard. A world in which
-   * little happens proves little.
-   */
+  /** The roles and client outcomes that occurred. An exploration with few proves little. */
   get seen(): ReadonlySet<string> {
     const { role } = this.model;
     const roles = Array.from({ length: role.size }, (_, id) => roleFieldsOf(role, id).state.kind);
@@ -186,7 +180,7 @@ export class World {
     const candidate = this.nodeAt(state, self);
     const voter = this.nodeAt(state, position);
     if (!candidate.isUp || !voter.isUp) return;
-    // Also one that is not electable: it is the last resort.
+    // An unelectable node may campaign too, as the last resort.
     if (candidate.isLeader) return;
     const term = Math.max(candidate.term, voter.term) + 1;
     if (term > this.#options.termMax || !raft.isUpToDate(candidate, voter)) return;

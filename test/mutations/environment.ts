@@ -1,5 +1,5 @@
-/** The variable by which a worker is told which mutation it runs. */
+/** The environment variable that selects a worker's mutation. */
 export const mutationEnvironment = 'BINRAFT_MUTATION';
 
-/** How a worker ends whose mutation is in a module that it never loads. */
+/** The exit status of a worker that never loads the mutated module. */
 export const notPlantedStatus = 97;

@@ -5,7 +5,7 @@ import { type TaskResult, WorkerPool } from '../simulation/worker-pool.ts';
 import { mutationEnvironment, notPlantedStatus } from './environment.ts';
 import type { Mutation } from './mutation.ts';
 
-/** What became of one mutation. */
+/** The result of the search for one mutation. */
 export interface Catch {
   readonly mutation: Mutation;
   /** The rule that was found broken first; null if none was. */

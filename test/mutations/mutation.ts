@@ -1,10 +1,7 @@
 import type { RunPlan } from '../simulation/kernel/index.ts';
 import type { SourceEdit } from '../support/planted-source.ts';
 
-/**
- * What the plans of a mutation have on, whatever their seed drew: for rules that matter only under
- * one rare trouble.
- */
+/** Settings that override those of the seed, for rules that matter only under one rare fault. */
 export interface Emphasis {
   readonly nodeCount?: number;
   readonly knobs?: RunPlan['knobs'];
@@ -17,7 +14,7 @@ export interface Mutation {
   readonly id: string;
   /** As docs/internals/hazards.md names it: R8, G2, I11 … */
   readonly rule: string;
-  /** What the code now does wrong, in a sentence. */
+  /** A sentence that describes the planted bug. */
   readonly breaks: string;
   /**
    * More than one only where a single change would not be the bug, as when a second rule backs up

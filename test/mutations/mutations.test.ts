@@ -18,7 +18,7 @@ import { type TextEdit, withEdits } from '../support/planted-source.ts';
 import { planOf } from './hunt.ts';
 import { mutationOf, mutations } from './mutations.ts';
 
-// Mutations are texts: these tests keep them from rotting while the code goes on.
+// Mutations quote source text. These tests check that they still apply as the code changes.
 
 const root = new URL('../../', import.meta.url);
 const wishes = { nodeCount: null, faultyMs: null };
@@ -38,7 +38,7 @@ const clusterFaults = [
 ];
 
 test.each(mutations)(
-  'each text of $id stands once in its file, and what comes out can be parsed',
+  'each text of $id occurs once in its file, and the result can be parsed',
   (mutation) => {
     for (const file of new Set(mutation.edits.map((edit) => edit.file))) {
       expectPlantable(
@@ -55,7 +55,7 @@ const editingSource = [...plantedBugs, ...redundantRules].filter(
 );
 
 test.each(editingSource)(
-  'each text that the exploration takes out stands once in its file: $name',
+  'each text that the exploration removes occurs once in its file: $name',
   ({ roleEdits = [], ackQueueEdits = [], trustEdits = [] }) => {
     if (roleEdits.length > 0) expectPlantable(roleMachineFile, roleEdits);
     if (ackQueueEdits.length > 0) expectPlantable(ackQueueFile, ackQueueEdits);
@@ -70,7 +70,7 @@ function expectPlantable(file: string, edits: readonly TextEdit[]): void {
   expect(() => stripTypeScriptTypes(changed)).not.toThrow();
 }
 
-test('a text that stands nowhere, or twice, is refused rather than left out', () => {
+test('a text that is missing, or occurs twice, is refused', () => {
   const edit = { find: 'await sync();', replace: '' };
   expect(() => withEdits('nothing of it', [edit], 'a.ts')).toThrow('a.ts has 0 places');
   expect(() => withEdits(edit.find.repeat(2), [edit], 'a.ts')).toThrow('a.ts has 2 places');
@@ -100,7 +100,7 @@ test('no two mutations have one name', () => {
   expect(() => mutationOf('no-such')).toThrow('no mutation is called "no-such"');
 });
 
-test('what a mutation turns on is known to its scenario, and stands in its plans', () => {
+test('the emphasis of a mutation is known to its scenario, and appears in its plans', () => {
   for (const mutation of mutations) {
     const { scenario, emphasis } = mutation;
     const plan = planOf(mutation, 1);

@@ -14,7 +14,7 @@ import { snapshotMutations } from './catalogue/snapshots.ts';
 import { wiringMutations } from './catalogue/wiring.ts';
 import type { Mutation } from './mutation.ts';
 
-/** All of them; those of the quick scenario first. */
+/** All mutations, with those of the fast scenario first. */
 export const mutations: readonly Mutation[] = [
   ...raftVoteMutations,
   ...raftReplicationMutations,

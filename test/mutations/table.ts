@@ -25,7 +25,7 @@ function cellsOf({ mutation, caughtBy, seeds, cpuSeconds }: Catch): string[] {
   return [id, rule, scenarioText(mutation), found, String(seeds), cpuSeconds.toFixed(0)];
 }
 
-/** A star: the plans have on what the rule is about, whatever their seed drew. */
+/** A star marks a mutation with an `emphasis`. */
 function scenarioText({ scenario, emphasis }: Mutation): string {
   return emphasis === undefined ? scenario : `${scenario}*`;
 }

@@ -57,7 +57,7 @@ test('§3.4 heartbeats keep a follower a follower', () => {
   expect(node.status).toMatchObject({ role: 'follower', leaderId: 'n2' });
 });
 
-test('§3.4 election timeouts are drawn from the whole range, anew each time', () => {
+test('§3.4 election timeouts are drawn from the whole range, again for each election', () => {
   const seen = new Set<number>();
   for (let seed = 1; seed <= 400; seed += 1) {
     const node = new LoneNode({ seed });

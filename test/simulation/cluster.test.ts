@@ -98,7 +98,7 @@ test('a seed gives the same run, event by event', async () => {
   expect(second.eventCount).toBe(first.eventCount);
 });
 
-test('people edit, empty and put back, read without an end, and break appliers: all nodes heal (H27, N10, N14, N15)', async () => {
+test('all nodes recover from edited, emptied and restored files, blocking readers and broken appliers (H27, N10, N14, N15)', async () => {
   const faults = [
     ['data-differs', 500],
     ['edit-members', 12_000],
@@ -117,7 +117,7 @@ test('people edit, empty and put back, read without an end, and break appliers: 
       // With this pick each means the leader, and an unknown name in its list of members.
       faults: faults.map(([kind, atMs]) => ({ atMs, kind, pick: 3, forMs: 3_000 })),
     },
-    // An old copy goes back only when the others hold what it forgets.
+    // An old copy is restored only if the others have the entries that it lacks.
     (count) =>
       count('folders put back') === 1 &&
       count('rebuilds') === 1 &&

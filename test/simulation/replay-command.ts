@@ -1,6 +1,6 @@
 import type { Wishes } from './kernel/index.ts';
 
-/** What runs this seed again, with what is rare in its trace. */
+/** The command that repeats this seed, and prints the important lines of its trace. */
 export function replayCommand(of: {
   readonly scenario: string;
   readonly seed: number;

@@ -12,10 +12,9 @@ export interface Shrunk {
 type Run = (plan: RunPlan) => Promise<RunReport>;
 
 /**
- * Makes a failing plan smaller while it breaks the same rule: a shorter run, fewer faults (halves
- * first, then one by one, as delta debugging does; Zeller and Hildebrandt 2002), troubles turned
- * off, fewer nodes, shorter faults. The streams of luck are apart from each other, so what is left
- * out disturbs the rest little.
+ * Makes a failing plan smaller while it breaks the same rule: a shorter run, fewer faults (by delta
+ * debugging; Zeller and Hildebrandt 2002), knobs turned off, fewer nodes, shorter faults. The
+ * random streams are independent, so a removal hardly disturbs the rest.
  */
 export async function shrink(
   failing: { readonly plan: RunPlan; readonly report: RunReport },
@@ -44,7 +43,7 @@ class Shrinking {
     return { plan: this.#plan, report: this.#report, attempts: this.#attempts };
   }
 
-  /** Tries everything once; whether anything helped. */
+  /** Tries each reduction once. Returns whether any succeeded. */
   async pass(): Promise<boolean> {
     const outcomes = [
       await this.#accepts(this.#shorter()),
@@ -84,7 +83,7 @@ class Shrinking {
   async #dropFaults(): Promise<boolean> {
     let isSmaller = false;
     for (let size = this.#plan.faults.length; size >= 1; size = Math.floor(size / 2)) {
-      // From the end, so that the places of what is still to be tried do not move.
+      // Go backwards, so that the indexes of the remaining faults do not change.
       for (let end = this.#plan.faults.length; end > 0; end -= size) {
         const faults = this.#plan.faults.filter((_, place) => place < end - size || place >= end);
         if (await this.#accepts({ ...this.#plan, faults })) isSmaller = true;

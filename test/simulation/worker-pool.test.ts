@@ -21,7 +21,7 @@ test('a run that takes its process down is a violation, and the next one has a p
   }
 });
 
-test('a run that waits for what never comes is a violation, however long nobody looks', async () => {
+test('a run that waits forever is a violation', async () => {
   // The turn of the event loop in which the simulation runs its events never comes.
   await using pool = doing('globalThis.setImmediate = () => {};');
 

@@ -8,21 +8,18 @@ import type { Task } from './worker.ts';
 export interface TaskResult {
   readonly plan: RunPlan;
   readonly report: RunReport;
-  /** Of the worker, for this run; elapsed time if the run ended its process. */
+  /** The worker's processor time for this run; the elapsed time if the run ended its process. */
   readonly cpuMs: number;
 }
 
-/** How workers are started, where they are not as they are. */
+/** Options for starting the workers. */
 export interface WorkerStart {
   /** A module that is loaded first, as by `node --import`. */
   readonly preload?: string;
   readonly environment?: Readonly<Record<string, string>>;
 }
 
-/**
- * A run that uses so much of a processor does not end: seconds are the rule. How long that takes is
- * the machine's matter.
- */
+/** A run that uses this much processor time counts as endless. Most need seconds. */
 const processorSecondsMax = 120;
 const lookEveryMs = 5_000;
 /** The heap of a worker grows with its runs, and so does each collection. */
@@ -57,7 +54,7 @@ export class WorkerPool implements AsyncDisposable {
         onResult(await this.run(next.value));
       }
     };
-    // Of a copy: each that begins takes its worker out of the list.
+    // Iterate over a copy, because each run removes its worker from the list.
     await Promise.all([...this.#idle].map(drain));
   }
 

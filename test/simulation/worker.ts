@@ -2,7 +2,7 @@ import type { RunPlan, Wishes } from './kernel/index.ts';
 import { runPlan } from './run-plan.ts';
 import { scenarioOf } from './scenarios.ts';
 
-// Runs one plan after the other for `worker-pool.ts`, which may end this process at any time.
+// Runs plans one at a time for `worker-pool.ts`, which may end this process at any time.
 
 export type Task =
   | {
@@ -14,8 +14,7 @@ export type Task =
   | { readonly kind: 'plan'; readonly plan: RunPlan };
 
 process.on('message', (task: Task) => {
-  // Alone it keeps nobody alive: a run that waits for what never comes ends this process, and is
-  // told of so.
+  // The channel must not keep the process alive, so that a run that waits forever exits.
   process.channel?.unref();
   const plan = planOf(task);
   const before = process.cpuUsage();

@@ -12,14 +12,11 @@ export interface NodeView {
   readonly lastWritableTerm: number;
 }
 
-/** One property. Each answer says in words what is wrong, or is null. */
+/** Checks one property. Each hook returns a description of the violation, or null. */
 export interface Checker {
   readonly property: string;
-  /**
-   * Asked for each event, with what was true before it; the commit of the same step counts as
-   * before.
-   */
+  /** Called for each event, with the state before it plus the commits of the same step. */
   readonly onEvent?: (event: NodeEvent, shared: Shared) => string | null;
-  /** Asked for each node in each state. */
+  /** Called for each node in each state. */
   readonly onNode?: (view: NodeView, shared: Shared) => string | null;
 }

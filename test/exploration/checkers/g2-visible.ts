@@ -3,9 +3,8 @@ import { textOf } from '../text.ts';
 import type { Checker } from './checker.ts';
 
 /**
- * HAZARDS G2: whatever a client wrote and any engine shows is committed in Raft, the very same
- * transaction and not another of that GTID. Holds of stopped servers too. What an administrator
- * wrote past everything is G5's.
+ * HAZARDS G2: every client write that is visible in an engine, running or stopped, is committed in
+ * Raft with the same content, and not only the same GTID. G5 covers writes that bypass the log.
  */
 export const g2Visible: Checker = {
   property: 'G2',

@@ -3,9 +3,9 @@ import { textOf } from '../text.ts';
 import type { Checker } from './checker.ts';
 
 /**
- * HAZARDS G3: every acknowledged write survives. It is committed when its client hears OK, no
- * commit contradicts an earlier one, and no server whose gate opens under a term lacks what was
- * committed before that term, or commits in it by another hand.
+ * HAZARDS G3: every acknowledged write survives. It is committed when its client gets the OK, and
+ * no commit contradicts an earlier one. A server that serves as the primary of a term has
+ * everything that was committed before that term, and only it commits in that term.
  */
 export const g3Acknowledged: Checker = {
   property: 'G3',

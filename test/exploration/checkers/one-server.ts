@@ -1,9 +1,6 @@
 import type { Checker } from './checker.ts';
 
-/**
- * The log decides, then the database starts (docs/internals/mysql-facts.md). One mysqld per data
- * folder.
- */
+/** No binlog cut, start or rebuild may begin while a mysqld runs on the data directory. */
 export const oneServer: Checker = {
   property: 'one server',
   onEvent: (event) =>

@@ -12,10 +12,7 @@ const notCompared: SourceEdit = {
   replace: '',
 };
 
-/**
- * What commits waits while the other logs hang, so that a condemnation falls into the stop of its
- * node.
- */
+/** Commits wait for the other logs, so a server is marked for rebuild while its node stops. */
 const resetThenStopped: Emphasis = {
   nodeCount: 3,
   knobs: { thinkMs: 50 },
@@ -195,8 +192,7 @@ export const bridgeMutations: readonly Mutation[] = [
     ],
     scenario: 'cluster',
   },
-  // Each of these may be missing alone, and the others hold. All of them may, as long as the kill
-  // comes at once.
+  // These rules back each other up. With an immediate kill, even all of them may be missing.
   {
     id: 'acks-after-deposition',
     rule: 'G7',
@@ -251,8 +247,7 @@ export const bridgeMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
-    // What waits on a leader that is cut off goes through when its server is shut down, and is in
-    // the log of nobody else.
+    // A shutdown commits the waiting transactions of an isolated leader, which no other log has.
     emphasis: {
       nodeCount: 3,
       knobs: { thinkMs: 100 },
@@ -307,8 +302,7 @@ export const bridgeMutations: readonly Mutation[] = [
     scenario: 'cluster',
     emphasis: {
       nodeCount: 3,
-      // A log that is long in coming again: what is lost is asked for again, entry by entry, and
-      // writes take long.
+      // The log is copied back slowly: entry by entry, with lost messages and slow writes.
       knobs: {
         thinkMs: 60,
         appendEntriesMax: 1,
@@ -364,8 +358,8 @@ export const bridgeMutations: readonly Mutation[] = [
       'The cut goes by GTIDs alone: what a server handed out again right before it died passes for what the log has.',
     edits: [notCompared],
     scenario: 'cluster',
-    // While the sidecar sleeps or is cut off, an administrator resets the GTIDs and writes; then
-    // both processes die.
+    // While the node process sleeps or is cut off, an administrator resets the GTIDs and writes;
+    // then both processes die.
     emphasis: {
       nodeCount: 3,
       knobs: { thinkMs: 30 },

@@ -1,6 +1,6 @@
 import type { Mutation } from '../mutation.ts';
 
-/** What the control plane reports to an operator. */
+/** Mutations of the control plane's reports to an operator. */
 export const clusterMutations: readonly Mutation[] = [
   {
     id: 'silent-leader-has-refused',

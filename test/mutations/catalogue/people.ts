@@ -2,7 +2,7 @@ import type { Mutation } from '../mutation.ts';
 
 const state = 'raft/core/state.ts';
 
-/** Rules that only people put to the test: who changes files, holds locks, or writes what fails. */
+/** Rules against human errors: edited files, held locks, and statements that replicas reject. */
 export const peopleMutations: readonly Mutation[] = [
   {
     id: 'emptied-disk-votes',

@@ -6,7 +6,7 @@ const ownTermCommitted = {
   replace: '  return state.log.commitIndex >= 0 && leader.noOpIndex > 0;',
 } as const;
 
-/** Whoever is new gets a snapshot. */
+/** Every new member needs a snapshot. */
 const snapshotsForNewcomers = {
   knobs: { snapshotEvery: 10, keptEntries: 0 },
   faults: {

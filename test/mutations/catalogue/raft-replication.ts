@@ -163,7 +163,7 @@ export const raftReplicationMutations: readonly Mutation[] = [
     rule: 'I3',
     breaks:
       'Appends ordered in one term are read and sent after the log was overwritten in the next, and taken as if their sender still led.',
-    // Whatever one of the three lets through, another refuses.
+    // These three checks back each other up.
     edits: [
       {
         file: 'raft/effect-runner.ts',

@@ -43,7 +43,7 @@ export const wiringMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
-    // A server leads behind another one, and an administrator gives it a GTID of that one again.
+    // A server succeeds another as primary, and an administrator reuses a GTID of the former one.
     emphasis: {
       nodeCount: 3,
       knobs: { thinkMs: 300 },

@@ -40,7 +40,7 @@ function answer(inTerm: number, matchIndex: number, readRound = 0): Message {
 
 const follower = { id: n2 } as unknown as RaftView;
 
-test('a leader may count what it was told in its term, late and in any order', () => {
+test('a leader may count the responses of its term, late and in any order', () => {
   const { judge, broken } = recordingJudge();
   const checker = new AnswersCounted(judge);
   checker.sent(follower, n1, answer(3, 7));
@@ -51,7 +51,7 @@ test('a leader may count what it was told in its term, late and in any order', (
   expect(broken).toEqual([]);
 });
 
-test('what was said in an earlier term, or to another leader, counts for nothing (I12)', () => {
+test('responses from an earlier term, or to another leader, must not count (I12)', () => {
   const { judge, broken } = recordingJudge();
   const checker = new AnswersCounted(judge);
   checker.sent(follower, n1, answer(1, 7));

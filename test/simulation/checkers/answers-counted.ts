@@ -5,32 +5,31 @@ import type { NodeId, Term } from '../../../raft/core/types.ts';
 import { isQuorumOf } from '../../raft/quorums.ts';
 import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
 
-/** The most that one node ever told another in one term. */
-interface Told {
+/** The highest values that one node has reported to another in one term. */
+interface Reported {
   matchIndex: number;
   readRound: number;
 }
 
-/** A leader after the step before. */
+/** A leader's state after the previous step. */
 interface Before {
   readonly term: Term;
   readonly quorumRound: number;
   readonly membershipIndex: number;
 }
 
-const nothing: Told = { matchIndex: 0, readRound: 0 };
+const nothing: Reported = { matchIndex: 0, readRound: 0 };
 
 /**
- * I12: what a leader knows of a follower, that follower told it in the term of this leader; and a
- * round counts as confirmed when a quorum told it so (C8, Raft thesis §6.4). Answers come late: who
- * lost a term and won another may meet those of the first, which speak of a log that may have been
- * cut since, and echo rounds of other reads. Such an answer often agrees with what is so; only who
- * remembers what was said when can tell.
+ * I12: a leader's view of a follower must come from responses in the leader's own term, and a round
+ * is confirmed only if a quorum echoed it (C8, Raft thesis §6.4). A re-elected leader may get late
+ * responses from its earlier term, about a log that was truncated since, or about other rounds.
+ * They often happen to be true, so only a record of all responses reveals the fault.
  */
 export class AnswersCounted implements RaftChecker {
   readonly #judge: Judge;
   /** By term, then by follower and leader. */
-  readonly #told = new Map<Term, Map<string, Told>>();
+  readonly #reported = new Map<Term, Map<string, Reported>>();
   readonly #before = new WeakMap<RaftView, Before>();
 
   constructor(judge: Judge) {
@@ -39,13 +38,13 @@ export class AnswersCounted implements RaftChecker {
 
   sent({ id }: RaftView, to: NodeId, message: Message): void {
     if (message.kind !== 'append-response') return;
-    const ofTerm = this.#told.get(message.term) ?? new Map<string, Told>();
-    this.#told.set(message.term, ofTerm);
+    const ofTerm = this.#reported.get(message.term) ?? new Map<string, Reported>();
+    this.#reported.set(message.term, ofTerm);
     const key = `${id}>${to}`;
-    const told = ofTerm.get(key) ?? { ...nothing };
-    ofTerm.set(key, told);
-    told.matchIndex = Math.max(told.matchIndex, matchOf(message));
-    told.readRound = Math.max(told.readRound, message.readRound);
+    const reported = ofTerm.get(key) ?? { ...nothing };
+    ofTerm.set(key, reported);
+    reported.matchIndex = Math.max(reported.matchIndex, matchOf(message));
+    reported.readRound = Math.max(reported.readRound, message.readRound);
   }
 
   stepped(node: RaftView, input: Input, _effects: readonly Effect[]): void {
@@ -58,12 +57,12 @@ export class AnswersCounted implements RaftChecker {
 
   #checkMatch({ id, status }: RaftView, from: NodeId): void {
     const counted = status.peers.find((peer) => peer.id === from)?.matchIndex ?? 0;
-    const told = this.#toldBy(from, { id, status }).matchIndex;
+    const reported = this.#toldBy(from, { id, status }).matchIndex;
     this.#judge.check(
-      counted <= told,
+      counted <= reported,
       'I12',
       () =>
-        `leader ${id} of term ${status.term} counts ${from} up to ${counted}, in this term it was told ${told}`,
+        `leader ${id} of term ${status.term} counts ${from} up to ${counted}, in this term it was told ${reported}`,
     );
   }
 
@@ -86,8 +85,8 @@ export class AnswersCounted implements RaftChecker {
     );
   }
 
-  #toldBy(from: NodeId, { id, status }: Pick<RaftView, 'id' | 'status'>): Told {
-    return this.#told.get(status.term)?.get(`${from}>${id}`) ?? nothing;
+  #toldBy(from: NodeId, { id, status }: Pick<RaftView, 'id' | 'status'>): Reported {
+    return this.#reported.get(status.term)?.get(`${from}>${id}`) ?? nothing;
   }
 }
 

@@ -4,20 +4,20 @@ import { entryOnDisk } from '../kernel/index.ts';
 import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
 
 /**
- * I8: no message tells what a crash could take back: a term, a vote, an entry. I7: a node gives one
- * vote in a term, whatever it forgot in between (R1, R2, R3). Both are looked at where messages
- * leave the process, so the whole shell is under test.
+ * I8: no message reports a term, a vote or an entry that a crash could undo. I7: a node votes once
+ * per term, also across restarts (R1, R2, R3). Both are checked where messages leave the process,
+ * so the I/O code is under test too.
  */
 export class DurableBeforeSent implements RaftChecker {
   readonly #judge: Judge;
-  /** By folder and term, over all lives. */
+  /** The votes by log directory and term, across restarts. */
   readonly #votes = new Map<string, NodeId>();
 
   constructor(judge: Judge) {
     this.#judge = judge;
   }
 
-  /** A vote that was told is the vote of its term for ever, also while nobody asks for it again. */
+  /** A vote that was sent must survive a restart, even if nobody asks for it again. */
   started({ id, disk }: RaftView): void {
     const { term, votedFor } = disk.content.hardState;
     const told = this.#votes.get(`${disk.folder} ${term}`);
@@ -72,7 +72,7 @@ export class DurableBeforeSent implements RaftChecker {
   }
 }
 
-/** A pre-vote speaks of a term that nobody is in. */
+/** A pre-vote carries a term that no node has entered yet. */
 function isQuestionAbout(message: Message): boolean {
   return (
     message.kind === 'pre-vote-request' || (message.kind === 'pre-vote-response' && message.granted)

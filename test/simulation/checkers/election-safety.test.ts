@@ -16,7 +16,7 @@ function vote(inTerm: number, granted = true): Message {
   return { kind: 'vote-response', term: term(inTerm), granted };
 }
 
-test('who leads with its own durable vote and one of three keeps Election Safety (I1)', () => {
+test('a leader with its own durable vote and one more of three satisfies Election Safety (I1)', () => {
   const { judge, broken } = recordingJudge();
   const checker = new ElectionSafety(judge);
   checker.sent(member('n2', 'follower', 1), nodeId('n1'), vote(2));
@@ -37,7 +37,7 @@ test.each([
   expect(broken).toEqual(['I1']);
 });
 
-test('a vote told twice is one vote, and one for another candidate none', () => {
+test('a duplicated vote counts once, and a vote for another candidate does not count', () => {
   const { judge, broken } = recordingJudge();
   const checker = new ElectionSafety(judge);
   const voter = member('n2', 'follower', 1);

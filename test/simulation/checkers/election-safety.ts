@@ -5,18 +5,17 @@ import type { NodeId, Term } from '../../../raft/core/types.ts';
 import { isQuorumOf } from '../../raft/quorums.ts';
 import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
 
-/** One term: who leads in it, and who told whom of its vote. */
+/** The leader of one term, and the votes that were sent in it. */
 interface Election {
   leader: NodeId | null;
-  /** By candidate. The voter's own life may be over; its vote stands. */
+  /** The voters by candidate. A vote stays valid after the voter crashes. */
   readonly votes: Map<NodeId, NodeId[]>;
 }
 
 /**
- * I1, Election Safety: at most one leader in a term, counting every life of every node (R1, R2).
- * And what that rests on (Raft thesis §3.4): whoever leads was told so by a quorum of its
- * configuration, in that term, and its own vote is durable. A vote of another term, or of somebody
- * who has no say, may go well a thousand times (R3).
+ * I1, Election Safety: a term has at most one leader, across all restarts (R1, R2). The reason for
+ * it is checked too (Raft thesis §3.4): a leader has the votes of a quorum in its term, and its own
+ * is durable. Counting a wrong vote would seldom produce two leaders (R3).
  */
 export class ElectionSafety implements RaftChecker {
   readonly #judge: Judge;

@@ -15,7 +15,7 @@ function contentOf(engine: Engine): ReadonlyMap<string, string> {
   return content;
 }
 
-/** What applying the log from its beginning, one transaction after the other, gives. */
+/** Builds the engine that results from applying the whole log in order. */
 export function engineOf(transactions: readonly LogTransaction[]): Engine {
   const engine = new Engine();
   for (const { content } of transactions) {

@@ -17,7 +17,7 @@ interface Replica {
 /** The cluster at one poll. */
 interface Poll {
   readonly committed: number;
-  /** By the best replica. */
+  /** The progress of the best replica. */
   readonly applied: number;
   readonly isHolding: boolean;
 }
@@ -26,7 +26,7 @@ interface Poll {
 const limitMs = 5000;
 const pollMs = 100;
 const lateMs = 200;
-/** The primary needs a standstill of four seconds, and learns everything a little late. */
+/** The primary takes four seconds to detect a stalled replica, and its reports are late. */
 const stuckMs = 5000;
 const noticeMs = 1000;
 /** A replica that has been on time for so long shows that the cluster has a successor. */
@@ -34,9 +34,9 @@ const onTimeMs = 3000;
 /** The time that flow control gets to adapt to a fault. */
 const settleMs = 5000;
 const windowMs = 10_000;
-/** What a failover takes without any backlog: an election, and perhaps a handover. */
+/** The duration of a failover without any backlog: an election, and perhaps a handover. */
 const failoverMs = 4000;
-/** What a promotion takes once a replica has applied everything. */
+/** The duration of a promotion once a replica has applied everything. */
 const promotionMs = 2000;
 
 /**

@@ -2,8 +2,8 @@ import type { Simulation } from '../kernel/simulation.ts';
 import type { SimNode } from '../node/sim-node.ts';
 
 /**
- * Looked at whenever a gate was opened: under one term the gate of one node only is ever open, and
- * a gate is open only while its server is the primary of that term (G7, C8).
+ * A node's gate lets responses reach clients. Only one node may open it in a term, and only while
+ * its server is the primary of that term (G7, C8).
  */
 export class GateChecker {
   readonly #simulation: Simulation;
@@ -18,7 +18,7 @@ export class GateChecker {
     return this.#owners.size;
   }
 
-  /** Whose gate it was, term by term. */
+  /** The node that opened its gate, for each term. */
   get owners(): readonly string[] {
     return [...this.#owners.values()];
   }

@@ -5,8 +5,8 @@ import type { SimCluster } from '../node/sim-cluster.ts';
 import { contentOf } from '../node/sim-copy.ts';
 
 /**
- * G11, at the moment when a repair condemns a server: its node can build another one, and nothing
- * that the log cannot bring back is lost with it.
+ * G11: when a repair marks a server for rebuild, its node must be able to build another, and no
+ * data may be lost that the log cannot restore.
  */
 export function checkGoodCopyRemains(cluster: SimCluster, victim: Machine): void {
   const { id, mysqld, shelf, disk } = victim;

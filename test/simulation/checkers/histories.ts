@@ -8,7 +8,7 @@ import { accountBalance, accounts } from '../clients/workloads.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { Histories } from '../node/cluster-apps.ts';
 
-/** A history of one run is small: what needs more than this is undecided, and that is told. */
+/** The history of one run is small. One that exceeds these limits is reported as undecided. */
 const limits: CheckLimits = { memoryBytesMax: 256 * 1024 * 1024, stepsMax: 20_000_000 };
 
 interface Judged {
@@ -17,10 +17,7 @@ interface Judged {
   readonly model: Model;
 }
 
-/**
- * The histories of the clients, each judged by its model. Answers the names of those that could not
- * be decided.
- */
+/** Checks each history against its model. Returns the names of those that are undecided. */
 export function judgeHistories(simulation: Simulation, histories: Histories): readonly string[] {
   const bank = createBank({ total: accounts.length * accountBalance });
   const judged: readonly Judged[] = [

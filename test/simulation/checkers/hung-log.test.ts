@@ -9,7 +9,7 @@ import type { RaftView } from './raft-checker.ts';
 
 const manyTicks = 10 * defaultRaftTimings.electionTicksMax;
 
-/** A node whose disk is at `writeAt(tick)`, for many ticks: what breaks. */
+/** Returns the rules that a node breaks if its pending write is `writeAt(tick)`. */
 function rulesBrokenBy(
   role: 'leader' | 'follower',
   writeAt: (tick: number) => LogBatch | null,
@@ -30,7 +30,7 @@ test('a leader that goes on while one write does not end breaks R11', () => {
   expect(rulesBrokenBy('leader', () => write)).toEqual(['R11']);
 });
 
-test('a follower may wait for its disk, and a leader be busy with one write after the other', () => {
+test('a follower may wait for its disk, and a leader may be busy with consecutive writes', () => {
   const write = batch({});
   expect(rulesBrokenBy('follower', () => write)).toEqual([]);
   const writes = Array.from({ length: manyTicks }, () => batch({}));

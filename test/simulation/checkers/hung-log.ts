@@ -6,10 +6,7 @@ import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
 
 const { electionTicksMin, electionTicksMax, transferTicksMax } = defaultRaftTimings;
 
-/**
- * Two election timeouts until it is noticed, a transfer that is under way just then, and one to
- * whoever is best; a few more for timers that are late.
- */
+/** Allows for detection, a transfer already under way, the abdication, and late timers. */
 const ticksMax = 2 * electionTicksMax + transferTicksMax + electionTicksMin + 20;
 
 interface Hanging {

@@ -2,7 +2,7 @@ import { type Membership, voterMember } from '../../../raft/core/membership.ts';
 import { nodeId } from '../../../raft/core/types.ts';
 import type { Judge } from './raft-checker.ts';
 
-// For the tests of checkers.
+// Support for the tests of the checkers.
 
 /** Keeps the rules that were found broken. */
 export function recordingJudge(): { readonly judge: Judge; readonly broken: readonly string[] } {

@@ -18,19 +18,19 @@ interface Before {
 }
 
 /**
- * What a leader's log must be. I2, Leader Append-Only: it removes nothing while it leads. I4,
- * Leader Completeness: when elected it holds all that was committed in earlier terms (so it was
- * more up to date than a quorum, R12, R14; Raft thesis §3.6.3). Of later ones it need not know: a
- * candidate that was stopped may count its votes when a newer leader has long committed. I10: it
- * takes for committed what ends with an entry of its own term, never an older one by counting
- * (R10).
+ * Checks the log of a leader:
+ * - I2, Leader Append-Only: it removes nothing while it leads.
+ * - I4, Leader Completeness: when elected, it has everything that was committed in earlier terms
+ *   (R12, R14; Raft thesis §3.6.3). Later terms are exempt, because a paused candidate may count
+ *   its votes long after a newer leader has committed.
+ * - I10: it commits only entries of its own term by counting (R10).
  */
 export class LeaderLog implements RaftChecker {
   readonly #judge: Judge;
   readonly #ledger: Ledger;
-  /** After the step before. */
+  /** Each node's state after its previous step. */
   readonly #before = new WeakMap<RaftView, Before>();
-  /** By index: the term of whoever first knew that the entry is committed. */
+  /** By index: the term of the node that first knew that the entry is committed. */
   readonly #commitTerms = new Map<number, Term>();
 
   constructor(judge: Judge, ledger: Ledger) {

@@ -19,7 +19,7 @@ export class Ledger implements RaftChecker {
   readonly #judge: Judge;
   readonly #entries: Entry[] = [];
   readonly #onCommitted: (entry: Entry, node: RaftView) => void;
-  /** By life: up to where it was compared. */
+  /** For each process, the index up to which its log was compared. */
   readonly #comparedTo = new WeakMap<RaftView, number>();
 
   constructor(judge: Judge, onCommitted: (entry: Entry, node: RaftView) => void) {
@@ -47,10 +47,7 @@ export class Ledger implements RaftChecker {
     this.#comparedTo.set(node, commitIndex);
   }
 
-  /**
-   * A log begins behind what is committed, and nothing else: then what was compacted away is the
-   * ledger's.
-   */
+  /** Only committed entries may be compacted, so the last of them must match the ledger. */
   #compareBase(node: RaftView, { last }: SnapshotMeta): void {
     const known = this.at(last.index);
     this.#judge.check(

@@ -3,16 +3,15 @@ import type { Judge } from './raft-checker.ts';
 /** A call of a client, as it begins. */
 export interface Invocation {
   readonly client: string;
-  /** Nothing that ends at or before this place of the order may be missed by the call. */
+  /** The call must see everything up to this log index. */
   readonly floor: number;
 }
 
 /**
- * C8, and linearizability of the whole register service: there is one order, the ledger, and each
- * completed call names its place in it. The history is linearizable if the order agrees with real
- * time: a call must not stand before one that had completed when it began. That, and that each read
- * tells what the ledger says at its place, is a proof, and costs one comparison per call where a
- * search would cost much more (Herlihy and Wing 1990, §3).
+ * Checks that the register service is linearizable (C8). Each completed call has an index in the
+ * committed log. That order must agree with real time: a call must not come before one that had
+ * completed when it began. Together with correct values for the reads, this is a proof, and costs
+ * one comparison per call instead of a search (Herlihy and Wing 1990, §3).
  */
 export class LinearOrder {
   readonly #judge: Judge;
@@ -36,27 +35,27 @@ export class LinearOrder {
     return { client, floor: this.#completedUpTo };
   }
 
-  /** The read saw everything up to `place`, and nothing behind it. */
-  readCompleted(call: Invocation, place: number): void {
+  /** Records a read that saw exactly the entries up to `index`. */
+  readCompleted(call: Invocation, index: number): void {
     this.#reads += 1;
     this.#judge.check(
-      place >= call.floor,
+      index >= call.floor,
       'C8',
       () =>
-        `a read of ${call.client} sees the state at ${place}, ${call.floor} had been told before it began`,
+        `a read of ${call.client} sees the state at ${index}, ${call.floor} had been told before it began`,
     );
-    this.#completedUpTo = Math.max(this.#completedUpTo, place);
+    this.#completedUpTo = Math.max(this.#completedUpTo, index);
   }
 
-  /** The write stands at `place`. */
-  writeCompleted(call: Invocation, place: number): void {
+  /** Records a write that was committed at `index`. */
+  writeCompleted(call: Invocation, index: number): void {
     this.#writes += 1;
     this.#judge.check(
-      place > call.floor,
+      index > call.floor,
       'C1',
       () =>
-        `a write of ${call.client} stands at ${place}, ${call.floor} had been told before it began`,
+        `a write of ${call.client} stands at ${index}, ${call.floor} had been told before it began`,
     );
-    this.#completedUpTo = Math.max(this.#completedUpTo, place);
+    this.#completedUpTo = Math.max(this.#completedUpTo, index);
   }
 }

@@ -18,9 +18,8 @@ interface Appended {
 }
 
 /**
- * I3, Log Matching: an index and a term name one entry for ever, and all that stands before it. It
- * is enough that every entry appended anywhere equals the one of its name, and follows the same
- * term: the rest is induction.
+ * I3, Log Matching: an index and a term identify an entry and all entries before it. By induction,
+ * it is enough that entries with the same id are equal, and follow the same term.
  */
 export class LogMatching implements RaftChecker {
   readonly #judge: Judge;
@@ -42,8 +41,8 @@ export class LogMatching implements RaftChecker {
   }
 
   /**
-   * No durable vote stands behind a birth. So one that reached neither a disk nor a peer never
-   * was, and one counts from when its node tells of it.
+   * No durable vote precedes a bootstrap entry. So it counts only once it has reached a disk, or
+   * its node has sent it.
    */
   sent(node: RaftView, _to: NodeId, message: Message): void {
     if (message.kind !== 'introduction' || message.birth === null) return;

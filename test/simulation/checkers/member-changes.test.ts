@@ -12,7 +12,7 @@ function configuration(index: number, ...ids: readonly string[]): Entry {
   return { term: term(2), index: logIndex(index), kind: EntryKind.membership, payload };
 }
 
-/** What breaks when a node takes a step while it takes itself for removed, or does not. */
+/** Returns the rules that a node breaks by considering itself removed, or not. */
 function rulesBrokenBy(
   id: string,
   isRemoved: boolean,
@@ -27,16 +27,16 @@ function rulesBrokenBy(
   return broken;
 }
 
-test('who takes itself for removed although the newest committed configuration names it breaks I11', () => {
+test('a node that considers itself removed while it is a committed member breaks I11', () => {
   expect(rulesBrokenBy('n2', true)).toEqual(['I11']);
 });
 
-test('who is named by none may take itself for removed, and a member for a member', () => {
+test('a non-member may consider itself removed, and a member may consider itself a member', () => {
   expect(rulesBrokenBy('n4', true)).toEqual([]);
   expect(rulesBrokenBy('n2', false)).toEqual([]);
 });
 
-test('who is added may have heard that it is no member until it comes to the entry that names it', () => {
+test('a new member may consider itself removed until it reaches the entry that adds it', () => {
   const committed = [configuration(5, 'n1', 'n2', 'n3'), configuration(8, 'n1', 'n2', 'n3', 'n4')];
   expect(rulesBrokenBy('n4', true, { membershipIndex: 3, committed })).toEqual([]);
   expect(rulesBrokenBy('n4', true, { membershipIndex: 8, committed })).toEqual(['I11']);

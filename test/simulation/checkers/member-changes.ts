@@ -10,17 +10,16 @@ import type { Ledger } from './ledger.ts';
 import { entryName, type Judge, type RaftChecker, type RaftView } from './raft-checker.ts';
 
 /**
- * I11 (Raft thesis §4): a leader begins a change of members only when an entry of its own term is
- * committed (R4) and the configuration before is too (R5); and of two configurations that follow
- * each other in the ledger, no two quorums are without a common member. That learners are never
- * counted is what the checker of quorums sees (I9). And nobody takes itself for removed whom the
- * newest committed configuration names: it would never campaign again. In these runs no id comes
- * back.
+ * I11 (Raft thesis §4): a leader begins a membership change only when an entry of its own term (R4)
+ * and the previous configuration (R5) are committed, and the quorums of consecutive configurations
+ * intersect. `QuorumLog` checks that learners never count (I9). Also, no member of the newest
+ * committed configuration may consider itself removed, or it would never campaign again. These runs
+ * never reuse a node id.
  */
 export class MemberChanges implements RaftChecker {
   readonly #judge: Judge;
   readonly #ledger: Ledger;
-  /** By life: the entry of the configuration that was in effect before the step. */
+  /** For each process, the index of its configuration before the step. */
   readonly #before = new WeakMap<RaftView, number>();
   #committed: Membership | null;
   readonly #history: { readonly index: number; readonly membership: Membership }[] = [];
@@ -69,7 +68,7 @@ export class MemberChanges implements RaftChecker {
     }
     const before = this.#committed;
     const { membership } = decoded;
-    if (before !== null && entry.index === birthIndex) this.#born(before, membership);
+    if (before !== null && entry.index === birthIndex) this.#checkBootstrap(before, membership);
     this.#committed = membership;
     this.#history.push({ index: entry.index, membership });
     this.#judge.check(
@@ -79,8 +78,8 @@ export class MemberChanges implements RaftChecker {
     );
   }
 
-  /** A cluster begins with all whom it was to begin with, whatever one of them was told. */
-  #born(initial: Membership, membership: Membership): void {
+  /** A cluster must bootstrap with all initial members, even if one has wrong settings. */
+  #checkBootstrap(initial: Membership, membership: Membership): void {
     const namesOf = ({ incoming }: Membership): string => incoming.map(({ id }) => id).join(', ');
     this.#judge.check(
       namesOf(initial) === namesOf(membership),
@@ -99,10 +98,7 @@ export class MemberChanges implements RaftChecker {
     );
   }
 
-  /**
-   * It was told of a configuration that leaves it out, and has not come to the one that names it:
-   * whoever is added hears both, and then has the log between them to read.
-   */
+  /** A new member may have got a removal notice, and not yet the later entry that adds it. */
   #isOnItsWay(id: NodeId, membershipIndex: number): boolean {
     const since = this.#history.filter(({ index }) => index >= membershipIndex);
     return since.some(({ membership }) => memberOf(membership, id) === null);

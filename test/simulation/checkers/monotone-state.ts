@@ -10,14 +10,14 @@ interface Seen {
 }
 
 /**
- * I6: within a life neither term nor commit index nor applied index goes back. A new life begins
- * with no older term than was ever durable on its disk, whatever was done to the disk meanwhile: it
- * refuses to open instead (R12). A folder that was emptied or put back as a whole is another one.
+ * I6: term, commit index and applied index never decrease within a process. After a restart the
+ * term is at least the highest that was ever durable on the disk; otherwise the log must refuse to
+ * open (R12). A directory that was emptied or restored as a whole counts as a new one.
  */
 export class MonotoneState implements RaftChecker {
   readonly #judge: Judge;
   readonly #seen = new WeakMap<RaftView, Seen>();
-  /** By folder. */
+  /** The highest durable term of each log directory. */
   readonly #durableTerms = new Map<string, Term>();
 
   constructor(judge: Judge) {

@@ -34,7 +34,7 @@ export class PrefixChecker {
     this.#reads.push({ ...read, commitIndexThen: this.#log.commitIndexMax });
   }
 
-  /** At the end, when the whole log is known. */
+  /** Checks all reads at the end of a run, when the whole log is known. */
   judgeAll(): void {
     const places = placesOf(this.#table, this.#log.transactions);
     const newest = new Map<string, number>();

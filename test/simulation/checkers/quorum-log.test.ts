@@ -39,7 +39,7 @@ function rulesBroken(isLeaderTold: boolean): readonly string[] {
   return broken;
 }
 
-test('what an emptied disk held counts until its leader is told of the next one (H27, I9)', () => {
+test('an emptied disk counts until the leader learns of its replacement (H27, I9)', () => {
   expect(rulesBroken(false)).toEqual([]);
   expect(rulesBroken(true)).toEqual(['I9']);
 });

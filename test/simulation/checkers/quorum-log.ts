@@ -6,23 +6,21 @@ import { isQuorumOf } from '../../raft/quorums.ts';
 import { entryOnDisk, type SimLogDisk } from '../kernel/index.ts';
 import { entryName, type Judge, type RaftChecker, type RaftView } from './raft-checker.ts';
 
-/** A disk and the member whose it is. */
 export interface MemberDisk {
   readonly id: RaftView['id'];
   readonly disk: SimLogDisk;
 }
 
 /**
- * I9: what is committed is durable on a quorum, from the first moment that anybody takes it for
- * committed. That is the leader which counted, so the quorum is one of the configuration that it
- * has. A folder that somebody emptied counts until this leader was told of the next one: it may
- * have counted before that, and the next one has no vote (H27).
+ * I9: an entry is durable on a quorum as soon as any node considers it committed. The first such
+ * node is the leader, so its configuration applies. An emptied disk counts until that leader has
+ * learned of the replacement, which has no vote (H27).
  */
 export class QuorumLog implements RaftChecker {
   readonly #judge: Judge;
   readonly #disks: () => readonly MemberDisk[];
-  /** By life: which disks it was told of. */
-  readonly #told = new WeakMap<RaftView, Set<DiskId>>();
+  /** For each process, the disk ids that were reported to it. */
+  readonly #reported = new WeakMap<RaftView, Set<DiskId>>();
 
   constructor(judge: Judge, disks: () => readonly MemberDisk[]) {
     this.#judge = judge;
@@ -31,14 +29,14 @@ export class QuorumLog implements RaftChecker {
 
   stepped(node: RaftView, input: Input, _effects: readonly Effect[]): void {
     if (input.kind !== 'message' || input.message.kind !== 'introduction') return;
-    const told = this.#told.get(node) ?? new Set();
-    this.#told.set(node, told.add(input.message.disk.id));
+    const reported = this.#reported.get(node) ?? new Set();
+    this.#reported.set(node, reported.add(input.message.disk.id));
   }
 
   committed(entry: Entry, node: RaftView): void {
-    const told = this.#told.get(node);
+    const reported = this.#reported.get(node);
     const holders = this.#disks()
-      .filter(({ disk }) => holds(disk, entry) || held(disk, entry, told))
+      .filter(({ disk }) => holds(disk, entry) || held(disk, entry, reported))
       .map(({ id }) => id);
     this.#judge.check(
       isQuorumOf(node.status.membership, holders),
@@ -49,9 +47,9 @@ export class QuorumLog implements RaftChecker {
   }
 }
 
-/** A folder of before, which this leader takes for the one that is there. */
-function held(disk: SimLogDisk, entry: Entry, told: ReadonlySet<DiskId> | undefined): boolean {
-  if (told?.has(disk.identity.id) === true) return false;
+/** Whether the entry was on a former disk whose replacement this leader does not know of. */
+function held(disk: SimLogDisk, entry: Entry, reported: ReadonlySet<DiskId> | undefined): boolean {
+  if (reported?.has(disk.identity.id) === true) return false;
   return disk.former.some((log) => entryOnDisk(log, entry.index)?.term === entry.term);
 }
 

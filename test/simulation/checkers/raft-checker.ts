@@ -7,16 +7,13 @@ import type { MachineStatus } from '../../../raft/core/status.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
 import type { SimLogDisk } from '../kernel/index.ts';
 
-/** Who a checker tells what broke. It does not throw: the code under test could catch that. */
+/** Receives the violations. It does not throw, because the code under test could catch that. */
 export interface Judge {
   readonly nowUs: number;
   check(claim: boolean, rule: string, message: () => string): void;
 }
 
-/**
- * One life of a Raft member, as a checker sees it: its machine from outside, its log as the machine
- * sees it, its disk.
- */
+/** One process of a Raft member, as a checker sees it: its status, its log and its disk. */
 export interface RaftView {
   readonly id: NodeId;
   readonly disk: SimLogDisk;
@@ -29,21 +26,18 @@ export interface RaftView {
 export interface LogView {
   readonly firstIndex: number;
   readonly lastIndex: number;
-  /** What stands in the place of the entries before `firstIndex`. */
+  /** Describes the compacted entries before `firstIndex`. */
   readonly snapshot: SnapshotMeta | null;
   at(index: number): Entry | undefined;
-  /** Also of the entry that the log begins right behind; null where nothing is held. */
+  /** Also works for the last compacted entry. Null outside the log. */
   termAt(index: number): number | null;
 }
 
-/**
- * Looks at all members from outside. Only what it needs is implemented; each hook is called for
- * every member.
- */
+/** Observes all members from outside. Each hook is optional, and is called for every member. */
 export interface RaftChecker {
   /** A process opened its log. */
   started?(node: RaftView): void;
-  /** The machine took one input; its orders are not carried out yet. */
+  /** The machine has processed one input. Its effects have not run yet. */
   stepped?(node: RaftView, input: Input, effects: readonly Effect[]): void;
   /** A message is given to the network. */
   sent?(node: RaftView, to: NodeId, message: Message): void;
@@ -51,7 +45,6 @@ export interface RaftChecker {
   committed?(entry: Entry, node: RaftView): void;
 }
 
-/** Two entries are the same if all of them is. */
 export function isSameEntry(left: Entry, right: Entry): boolean {
   if (left === right) return true;
   return (

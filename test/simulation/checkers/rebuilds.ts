@@ -1,10 +1,7 @@
 import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 
-/**
- * What an administrator did past the sidecar, after which a server may hold what the log does not,
- * and what else keeps it from applying the log.
- */
+/** The faults that may give a server data that the log lacks, or stop its replication. */
 export const rebuildCauses: readonly string[] = [
   'applier-waits',
   'data-differs',
@@ -23,10 +20,10 @@ export const rebuildCauses: readonly string[] = [
 ];
 
 /**
- * A server is thrown away and rebuilt only if somebody tampered with one: crashes, pauses, cuts
- * and power failures alone never leave errant data (H26), and a bridge that cries wolf turns each
- * of them into hours of copying. Nor does a replica ever meet a transaction that its data does not
- * fit (G6): a restart would hide it.
+ * A server may be rebuilt only after somebody has tampered with one. Crashes, pauses, partitions
+ * and power failures alone never leave errant data (H26), and a needless rebuild costs hours of
+ * copying. Nor may a replica meet a transaction that its data does not fit (G6), which a restart
+ * would hide.
  */
 export class RebuildChecker {
   readonly #simulation: Simulation;

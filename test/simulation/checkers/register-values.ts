@@ -8,9 +8,8 @@ interface Write {
 }
 
 /**
- * What the registers hold at each place of the ledger. Reads are compared with it, and acknowledged
- * writes: each must be in the ledger for ever, at the place it was told (C5, G3), and no write may
- * be there twice (C9).
+ * Tracks the values of the registers at each log index, and compares reads with them. An
+ * acknowledged write must stay at its reported index (C5, G3), and no write may occur twice (C9).
  */
 export class RegisterValues implements RaftChecker {
   readonly #judge: Judge;
@@ -73,10 +72,7 @@ export class RegisterValues implements RaftChecker {
   }
 }
 
-/**
- * The payload of a write: key, a blank, a value that is unique in the run; padding behind another
- * blank.
- */
+/** A payload has a key, a value that is unique in the run, and padding, separated by spaces. */
 export function decodeWrite(payload: Uint8Array): { readonly key: string; readonly value: string } {
   const [key = '', value = ''] = fromUtf8(payload).split(' ', 2);
   return { key, value };

@@ -12,12 +12,12 @@ interface SnapshotRun {
   readonly simulation: Simulation;
   readonly log: CommittedLog;
   readonly machines: () => readonly Machine[];
-  /** The log has no limit, and no member is new or has lost its folder. */
+  /** The log has no limit, and no member is new or has lost its data directory. */
   readonly isEverybodyHeld: boolean;
   readonly count: (what: string) => void;
 }
 
-/** What runs with snapshots must have led to. */
+/** The events that runs with snapshots must have produced. */
 export const snapshotCounts = [
   'snapshots taken',
   'snapshots fetched',
@@ -90,13 +90,13 @@ export class SnapshotChecker implements ShelfObserver {
   }
 
   removed(node: string): void {
-    this.#checkFolder(node);
+    this.#checkDirectory(node);
   }
 
   watch(raft: RaftNode): void {
     const { simulation, isEverybodyHeld, count } = this.#run;
     let before = raft.status;
-    this.#checkFolder(before.id);
+    this.#checkDirectory(before.id);
     raft.onChange((status) => {
       const { id, firstIndex, installingIndex } = status;
       simulation.check(
@@ -106,14 +106,14 @@ export class SnapshotChecker implements ShelfObserver {
       );
       if (firstIndex > before.firstIndex) {
         count(before.installingIndex === null ? 'compactions' : 'seedings');
-        this.#checkFolder(id);
+        this.#checkDirectory(id);
         if (before.installingIndex === null) this.#checkDurable(id, firstIndex);
       }
       before = status;
     });
   }
 
-  /** What a server has applied and a crash could take back is still in the log of its node. */
+  /** Applied transactions that a crash could undo must still be in the node's log. */
   #checkDurable(id: string, firstIndex: number): void {
     const { simulation, log, count } = this.#run;
     const machine = this.#machineOf(id);
@@ -139,8 +139,8 @@ export class SnapshotChecker implements ShelfObserver {
     return this.#run.machines().find((machine) => machine.id === id);
   }
 
-  /** By what is on its disks, and by what is about to be. */
-  #checkFolder(id: string): void {
+  /** Checks the node's directory, including the writes that are under way. */
+  #checkDirectory(id: string): void {
     const machine = this.#machineOf(id);
     if (machine === undefined || machine.isWitness || machine.shelf.wasTampered) return;
     const held = [...machine.shelf.held, ...machine.shelf.starts].map(({ index }) => index);

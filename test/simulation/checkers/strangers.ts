@@ -11,15 +11,14 @@ const answers: readonly string[] = [
 ];
 
 /**
- * I12: the word of somebody who is no member never counts: no vote, no acknowledgement and no
- * answer of his changes anything at a node that leads or campaigns (R3). His questions are another
- * matter, and whom a follower takes for its leader: that may be a member by a configuration that
- * has not arrived here. They are judged by what they do to the other rules.
+ * I12: no vote, acknowledgement or other response of a non-member may affect a leader or a
+ * candidate (R3). Its requests may, because it could be a member in a newer configuration. The
+ * other checkers cover those.
  */
 export class Strangers implements RaftChecker {
   readonly #judge: Judge;
   readonly #isStranger: (id: NodeId) => boolean;
-  /** By life: whether somebody's word counted before the step. */
+  /** For each process, whether it was counting responses before the step. */
   readonly #asks = new WeakMap<RaftView, boolean>();
   #refused = 0;
 
@@ -28,7 +27,7 @@ export class Strangers implements RaftChecker {
     this.#isStranger = isStranger;
   }
 
-  /** Answers of strangers that came and went. */
+  /** The number of responses from non-members that were ignored. */
   get refused(): number {
     return this.#refused;
   }

@@ -4,10 +4,9 @@ import type { Ledger } from './ledger.ts';
 import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
 
 /**
- * "The log decides, then the database starts": when a node says that its tail is decided, nothing
- * behind its commit index that it wrote in an earlier term can ever commit. So the newest committed
- * entry must be one of the current term: terms only grow along the ledger, which that checker sees
- * to. A binlog is cut on the strength of this (G2, H26).
+ * When a node reports `isTailDecided`, no entry of an earlier term after its commit index may ever
+ * commit. So the newest committed entry must be of the current term, since terms never decrease
+ * along the log. The cut of a binlog relies on this (G2, H26).
  */
 export class TailDecided implements RaftChecker {
   readonly #judge: Judge;

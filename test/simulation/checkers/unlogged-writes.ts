@@ -15,10 +15,10 @@ interface Unlogged {
 }
 
 /**
- * H10: a server that wrote without its binlog never serves for long: its sidecar condemns it,
- * unless the server or the sidecar dies before it looks. Then nothing knows of it any more, as
- * docs/developing/sql.md says; here an operator does, and takes its data away. G8 holds all servers
- * against the log in the end, so what nobody took away is found.
+ * H10: a server that has written without its binlog must soon be marked for rebuild. If MySQL or
+ * the node dies before the next poll, the write goes undetected (docs/developing/sql.md), and a
+ * simulated operator removes the data. The final comparison with the log (G8) finds any that is
+ * left.
  */
 export class UnloggedChecker {
   readonly #simulation: Simulation;
@@ -37,12 +37,12 @@ export class UnloggedChecker {
     return { 'unlogged found': this.#found, 'unlogged lost': this.#lost };
   }
 
-  /** An administrator is about to do it. */
+  /** Announces that an administrator is about to write without the binlog. */
   expect(): void {
     this.#isExpected = true;
   }
 
-  /** False when nobody was to write without a binlog. */
+  /** Returns false if no such write was expected. */
   wrote(host: MysqldHost): boolean {
     const machine = this.#machineOf(host);
     if (!this.#isExpected || machine === undefined) return false;
@@ -84,7 +84,7 @@ export class UnloggedChecker {
     this.#lookLater(unlogged);
   }
 
-  /** Is the condemnation on disk, or in a sidecar that lives? */
+  /** Whether the server is marked for rebuild, on disk or in a running node. */
   #isKnown({ mysqld, node }: Machine): boolean {
     if (mysqld.mark.text !== null) return true;
     const kind = node?.process.isDead === false ? node.bridge?.state.kind : undefined;

@@ -13,7 +13,7 @@ import type { DumpObserver } from '../node/sim-dump.ts';
 /** Status byte, semisync magic and flag in front of each event of a dump. */
 const prefixBytes = 3;
 
-/** What a dump has brought and no ack has covered yet, in order. */
+/** The transactions of a dump that no ack has covered yet, in order. */
 interface Dumped {
   file: string;
   readonly waiting: { readonly gtid: string; readonly file: string; endOffset: number }[];
@@ -52,7 +52,7 @@ export class VisibilityChecker implements DumpObserver {
   committed(
     host: MysqldHost,
     { gtid, content, by }: Extract<SimMysqlEffect, { readonly kind: 'committed' }>,
-    /** Of the log of its node. */
+    /** The first index of the node's log. */
     firstIndex = 1,
   ): void {
     this.#visible += 1;
@@ -62,15 +62,15 @@ export class VisibilityChecker implements DumpObserver {
     }
     const name = formatGtid(gtid);
     host.process?.log(`visible ${name} ${by}`);
-    // A polite shutdown lets go of what waits (H2), which is why the sidecar has none with anything
-    // waiting. When somebody else orders it, nobody may be told, nobody may see it, and the server
-    // must be rebuilt or the log must hold it: G3, C7, G5.
+    // A graceful shutdown commits the waiting transactions (H2), so the node never requests one
+    // then. If somebody else does, no client may get an OK or see them, and either the server is
+    // rebuilt or the log has them (G3, C7, G5).
     if (host.isEndedByAdmin && host.program?.state === 'shutting-down') {
       this.#forced += 1;
       host.process?.log(`forced ${name}`);
       return;
     }
-    // The cut cannot compare what was compacted. Nobody sees it before the server is judged.
+    // The cut cannot compare compacted entries. No client connects before the server is validated.
     if (by === 'recovery' && (this.#log.find(name)?.finalIndex ?? Infinity) < firstIndex) {
       const { program } = host;
       this.#unjudged.push({
@@ -130,7 +130,7 @@ export class VisibilityChecker implements DumpObserver {
   #note(dumped: Dumped, event: Uint8Array): void {
     const type = eventTypeAt(event);
     if (type === EventType.rotate) {
-      // Its body: eight bytes of position, the name, and a checksum behind it.
+      // The body has eight bytes of position, the file name, and a checksum.
       dumped.file = fromUtf8(event.subarray(19 + 8, -4));
       return;
     }

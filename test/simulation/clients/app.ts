@@ -28,13 +28,13 @@ export interface AppOptions {
   readonly user?: string | undefined;
   /** Mean time between two operations. */
   readonly thinkMs: number;
-  /** Said first on each new connection. */
+  /** The statements that each new connection runs first. */
   readonly prologue: readonly SimStatement[];
-  /** Told of each commit that the client was told of. */
+  /** Called for each acknowledged commit. */
   readonly onAcknowledged: (gtid: string) => void;
 }
 
-/** What became of an operation, for the history. */
+/** The outcome of an operation in the history. */
 export type Fate = 'ok' | 'fail' | 'info';
 
 const connectTimeoutMs = 4_000;
@@ -57,7 +57,7 @@ export class App {
     this.#processName = options.names.next();
   }
 
-  /** For the history. */
+  /** The process number in the history. */
   get processName(): number {
     return this.#processName;
   }
@@ -142,9 +142,8 @@ export class App {
 }
 
 /**
- * Whether a write that was not acknowledged may have happened. Everything that a server or the
- * proxy says to be an error is taken at its word, but for the one that says "unknown" (HAZARDS G4):
- * the checkers hold them to it.
+ * The outcome of a write. An error from the server or the proxy counts as a definite failure unless
+ * it says that the outcome is unknown, so that the checkers verify it (HAZARDS G4).
  */
 export function fateOfWrite(answer: ClientAnswer): Fate {
   switch (answer.kind) {
@@ -163,10 +162,7 @@ export function fateOfWrite(answer: ClientAnswer): Fate {
   }
 }
 
-/**
- * A read that was not answered has no effect whatever became of it; a transaction that only read,
- * neither.
- */
+/** A read or a read-only transaction without an answer has no effect, and counts as failed. */
 export function fateOfRead(answer: ClientAnswer): Fate {
   return answer.kind === 'ok' || answer.kind === 'rows' ? 'ok' : 'fail';
 }

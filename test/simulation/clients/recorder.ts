@@ -28,7 +28,7 @@ export class Recorder {
     return { operations: this.#operations, nemesis: [] };
   }
 
-  /** How many ended so. */
+  /** The number of operations with this outcome. */
   count(outcome: Outcome): number {
     return this.#operations.filter((operation) => operation.outcome === outcome).length;
   }
@@ -52,7 +52,7 @@ export class Recorder {
     const end = (outcome: Outcome, output: HistoryValue): void => {
       operation.outcome = outcome;
       operation.output = output;
-      // What nobody knows may still happen: it has no end.
+      // An operation with an unknown outcome may still take effect, so it has no end.
       const at = this.#next();
       if (outcome !== 'info') operation.endAt = at;
       operation.endNanos = this.#nowUs() * 1000;

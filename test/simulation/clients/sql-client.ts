@@ -9,7 +9,7 @@ import type { SimStatement } from '../mysql/statements.ts';
 import { type ByteConnections, ByteSocket } from '../node/byte-socket.ts';
 import { capabilities, handshakeResponse, queryPacket } from '../node/sql-wire.ts';
 
-/** What a client learns of a statement. */
+/** The result of a statement, as its client sees it. */
 export type ClientAnswer =
   | { readonly kind: 'ok'; readonly affected: number; readonly gtid: string | null }
   | { readonly kind: 'rows'; readonly rows: readonly (readonly string[])[] }
@@ -59,7 +59,7 @@ export class SqlClient {
     this.#socket.on('close', () => this.#lose());
   }
 
-  /** Null when nobody let us in by then. */
+  /** Returns null if the login did not succeed in time. */
   static async open(options: {
     readonly process: SimProcess;
     readonly numbers: StatementNumbers;
@@ -133,7 +133,7 @@ export class SqlClient {
 
   #takeAnswer(payload: Uint8Array): void {
     if (this.#waiting === null || this.#reader === null) {
-      // A farewell between two statements: the next one finds the connection lost.
+      // The peer has ended the session between two statements, so the next one finds it lost.
       this.close();
       return;
     }

@@ -5,8 +5,8 @@ import { type App, type Fate, fateOfRead, fateOfWrite } from './app.ts';
 import type { OpenOperation, Recorder } from './recorder.ts';
 import type { ClientAnswer } from './sql-client.ts';
 
-// What applications do, one operation at a time. Each is written into a history as its model spells
-// it.
+// The operations of the simulated applications. Each is recorded in the form that its model
+// expects.
 
 export const tables = {
   registers: 'registers',
@@ -86,7 +86,7 @@ export async function registerRead(
   return settle(operation, fateOfRead(answer), [key, numberIn(answer, key)]);
 }
 
-/** The same inside a transaction: what it read counts once it has ended. */
+/** A register read inside a transaction. It counts once the transaction has ended. */
 export async function registerReadInTransaction(app: App, history: Recorder): Promise<Fate> {
   return await registerRead(app, history, async (statement) => {
     const begun = await app.query({ kind: 'begin' });
@@ -101,7 +101,7 @@ export async function registerReadInTransaction(app: App, history: Recorder): Pr
   });
 }
 
-/** The same in a transaction that is rolled back: the read counts as soon as it is answered. */
+/** A register read in a transaction that is rolled back. It counts as soon as it is answered. */
 export async function registerReadBeforeRollback(app: App, history: Recorder): Promise<Fate> {
   if ((await app.query({ kind: 'begin' })).kind !== 'ok') return 'fail';
   // Another node may take over between BEGIN and the statement that takes the snapshot.

@@ -6,7 +6,7 @@ export interface SimSocket<Incoming, Outgoing> {
   /** The name of the process at the other end. */
   readonly peer: string;
   readonly isOpen: boolean;
-  /** What was sent and has not arrived. */
+  /** The messages that were sent and have not arrived. */
   readonly inFlight: number;
   /** Set by the owner, at once when it gets the socket. */
   onMessage: (message: Incoming) => void;
@@ -133,7 +133,7 @@ class End<Incoming, Outgoing> implements SimSocket<Incoming, Outgoing> {
   #stalledSinceUs: number | null = null;
   #stopListening: (() => void) | null = null;
   #newestArrivalUs = 0;
-  /** What came before the owner had the socket in hand. */
+  /** Messages that arrived before the owner got the socket. */
   #early: Parcel<Incoming>[] | null = null;
   readonly #forgetOwner: () => void;
 
@@ -152,7 +152,7 @@ class End<Incoming, Outgoing> implements SimSocket<Incoming, Outgoing> {
     this.peer = peer;
     this.#forgetOwner = owner.onDeath(() => {
       this.#isOpen = false;
-      // What the kernel had taken over still goes out, and then the reset.
+      // Data that the kernel has accepted is still delivered, followed by the reset.
       this.#push({ kind: 'close', reason: 'the other end died' });
     });
   }
@@ -242,14 +242,14 @@ class End<Incoming, Outgoing> implements SimSocket<Incoming, Outgoing> {
     this.#early = [];
   }
 
-  /** The owner has it, and has said what it listens to. */
+  /** The owner has the socket, and has set its listeners. */
   handedOver(): void {
     const early = this.#early ?? [];
     this.#early = null;
     for (const parcel of early) this.take(parcel);
   }
 
-  /** A parcel of the other end is here. */
+  /** Receives a message from the other end. */
   take(parcel: Parcel<Incoming>): void {
     if (this.#early !== null) {
       this.#early.push(parcel);

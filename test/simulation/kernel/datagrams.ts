@@ -6,7 +6,7 @@ export interface DatagramsOptions<Message> {
   readonly protocol: string;
   /** A few words for the trace. */
   readonly describe: (message: Message) => string;
-  /** What a stream begins with is repeated until it arrives, or is out of date. */
+  /** The first message of a stream is repeated until it arrives or is out of date. */
   readonly isRepeated?: (message: Message) => boolean;
 }
 
@@ -16,18 +16,18 @@ export interface Datagram<Message> {
   readonly message: Message;
 }
 
-/** A datagram and what is known of it once: it is written into the trace up to three times. */
+/** A datagram with its cached description, which the trace needs up to three times. */
 interface Parcel<Message> extends Datagram<Message> {
   readonly link: Link;
   readonly text: string;
   readonly sender: SimProcess;
-  /** How often either side had been forgotten. */
+  /** The number of `forget` calls for either side when the datagram was sent. */
   readonly era: number;
-  /** What was being repeated on its link when it was sent. */
+  /** The message that was being repeated on the link when this one was sent. */
   readonly behind: Message | undefined;
 }
 
-/** What may be on its way from one process to another; more is lost, as in a queue that is full. */
+/** The limit on datagrams in flight between two processes. Further ones are lost. */
 const inFlightMax = 2000;
 const repeatUs = 200_000;
 
@@ -44,7 +44,7 @@ export class Datagrams<Message> {
   readonly #receivers = new Map<SimProcess, (datagram: Datagram<Message>) => void>();
   readonly #inFlight = new Map<Link, number>();
   readonly #eras = new Map<string, number>();
-  /** The newest of what is repeated, until it has arrived. */
+  /** The newest repeated message of each link, until it has arrived. */
   readonly #repeated = new Map<Link, Parcel<Message>>();
 
   constructor(network: Network, options: DatagramsOptions<Message>) {
@@ -65,10 +65,7 @@ export class Datagrams<Message> {
     this.#receivers.delete(process);
   }
 
-  /**
-   * What is on its way from or to this name never arrives: nothing passes from a stream of before
-   * the process had another disk to one of after.
-   */
+  /** Drops the datagrams in flight from or to this process, as when its disk is replaced. */
   forget(name: string): void {
     this.#eras.set(name, (this.#eras.get(name) ?? 0) + 1);
   }
@@ -139,7 +136,7 @@ export class Datagrams<Message> {
     });
   }
 
-  /** What is repeated stands at the head of a stream: nothing of its sender overtakes it. */
+  /** A repeated message is the head of a stream, so no later one of its sender overtakes it. */
   #arrivingWith(parcel: Parcel<Message>): readonly Parcel<Message>[] {
     const head = this.#repeated.get(parcel.link);
     if (head === undefined || head.message !== parcel.behind) return [parcel];

@@ -26,8 +26,8 @@ class QueuedEvent implements ScheduledEvent {
 }
 
 /**
- * Events by moment; those of one moment in the order in which they were scheduled, which is what
- * makes a run repeatable. A binary heap; cancelled events stay in it until their moment.
+ * A binary heap of events by time. Simultaneous events keep the order in which they were scheduled,
+ * which makes a run repeatable. Cancelled events stay in the heap until they are due.
  */
 export class EventQueue {
   readonly #heap: QueuedEvent[] = [];

@@ -12,7 +12,7 @@ function newSimulation(seed = 1): Simulation {
   return new Simulation({ seed, trace: new Trace() });
 }
 
-test('events come by moment, and those of one moment in the order they were scheduled', () => {
+test('events run in order of time, and simultaneous ones in the order they were scheduled', () => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ atUs: fc.nat(20), isCancelled: fc.boolean() }), { maxLength: 60 }),
@@ -55,7 +55,7 @@ test('every promise callback runs before the next event, however many follow fro
   expect(simulation.nowUs).toBe(10);
 });
 
-test('a draw from one stream of luck changes nothing in another', () => {
+test('a draw from one random stream changes nothing in another', () => {
   const draw = (name: string, before: number): number[] => {
     const streams = new RandomStreams(7);
     for (let count = 0; count < before; count += 1) streams.stream('other').below(0, 10);
@@ -139,7 +139,7 @@ test('a stopped process gets each timer once and then its messages, when it goes
   expect(seen).toEqual(['timer', 'message']);
 });
 
-test('what comes in the moment in which a process goes on is read behind what waited', async () => {
+test('a message that arrives as a process resumes is read after those that waited', async () => {
   const simulation = newSimulation();
   const process = new Processes(simulation).start(new SimHost(simulation, 'n1'), 'sidecar');
   const seen: string[] = [];

@@ -201,7 +201,7 @@ test('a short cut delays a connection, a long one breaks it at each end by itsel
   expect(seen.at(-1)).toBe('server closed: timed out');
 });
 
-test('when a process dies, what it sent arrives, and then the other end is told', async () => {
+test('when a process dies, its messages arrive, and then the other end sees the close', async () => {
   const one = world();
   const { client, seen } = await connected(one);
   client.send('last words');
@@ -213,7 +213,7 @@ test('when a process dies, what it sent arrives, and then the other end is told'
   expect(seen).toEqual(['server got last words', 'server closed: the other end died']);
 });
 
-test('nobody to connect to is a refusal; a paused one is reached when it goes on', async () => {
+test('a connection without a listener is refused, and a paused listener accepts when it resumes', async () => {
   const one = world();
   const connections = new Connections<string, string>(one.network, {
     protocol: 's',
@@ -255,7 +255,7 @@ test('each shape of partition blocks what it says, and a ring leaves everybody a
   expect(hears('one-way').toSorted()).toEqual([4, 5, 5, 5, 5]);
 });
 
-test('nothing from before a process had another disk arrives behind it', async () => {
+test('no message from before a disk was replaced arrives afterwards', async () => {
   const one = world({ delayUsMin: 1000, delayUsMax: 1000 });
   sendMany(one, 3);
   one.datagrams.forget('n2/sidecar');

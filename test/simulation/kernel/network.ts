@@ -26,15 +26,12 @@ export const perfectNetwork: NetworkConditions = {
   duplicatePermille: 0,
 };
 
-/** A cut that somebody made; it lasts until it is lifted. */
+/** A network partition, which lasts until it is lifted. */
 export interface Cut {
   lift(): void;
 }
 
-/**
- * Two processes, and what their names say of the way between them. There is one object for each
- * pair.
- */
+/** The path between two processes. There is one object for each pair. */
 export interface Link {
   /** Both are on one host. */
   readonly isLocal: boolean;
@@ -49,8 +46,8 @@ export interface Direction {
 }
 
 /**
- * Who reaches whom, and how well. It carries nothing itself: datagrams (`datagrams.ts`) and
- * connections (`connections.ts`) of all protocols ask it, so a cut holds for all of them.
+ * The reachability, delay and loss between processes. It carries no messages itself: `datagrams.ts`
+ * and `connections.ts` consult it, so a partition affects every protocol.
  */
 export class Network {
   readonly simulation: Simulation;
@@ -86,7 +83,7 @@ export class Network {
 
   /**
    * Blocks these directions until the cut is lifted. Between hosts, name the hosts: every process
-   * on them is concerned. Within a host, name the two processes (a sidecar cut from its own
+   * on them is concerned. Within a host, name the two processes (a node process cut from its own
    * mysqld).
    */
   cut(directions: readonly Direction[]): Cut {
@@ -115,10 +112,7 @@ export class Network {
     this.#cloggedUntilUs.set(`${from}>${to}`, untilUs);
   }
 
-  /**
-   * For whoever sends much between the same two: what is asked of a link needs no look at the
-   * names.
-   */
+  /** Returns the cached link, so that a frequent sender need not parse the names each time. */
   link(from: string, to: string): Link {
     let ofSender = this.#links.get(from);
     if (ofSender === undefined) {

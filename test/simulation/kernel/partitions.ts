@@ -4,20 +4,17 @@ import type { Direction } from './network.ts';
 
 /** Shapes of HAZARDS N1. Flapping is one of them, made and lifted again and again. */
 export const PartitionShape = {
-  /** Two groups that hear nothing of each other. */
+  /** Two groups that cannot reach each other. */
   halves: 'halves',
   /** One against all others. */
   isolate: 'isolate',
-  /** Two groups and one host that hears both. */
+  /** Two groups, and one host that reaches both. */
   bridge: 'bridge',
-  /**
-   * Everyone hears a majority, each another one: the hosts stand in a ring and hear their
-   * neighbours.
-   */
+  /** The hosts form a ring and reach their neighbours, so each sees a different majority. */
   ring: 'ring',
-  /** One sends and is heard, but hears nobody. */
+  /** One host can send, but not receive. */
   deaf: 'deaf',
-  /** One hears everybody and is heard by nobody. */
+  /** One host can receive, but not send. */
   mute: 'mute',
   /** One direction of one link. */
   oneWay: 'one-way',
@@ -73,10 +70,7 @@ function both(left: string, right: string): Direction[] {
   ];
 }
 
-/**
- * Whether the two hear each other in the ring: so far apart that each host and those it hears are
- * just a majority.
- */
+/** Whether two hosts are connected in the ring, where each reaches a bare majority. */
 function areNear(hosts: readonly string[], from: string, to: string): boolean {
   const reach = Math.max(1, Math.ceil(Math.floor(hosts.length / 2) / 2));
   const apart = Math.abs(hosts.indexOf(from) - hosts.indexOf(to));

@@ -1,7 +1,7 @@
 import type { NetworkConditions } from './network.ts';
 import { knobOf, type RunPlan } from './scenario.ts';
 
-/** What a plan says of the network, by the knobs that all scenarios share. */
+/** The network conditions of a plan, from the knobs that all scenarios share. */
 export function networkOf(plan: RunPlan): NetworkConditions {
   return {
     delayUsMin: 50,

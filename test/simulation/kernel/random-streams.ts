@@ -1,9 +1,8 @@
 import { type Random, SeededRandom } from '../../../base/random.ts';
 
 /**
- * One seed, many independent sources of luck, each with a name (`network`, `disk n2`, `clients`).
- * Drawing once more from one of them changes nothing in the others, so a run stays recognisable
- * while the code around it changes.
+ * Independent named random streams (`network`, `disk n2`, `clients`) from one seed. An extra draw
+ * from one does not affect the others, so a run stays recognisable while the code changes.
  */
 export class RandomStreams {
   readonly seed: number;

@@ -9,18 +9,15 @@ export interface FaultEvent {
   readonly atMs: number;
   /** A name that the scenario knows: `crash-leader`, `partition-halves`, … */
   readonly kind: string;
-  /**
-   * Luck for the choice of targets, drawn ahead so that dropping one fault does not change the
-   * others.
-   */
+  /** The seed for choosing targets. Each fault has its own, so dropping one changes no other. */
   readonly pick: number;
-  /** How long it lasts, where it lasts. */
+  /** The duration, for faults that have one. */
   readonly forMs: number;
 }
 
 /**
- * All that one run is decided by, as plain data: drawn from a seed, reduced by shrinking, kept as a
- * regression. The seed still feeds the streams of luck of the network, the disks and the clients.
+ * The plain data that determines a run. It is drawn from a seed, reduced by shrinking, and saved as
+ * a regression. The seed also feeds the random streams of the network, disks and clients.
  */
 export interface RunPlan {
   readonly scenario: string;
@@ -31,25 +28,25 @@ export interface RunPlan {
    * needs.
    */
   readonly faultyMs: number;
-  /** How hard each kind of trouble is, by name; 0 is off. A missing one is off too. */
+  /** The intensity of each kind of fault, by name. Zero or a missing name turns it off. */
   readonly knobs: Readonly<Record<string, number>>;
-  /** Ascending by moment. */
+  /** In order of time. */
   readonly faults: readonly FaultEvent[];
 }
 
-/** What the caller wants whatever the seed says. */
+/** The caller's overrides of what the seed would draw. */
 export interface Wishes {
   readonly nodeCount: number | null;
   readonly faultyMs: number | null;
 }
 
 export interface RunReport {
-  /** Of the whole trace: equal for equal plans. */
+  /** The hash of the whole trace, which is equal for equal plans. */
   readonly hash: string;
   readonly eventCount: number;
   readonly simulatedMs: number;
   readonly violation: { readonly rule: string; readonly message: string } | null;
-  /** What happened how often, for totals and for the check that enough did (HAZARDS C11). */
+  /** Counts of events, for totals and for the check that enough happened (HAZARDS C11). */
   readonly counts: Readonly<Record<string, number>>;
 }
 
@@ -60,16 +57,16 @@ export interface Scenario {
   draw(seed: number, wishes: Wishes): RunPlan;
   /** Never rejects for what the run finds; a rejection is a fault of the simulation itself. */
   run(plan: RunPlan, trace: Trace): Promise<RunReport>;
-  /** What was missing in many runs taken together: sentences (HAZARDS C11). */
+  /** Describes the events that many runs together have failed to produce (HAZARDS C11). */
   missingIn?(totals: Readonly<Record<string, number>>, runs: number): readonly string[];
 }
 
-/** How hard this trouble is in the plan; 0 when it is off. */
+/** The value of a knob in the plan; 0 if it is off. */
 export function knobOf(plan: RunPlan, name: string): number {
   return plan.knobs[name] ?? 0;
 }
 
-/** The luck of a fault for its choices. */
+/** The random source for a fault's choices. */
 export function luckOf(fault: FaultEvent): SeededRandom {
   return new SeededRandom(fault.pick);
 }

@@ -5,14 +5,14 @@ import type { Simulation } from './simulation.ts';
 export interface HostClockOptions {
   /** Local seconds per second: 1.03 runs three percent fast. */
   readonly rate: number;
-  /** What the monotonic clock shows when the run begins; comparable within one boot only. */
+  /** The monotonic clock's value when the run begins. */
   readonly bootMs: number;
   /** By how much the wall clock is wrong. */
   readonly wallOffsetMs: number;
 }
 
 const defaultClock: HostClockOptions = { rate: 1, bootMs: 1000, wallOffsetMs: 0 };
-/** 2026-01-01, so that wall clock times look like such. */
+/** 2026-01-01, so that wall clock times are realistic. */
 const wallEpochMs = 1_767_225_600_000;
 
 /**

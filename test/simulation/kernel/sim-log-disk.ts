@@ -14,7 +14,7 @@ export interface DiskConditions {
   readonly readUsMax: number;
   /** So many writes of a thousand take up to `slowUsMax`. */
   readonly slowPermille: number;
-  /** And so many reads: of what has long left memory, or beside a compaction. */
+  /** The share of slow reads, as of old entries or during a compaction. */
   readonly slowReadPermille: number;
   readonly slowUsMax: number;
 }
@@ -28,27 +28,25 @@ export const goodDisk: DiskConditions = {
   slowUsMax: 0,
 };
 
-/** What a copy of the files holds. */
+/** A copy of the log's files. */
 interface Copy {
   readonly content: MemoryLogDisk;
   readonly sequence: number;
 }
 
-/** What a folder held when somebody emptied it, or put an old copy in its place. */
+/** The content of a directory before it was emptied, or replaced by an old copy. */
 export interface FormerLog {
   readonly name: DiskId;
   readonly content: MemoryLogDisk;
 }
 
 /**
- * The disk under the Raft log of one node, and what may go wrong with it. It outlives processes.
- * What a store wrote is either durable or under way: a crash decides for each write under way,
- * whole, whether it made it to the disk, and nobody was told either way. The engine's batches are
- * atomic, so the log is always a prefix of the batches.
+ * The disk under one node's Raft log, with its faults. It outlives processes. At a crash, a pending
+ * write either reaches the disk completely or not at all, and is not acknowledged. So the log is
+ * always a prefix of the batches.
  *
- * Beside the log stands the durable mark (`log-store/durable-marker.ts`): the number of the newest
- * durable write, in a file of its own. An old copy of the log is found out by it; one of the whole
- * folder is not.
+ * The durable mark (`log-store/durable-marker.ts`) records the newest durable write in a separate
+ * file. It detects an old copy of the log, but not one of the whole directory.
  */
 export class SimLogDisk {
   readonly host: string;
@@ -77,29 +75,27 @@ export class SimLogDisk {
     this.#conditions = conditions;
   }
 
-  /** What is durable. */
+  /** The durable content. */
   get content(): MemoryLogDisk {
     return this.#content;
   }
 
-  /** As the store names it: every log here began empty. */
+  /** The disk's identity. Every simulated log began empty. */
   get identity(): Disk {
     return { id: this.#name, isNew: true };
   }
 
-  /**
-   * Names the folder as long as nothing is taken from it: what it promised holds for so long alone.
-   */
+  /** An id that changes when the directory is emptied or restored, and so loses its votes. */
   get folder(): string {
     return `${this.host} ${this.#former.length}`;
   }
 
-  /** What checkers may have to know of folders that are gone. */
+  /** The earlier contents of the directory, for checkers. */
   get former(): readonly FormerLog[] {
     return this.#former;
   }
 
-  /** What is being written; another object for each write. */
+  /** The pending write. Each write is a different object. */
   get writeUnderWay(): LogBatch | null {
     return this.#underWay;
   }
@@ -152,14 +148,14 @@ export class SimLogDisk {
     return true;
   }
 
-  /** Somebody empties the folder, while no process uses it. The next log has a name of its own. */
+  /** Empties the directory while no process uses it. The next log gets a new disk id. */
   empty(): void {
     this.#replaceBy({ content: new MemoryLogDisk(), sequence: 0 });
     this.#copy = null;
     this.#name = drawName(this.#names);
   }
 
-  /** As `restoreCopy`, with the mark: nothing on this disk tells of it. */
+  /** Like `restoreCopy`, but includes the mark, so nothing on this disk reveals it. */
   restoreFolder(): boolean {
     if (this.#copy === null || this.#copy.sequence === this.#sequence) return false;
     this.#replaceBy({ ...this.#copy, content: copyOf(this.#copy.content) });
@@ -189,10 +185,7 @@ export class SimLogDisk {
     this.#mark = Math.max(this.#mark, this.#sequence);
   }
 
-  /**
-   * The process is gone, or was told of an error: luck decides whether the write under way is on
-   * the disk.
-   */
+  /** After a crash or an I/O error, decides at random whether the pending write is on disk. */
   tear(): void {
     if (this.#underWay === null) return;
     const isThere = happens(this.#random, 500);

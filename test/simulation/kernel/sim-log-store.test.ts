@@ -142,7 +142,7 @@ test('a damaged record and an old copy of the log are refused at open (R12, R16)
   expect(() => other.open()).toThrow(/log entry 2 is damaged/);
 });
 
-test('a folder that was emptied, or put back as a whole, opens; only the first has another name (H27)', async () => {
+test('an emptied or completely restored directory opens, and only the emptied one has a new disk id (H27)', async () => {
   const machine = new Machine();
   const write = async (last: number): Promise<void> => {
     const store = driven(machine, machine.open());

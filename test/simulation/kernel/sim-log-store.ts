@@ -93,5 +93,5 @@ export class SimLogStore implements LogStore {
   }
 }
 
-/** What a dead process waits for. */
+/** A promise that never settles, for dead processes. */
 const never: Promise<void> = new Promise(() => undefined);

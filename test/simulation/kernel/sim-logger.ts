@@ -2,10 +2,7 @@ import { messageOf } from '../../../base/errors.ts';
 import type { LogFields, Logger } from '../../../base/logger.ts';
 import type { SimProcess } from './sim-process.ts';
 
-/**
- * The log of a node as lines of the trace: as news what `isNews` says of the event's name, as
- * events the rest. The dead are silent.
- */
+/** Writes a node's log to the trace. `isNews` selects the level. Dead processes log nothing. */
 export function simLogger(
   process: SimProcess,
   isNews: (event: string) => boolean,

@@ -6,10 +6,7 @@ import type { Simulation } from './simulation.ts';
 
 export type ProcessState = 'running' | 'paused' | 'dead';
 
-/**
- * What a stopped process finds when it goes on; what comes beyond is lost, as in a socket buffer
- * that is full.
- */
+/** The limit on inputs for a paused process. More are lost, as with a full socket buffer. */
 const heldMax = 10_000;
 
 /**
@@ -31,7 +28,7 @@ export class SimProcess {
   readonly #enders = new Set<() => void>();
   readonly #held: (() => void)[] = [];
   #heldTimers: (() => void)[] = [];
-  /** What the process was given when it went on, and has not come to yet. */
+  /** The number of inputs from a pause that the process has not read yet. */
   #unread = 0;
   #state: ProcessState = 'running';
   #actsLeft = Infinity;
@@ -137,10 +134,7 @@ export class SimProcess {
     for (const callback of waiting) this.#readLater(callback);
   }
 
-  /**
-   * After what now waits on the sockets was read: what the event loop's own turns are to a real
-   * process.
-   */
+  /** Calls back after the pending socket input, like `setImmediate` in a real process. */
   afterPendingIo(callback: () => void): void {
     this.simulation.after(1, () => this.enter(callback));
   }
@@ -154,7 +148,7 @@ export class SimProcess {
     else if (this.#state === 'paused' && this.#held.length < heldMax) this.#held.push(callback);
   }
 
-  /** Behind all that is unread. Paused again by then: it waits again. */
+  /** Queues an input after all unread ones. It waits again if the process is paused by then. */
   #readLater(callback: () => void): void {
     this.#unread += 1;
     this.simulation.after(0, () => {
@@ -164,7 +158,7 @@ export class SimProcess {
   }
 }
 
-/** Which program runs where: by name, the life that is not over. */
+/** The running processes, by name. */
 export class Processes {
   readonly #simulation: Simulation;
   readonly #alive = new Map<string, SimProcess>();
@@ -174,7 +168,7 @@ export class Processes {
     this.#simulation = simulation;
   }
 
-  /** Starts the program `role` on the host; its process of before must be dead. */
+  /** Starts the program `role` on the host. Its previous process must be dead. */
   start(host: SimHost, role: string): SimProcess {
     const name = `${host.name}/${role}`;
     assert(!this.#alive.has(name), `${name} runs already`);

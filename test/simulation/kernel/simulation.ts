@@ -11,12 +11,12 @@ import { Violation } from './violation.ts';
 const eventsMax = 20_000_000;
 
 /**
- * Virtual time, luck, and the list of what is to come. Everything else of a run (hosts, network,
- * disks, nodes, clients, checkers) is built on it and holds no other source of time or luck.
+ * Virtual time, randomness and the event queue. Hosts, network, disks, nodes, clients and checkers
+ * are built on it, and have no other source of time or randomness.
  *
  * An event runs to its end, and so does every promise callback that follows from it, before the
- * next event begins. Code under test may therefore use promises as it likes, as long as all that it
- * waits for are completions of this simulation.
+ * next event begins. Code under test may therefore use promises as it likes, as long as it waits
+ * only for completions of this simulation.
  */
 export class Simulation {
   readonly trace: Trace;
@@ -49,7 +49,7 @@ export class Simulation {
     return this.#violation;
   }
 
-  /** Luck for one concern, named by it. */
+  /** Returns the random stream with this name. */
   random(stream: string): Random {
     return this.#streams.stream(stream);
   }
@@ -99,7 +99,7 @@ export class Simulation {
     });
   }
 
-  /** Forgets what was to come. */
+  /** Drops all scheduled events. */
   end(): void {
     this.#queue.clear();
   }

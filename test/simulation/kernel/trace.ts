@@ -1,7 +1,4 @@
-/**
- * `news` is what a person wants of a long run: faults, elections, starts and ends. `event` is
- * everything else.
- */
+/** `news` marks the important lines: faults, elections, starts and exits. `event` is the rest. */
 export type TraceLevel = 'news' | 'event';
 
 export interface TraceOptions {
@@ -9,16 +6,15 @@ export interface TraceOptions {
   readonly linesMax: number;
   /** Lines below this level are hashed but not kept. */
   readonly level: TraceLevel;
-  /** Told of each kept line at once, for runs that are watched. */
+  /** Called at once with each kept line, for watching a run. */
   readonly onLine?: (line: string) => void;
 }
 
 const defaultOptions: TraceOptions = { linesMax: 2000, level: 'event' };
 
 /**
- * What happened, one compact line each: moment in seconds, who, what. The hash covers every line
- * ever written, whatever is kept of them: two runs are the same run if and only if their hashes are
- * equal.
+ * The record of a run, with one line for each event: time, source and text. The hash covers every
+ * line, kept or not, so equal hashes mean identical runs.
  */
 export class Trace {
   readonly #options: TraceOptions;

@@ -18,13 +18,13 @@ const postHeaderLengths = Uint8Array.of(
 );
 const crc32Algorithm = 1;
 
-/** What an event outside of transactions needs to know of its server. */
+/** The server's fields for events outside transactions. */
 export interface EventOrigin {
   readonly serverId: number;
   readonly timestampSeconds: number;
 }
 
-/** One binlog file as the operating system has it: pieces as they were appended. */
+/** One binlog file as the operating system has it: chunks as they were appended. */
 export class BinlogFile {
   readonly name: string;
   readonly number: number;
@@ -64,7 +64,7 @@ export class BinlogFile {
     this.#length += bytes.length;
   }
 
-  /** Everything, in one piece. */
+  /** The whole file in one buffer. */
   bytes(): Uint8Array {
     return concatBytes(this.chunks);
   }
@@ -105,7 +105,7 @@ export class BinlogFiles {
     this.#files = [...files];
   }
 
-  /** Pieces never change, so a copy shares them. */
+  /** Chunks never change, so a copy shares them. */
   copy(): BinlogFiles {
     return new BinlogFiles(
       this.#files.map((file) => {

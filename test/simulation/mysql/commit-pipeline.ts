@@ -16,9 +16,9 @@ interface Commit {
   readonly fiber: Fiber;
   readonly onEngineCommit: () => void;
   lastCommitted: number;
-  /** From the flush on. */
+  /** Set at the flush stage. */
   engine: EngineTransaction | null;
-  /** Also from the flush on, unless its session gave one. */
+  /** Set at the flush stage, unless the session has given one. */
   gtid: Gtid | null;
   end: BinlogPlace | null;
   isDone: boolean;
@@ -108,9 +108,9 @@ export class CommitPipeline {
   }
 
   /**
-   * The applier's commit without `log_replica_updates`: in no binlog, and seen in the engine at
-   * once, with its GTID stored there. But its GTID is in `gtid_executed` only when it had its turn
-   * in the commit stage, behind whoever waits for an ack there.
+   * An applier's commit without `log_replica_updates`. It is in no binlog, and is visible in the
+   * engine at once. Its GTID enters `gtid_executed` only in the commit stage, after any group that
+   * waits for an ack there.
    */
   *commitApplied(transaction: EngineTransaction): Steps {
     const { gtid } = transaction;
@@ -152,7 +152,7 @@ export class CommitPipeline {
     locks.releaseAll(owner);
   }
 
-  /** RESET BINARY LOGS AND GTIDS. What waits for an ack goes on without one. */
+  /** RESET BINARY LOGS AND GTIDS. Commits that wait for an ack continue without one. */
   *reset(): Steps {
     const { locks, disk, identity } = this.#life;
     const owner = new LockOwner();
@@ -205,7 +205,7 @@ export class CommitPipeline {
       timestampSeconds: life.identity.timestampSeconds,
       serverUuid: commit.gtid === null ? this.#uuid : encodeServerUuid(gtid.serverUuid),
       number: Number(gtid.number),
-      // The clock of a file before means nothing in this one.
+      // The logical clock restarts in each file.
       lastCommitted: Math.min(commit.lastCommitted, this.#sequence - 1),
       sequenceNumber: this.#sequence,
       xid,

@@ -3,7 +3,7 @@ import { BinlogFileScan } from '../../../mysql-bridge/formats/binlog/binlog-file
 import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { ShakenServer } from './shaken-server.ts';
 
-// The model by itself, under luck: what a server may lose and what it may not (HAZARDS G2, G3, N3,
+// Random crashes of the model: what a server may lose, and what it may not (HAZARDS G2, G3, N3,
 // N7).
 
 const seeds: readonly number[] = Array.from({ length: 60 }, (_, index) => index + 1);

@@ -29,10 +29,7 @@ interface Sender {
   /** The next chunk of the file; the one at its head is chunk 0. */
   nextChunk: number;
   offset: number;
-  /**
-   * Transactions were left out in front of here: a heartbeat tells the place before the stream goes
-   * on.
-   */
+  /** Transactions were skipped, so a heartbeat must report the position first. */
   hasGap: boolean;
   isClosing: boolean;
 }
@@ -170,7 +167,7 @@ export class DumpSenders {
       if (next === null) break;
       turnTo(sender, next);
     }
-    // Before it waits it says where it is, if the replica cannot know.
+    // Before it waits, the sender reports a position that the replica cannot know.
     if (sender.hasGap) this.#sendHeartbeat(sender, pieces);
     if (pieces.length > 0) this.#life.emit({ kind: 'events', session: sender.session, pieces });
   }
@@ -237,7 +234,7 @@ export class DumpSenders {
   }
 }
 
-/** What stands in front of the first transaction of a file. */
+/** The PREVIOUS_GTIDS of a file. */
 export function previousGtids(file: BinlogFile): GtidSet {
   const head = file.chunks[0] ?? new Uint8Array();
   const eventAt = binlogMagic.length + eventSizeAt(head, binlogMagic.length);

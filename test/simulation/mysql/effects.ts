@@ -4,12 +4,9 @@ import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-
 import type { TransactionContent } from './event-bytes.ts';
 import type { SimAnswer } from './statements.ts';
 
-/**
- * What takes time in a server; the caller says how long, by when it answers `done`. A crash may
- * fall in front of each.
- */
+/** Work that takes time. The caller ends it with `done`, and a crash may come before that. */
 export type SimWork =
-  /** Reading the data folder, crash recovery included. */
+  /** Reading the data directory, crash recovery included. */
   | 'recover'
   /** A statement, up to where it commits. */
   | 'execute'
@@ -36,7 +33,7 @@ export type SimTimer =
   | 'heartbeat'
   | 'end-dumps';
 
-/** What the server does to the world, in order. */
+/** The outputs of the server, in order. */
 export type SimMysqlEffect =
   /**
    * Answer `{ kind: 'done', id }` when it took its time. `bytes` is how much it writes, where that

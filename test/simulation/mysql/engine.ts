@@ -24,7 +24,7 @@ export interface EngineTransaction extends TransactionContent {
   readonly gtid: Gtid | null;
 }
 
-/** What is in the redo log and not synced, oldest first, with what takes it back. */
+/** An unsynced record of the redo log, with the data to undo it. */
 type RedoRecord =
   | { readonly kind: 'prepare'; readonly transaction: EngineTransaction }
   | {
@@ -100,13 +100,13 @@ export class Engine {
     return this.#users.has(user);
   }
 
-  /** The files of a server that was stopped in order, as somebody copies them. */
+  /** Copies the files of a server that was shut down gracefully. */
   copy(): Engine {
     assert(this.#prepared.size === 0, 'a server that was stopped in order has decided everything');
     return this.clone();
   }
 
-  /** What is committed now. */
+  /** Copies the committed state. */
   clone(): Engine {
     const copy = new Engine();
     for (const [name, { comment }] of this.#tables) {
@@ -183,12 +183,12 @@ export class Engine {
     this.#redo.push({ kind: 'rollback', transaction });
   }
 
-  /** What is committed or prepared so far survives the process. */
+  /** Makes everything that is committed or prepared survive a crash of the process. */
   writeRedo(): void {
     this.#writtenRecords = this.#redo.length;
   }
 
-  /** And the machine. */
+  /** Makes everything that is committed or prepared survive a power cut. */
   syncRedo(): void {
     if (this.#redo.length > 0) this.#redo = [];
     this.#writtenRecords = 0;
@@ -226,7 +226,7 @@ export class Engine {
     this.#purge();
   }
 
-  /** The machine is gone: of the redo log behind the last sync the first `recordsKept` stay. */
+  /** A power cut: only the first `recordsKept` redo records after the last sync survive. */
   losePower(recordsKept: number): void {
     this.#takeBackTo(Math.min(recordsKept, this.#writtenRecords));
     this.syncRedo();

@@ -31,7 +31,7 @@ const edit: fc.Arbitrary<RowEdit> = fc
   })
   .filter(({ before, after }) => before !== null || after !== null);
 
-test('what is written is what the product reads: every event, its place and checksum, and the rows in it', () => {
+test('the product reads every written event, with its position, checksum and rows', () => {
   fc.assert(
     fc.property(fc.array(edit, { maxLength: 12 }), (edits) => {
       const bytes = buildTransaction({ edits, schemaChange: null }, stamp);
@@ -57,7 +57,7 @@ test('what is written is what the product reads: every event, its place and chec
   );
 });
 
-test('DDL and accounts stand in it as statements, with the xid that recovery looks for', () => {
+test('DDL and account changes are logged as statements, with the xid that recovery needs', () => {
   const contents: readonly TransactionContent['schemaChange'][] = [
     { kind: 'create-table', table: 't' },
     { kind: 'drop-table', table: 't' },

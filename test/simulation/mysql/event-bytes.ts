@@ -18,7 +18,7 @@ export interface RowEdit {
   readonly after: string | null;
 }
 
-/** What a transaction changes: rows, or one schema object. */
+/** The changes of a transaction: rows, or one schema object. */
 export interface TransactionContent {
   readonly edits: readonly RowEdit[];
   readonly schemaChange: SchemaChange | null;
@@ -26,7 +26,7 @@ export interface TransactionContent {
   readonly connectionId?: number;
 }
 
-/** What the binlog adds to it. */
+/** The metadata that the binlog adds to a transaction. */
 export interface TransactionStamp {
   readonly serverId: number;
   readonly timestampSeconds: number;
@@ -56,7 +56,7 @@ const statusVariables = Uint8Array.of(
 const schemaBytes = utf8(simSchema);
 const begin = utf8('BEGIN');
 
-/** A growing buffer in which events are closed one after the other. */
+/** A growing buffer to which events are written one at a time. */
 class EventBuffer {
   bytes: Uint8Array = new Uint8Array(64 * 1024);
   view: DataView = new DataView(this.bytes.buffer);
@@ -86,7 +86,7 @@ class EventBuffer {
     return this.length - this.#eventAt;
   }
 
-  /** Sets size, place in the file and checksum. */
+  /** Sets the event's size, file position and checksum. */
   close(fileOffset: number): void {
     this.need(eventChecksumBytes);
     const { view } = this;
@@ -129,10 +129,7 @@ class EventBuffer {
     this.length += bytes.length;
   }
 
-  /**
-   * Short ASCII is written in place; everything else goes through the encoder. Answers how many
-   * bytes it was.
-   */
+  /** Writes text, with a fast path for short ASCII. Returns the number of bytes. */
   text(text: string): number {
     this.need(text.length * 3 + 64);
     const at = this.length;
@@ -175,14 +172,13 @@ function keep(bytes: Uint8Array): Uint8Array {
   return kept;
 }
 
-/** The events of a transaction, in one piece, as they stand in the file at `stamp.offset`. */
+/** Returns the events of a transaction in one buffer, for the file position `stamp.offset`. */
 export function buildTransaction(content: TransactionContent, stamp: TransactionStamp): Uint8Array {
-  // The GTID event holds the length of the whole: the rest is written first, behind room for it.
+  // The GTID event contains the total length, so the rest is written first, after a gap for it.
   const gtidRoomBytes = gtidFixedBytes + 9;
   buffer.length = gtidRoomBytes;
   const { schemaChange, connectionId = 0 } = content;
-  // Places in the file depend on the size of the GTID event: written for the usual size, and again
-  // where it is another.
+  // File positions depend on the GTID event's size. Assume the usual one, and redo if it differs.
   let gtidBytes = gtidFixedBytes + 3;
   for (;;) {
     buffer.length = gtidRoomBytes;
@@ -348,7 +344,7 @@ function writeTableMap(table: string, stamp: TransactionStamp, base: number): vo
   buffer.close(base);
 }
 
-/** Answers where the flags are, which are known when the event is closed. */
+/** Returns the offset of the flags, which are known only when the event is closed. */
 function openRows(type: number, stamp: TransactionStamp): number {
   buffer.open(type, stamp, 0);
   buffer.need(64);

@@ -9,7 +9,7 @@ import { decodeServerUuid } from '../../../mysql-bridge/formats/binlog/server-uu
 import type { RowEdit } from './event-bytes.ts';
 import { parseSchemaChange, type SchemaChange } from './sql-text.ts';
 
-/** What a transaction of a binlog says. */
+/** A decoded transaction of a binlog. */
 export interface ReadTransaction {
   readonly gtid: Gtid;
   readonly serverId: number;
@@ -21,7 +21,7 @@ export interface ReadTransaction {
   readonly byteLength: number;
 }
 
-/** What kind of event the bytes are, and how long it is; `bytes` begins with it. */
+/** The type of the event that begins at `at`. */
 export function eventTypeAt(bytes: Uint8Array, at = 0): number {
   return bytes[at + 4] ?? 0;
 }
@@ -45,7 +45,7 @@ export function eventSizeAt(bytes: Uint8Array, at = 0): number {
 
 const uuidCache = new Map<string, string>();
 
-/** Of a GTID event without a tag. */
+/** Reads a GTID event without a tag. */
 export function readGtidAt(bytes: Uint8Array, at: number): Gtid {
   if (eventTypeAt(bytes, at) !== EventType.gtid) {
     throw new BytesError(`event type ${eventTypeAt(bytes, at)} where a gtid event must be`);

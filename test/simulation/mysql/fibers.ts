@@ -48,7 +48,7 @@ export class Fibers {
     return fiber;
   }
 
-  /** Waits until somebody wakes this fiber. Whoever shall do so has been told before. */
+  /** Waits until this fiber is woken. The caller must have arranged for that. */
   *park(cancel: (() => void) | null): Steps {
     const fiber = this.current;
     fiber.isParked = true;

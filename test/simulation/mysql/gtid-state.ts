@@ -3,7 +3,7 @@ import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { type Fibers, WaitList } from './fibers.ts';
 
-/** What a running server knows of GTIDs; a start computes it from the engine and the binlog. */
+/** The GTID sets of a running server. A start computes them from the engine and the binlog. */
 export class GtidState {
   readonly #serverUuid: string;
   #executed: GtidSet;

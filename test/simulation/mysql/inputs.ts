@@ -17,13 +17,13 @@ export interface SimDumpRequest {
 }
 
 /**
- * What may happen to the simulated server, in any order and at any moment. An input that the server
- * cannot have (a statement on a session that is closed, work of an earlier life) is ignored, as a
- * network drops it.
+ * An input of the simulated server, which may come at any time. An impossible one, such as a
+ * statement on a closed session or work from before a restart, is ignored.
  */
 export type SimMysqlInput =
   /**
-   * Executes mysqld on its data folder: recovery is `work`, then `started`. Ignored while it runs.
+   * Executes mysqld on its data directory: recovery is `work`, then `started`. Ignored while it
+   * runs.
    */
   | { readonly kind: 'start' }
   /**
@@ -78,7 +78,7 @@ export type SimMysqlInput =
   | { readonly kind: 'source-lost'; readonly connection: number; readonly error: number | null }
   /** The work or timer of that number took its time. */
   | { readonly kind: 'done'; readonly id: number }
-  /** What InnoDB does every second: syncs its redo log. */
+  /** Syncs the redo log, as InnoDB does every second. */
   | { readonly kind: 'flush-redo' }
   /** A scheduled event of the server is due: it runs if `event_scheduler` is ON. */
   | { readonly kind: 'event-due'; readonly statement: SimStatement };

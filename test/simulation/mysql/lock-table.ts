@@ -3,13 +3,12 @@ import { type Fiber, type Fibers, SimSqlError, type Steps } from './fibers.ts';
 import { SimError } from './statements.ts';
 
 /**
- * Shared, exclusive, and "intends to change a part": the last is compatible with itself alone. With
- * these three a row lock, a table scan of a SERIALIZABLE session, a metadata lock, the global read
- * lock and the commit lock are all told.
+ * Shared, exclusive, and intention exclusive, which is compatible only with itself. These model row
+ * locks, SERIALIZABLE table scans, metadata locks, the global read lock and the commit lock.
  */
 export type LockMode = 'S' | 'X' | 'IX';
 
-/** The lock that every change of something holds a part of while it runs. */
+/** Every statement that changes data holds this lock in mode IX. */
 export const globalReadLock = 'global';
 
 export type LockWatch = 'rows' | 'metadata' | 'nobody';
@@ -33,16 +32,13 @@ interface Entry {
   queue: Request[];
 }
 
-/**
- * Who holds locks: a transaction, or one statement, which waits as part of the transaction that it
- * is in.
- */
+/** The owner of locks: a transaction, or a statement, whose waits count as its transaction's. */
 export class LockOwner {
   readonly held: Entry[] = [];
   waitsFor: Request | null = null;
   /** How much is lost by rolling it back: the lightest of a deadlock dies. */
   weight = 0;
-  /** Whose waits and locks are one for a deadlock. */
+  /** The owner under which deadlock detection groups these locks and waits. */
   readonly session: LockOwner;
 
   constructor(transaction: LockOwner | null = null) {
@@ -52,16 +48,13 @@ export class LockOwner {
 
 export interface AcquireOptions {
   /**
-   * Who watches for deadlocks: InnoDB over its rows, the metadata locks over themselves (MySQL
-   * source, `MDL_context::find_deadlock`; global read lock and commit lock are of them), nobody
-   * over a mutex. The default is `metadata`.
+   * The deadlock detector for this lock: InnoDB's for rows, the MDL's for metadata, global read and
+   * commit locks (MySQL source, `MDL_context::find_deadlock`), none for a mutex. Default:
+   * `metadata`.
    */
   readonly watch?: LockWatch;
   readonly isInterruptible?: boolean;
-  /**
-   * Told when the wait begins; answers what to call when it is over. Gets a function that makes the
-   * wait fail.
-   */
+  /** Called when the wait begins, with a function that fails it. Returns a cleanup function. */
   readonly onWait?: (fail: (error: SimSqlError) => void) => () => void;
 }
 
@@ -91,13 +84,13 @@ export class LockTable {
     const { watch = 'metadata' } = options;
     const request: Request = { owner, mode, fiber, entry, watch };
     const isUpgrade = entry.granted.some((grant) => grant.owner === owner);
-    // Who holds the lock already goes first: those behind could not get it before either.
+    // An upgrade goes first, because the queued requests wait for this holder anyway.
     if (isUpgrade) entry.queue.unshift(request);
     else entry.queue.push(request);
     owner.session.waitsFor = request;
     if (watch !== 'nobody') this.#breakDeadlock(request);
     if (owner.session.waitsFor !== request) {
-      // The wait was over before it began: another victim made room, or this one is the victim.
+      // The deadlock check has ended the wait: either another request or this one was the victim.
       if (this.#holds(owner, entry, mode)) return;
       throw deadlock();
     }
@@ -146,7 +139,7 @@ export class LockTable {
     held.length = 0;
   }
 
-  /** What appliers wait for, and whose transactions stand in front of them. */
+  /** The locks that appliers wait for, and the transactions that block them. */
   waitsOfAppliers(): readonly {
     readonly resource: string;
     readonly blockers: readonly LockOwner[];
@@ -245,8 +238,8 @@ function isSeenBy(watch: LockWatch, other: Request): boolean {
 }
 
 /**
- * Of a wait for metadata: DDL, and whoever waits for the global read lock, outlives what only uses
- * a table; of equals who closed the circle dies (MySQL source, `MDL_ticket::get_deadlock_weight`,
+ * In a metadata deadlock, DDL and the global read lock outweigh DML. Among equals, the request that
+ * closed the cycle is the victim (MySQL source, `MDL_ticket::get_deadlock_weight`,
  * `Deadlock_detection_visitor`).
  */
 function weightOf({ watch, owner, mode, entry }: Request): number {

@@ -30,7 +30,7 @@ export class RealCall implements Call {
   }
 }
 
-/** What the server answered, when it was an error; a lost connection is no answer. */
+/** Converts an error of the driver to the server's answer, or to `closed`. */
 function answerOf(thrown: unknown): SimAnswer | 'closed' {
   if (!(thrown instanceof Error)) throw thrown;
   const number = 'errno' in thrown && typeof thrown.errno === 'number' ? thrown.errno : -1;

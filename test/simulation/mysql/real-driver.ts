@@ -201,7 +201,7 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
       excludesExecuted: excludes === 'executed',
       nameOf: (gtid) => executedWords(GtidSet.of(gtid), this.#names),
     });
-    // The server counts a replica before it sends to it. The count is no sign: another may leave.
+    // The server counts a replica before sending to it. The count may fall as another leaves.
     await this.#until(() => Promise.resolve(dump.isBegun || dump.isEnded));
     return dump;
   }
@@ -375,7 +375,7 @@ export class RealDriver implements MysqlUnderTest, AsyncDisposable {
     await this.#until(async () => (await this.#clients()) === count);
   }
 
-  /** There is no other way to learn of what a foreign process does than to ask it again. */
+  /** Polls, because a separate process cannot be observed in any other way. */
   async #until(claim: () => Promise<boolean>): Promise<void> {
     const endMs = clock.monotonicMs() + 240_000;
     while (!(await claim())) {

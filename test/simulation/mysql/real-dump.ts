@@ -32,7 +32,7 @@ export class RealDump implements DumpUnderTest {
   readonly #nameOf: (gtid: Gtid) => string;
   readonly #ended = Promise.withResolvers<string>();
   #wake: PromiseWithResolvers<void> = Promise.withResolvers<void>();
-  /** Of the present case. */
+  /** The transactions of the current case. */
   transactions: DumpedTransaction[] = [];
   isAcknowledging = false;
   isBegun = false;

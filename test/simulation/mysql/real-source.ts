@@ -34,7 +34,7 @@ export class RealSource implements AsyncDisposable {
     return new RealSource(source, upstream);
   }
 
-  /** What makes a server follow it. */
+  /** The statements that make a server replicate from this source. */
   get followSql(): readonly string[] {
     const source = { host: '127.0.0.1', port: this.#source.port, ...replicationAccount };
     return ['STOP REPLICA', ...channelStatements(source, 'rows')];

@@ -21,7 +21,7 @@ const isolationNames = {
   serializable: 'SERIALIZABLE',
 } as const;
 
-/** Says it and turns what comes back into the model's answer. Rejects as the connection does. */
+/** Runs a statement, and converts the result to the model's. Rejects as the connection does. */
 export async function askReal(
   connection: Connection,
   statement: SimStatement,

@@ -9,7 +9,7 @@ import type { EngineTransaction } from './engine.ts';
 import { eventSizeAt, eventTypeAt, readGtidAt, readQueryAt, u64At } from './event-reader.ts';
 import type { SimMysqlDisk } from './sim-mysql-disk.ts';
 
-/** What a start finds in the newest binlog file. */
+/** The contents of the newest binlog file at startup. */
 interface FileContents {
   /** The end of the last whole transaction, or control event. */
   readonly end: number;
@@ -23,15 +23,14 @@ const emptyFile: FileContents = { end: 0, xids: new Set(), gtids: [] };
 export interface RecoveredGtids {
   readonly executed: GtidSet;
   readonly logged: GtidSet;
-  /** What recovery committed, because the binlog has it. */
+  /** The prepared transactions that recovery committed, because the binlog has them. */
   readonly committed: readonly EngineTransaction[];
 }
 
 /**
- * What mysqld does before it listens (MySQL source, `MYSQL_BIN_LOG::open_binlog`,
- * `binlog::Binlog_recovery`). Of a file that was not closed, the torn end goes; prepared
- * transactions that are whole in it are committed, acked or not, and all others rolled back. Null
- * when there is no such file that it can read.
+ * Crash recovery (MySQL source, `MYSQL_BIN_LOG::open_binlog`, `binlog::Binlog_recovery`). The torn
+ * end of an unclosed file is removed. Prepared transactions that are complete in it are committed,
+ * acknowledged or not, and all others are rolled back. Null if the file cannot be read.
  */
 export function recover(disk: SimMysqlDisk): RecoveredGtids | null {
   const { engine, binlog } = disk;

@@ -14,9 +14,9 @@ import { SimError, type SimRow } from './statements.ts';
 interface Relayed {
   readonly gtid: Gtid;
   readonly bytes: Uint8Array;
-  /** Of the source's file it came in: its logical clock means nothing in another. */
+  /** The source's file number. Logical clocks of different files cannot be compared. */
   readonly fileNumber: number;
-  /** Its place in the relay log. */
+  /** The position in the relay log. */
   readonly order: number;
 }
 
@@ -48,7 +48,7 @@ export class ReplicaApplier {
   #received = 0;
   /** Nothing more is begun. */
   #isStopping = false;
-  /** What has begun is rolled back: a transaction before it failed, or the server shuts down. */
+  /** Running transactions are rolled back, after an earlier one failed or for a shutdown. */
   #isAborting = false;
 
   constructor(life: ServerLife, gtids: GtidState, pipeline: CommitPipeline) {
@@ -136,9 +136,8 @@ export class ReplicaApplier {
   }
 
   /**
-   * Everything it may depend on (`last_committed`) has committed, as far as the clock of one file
-   * tells: whose clock that is, nobody asks (MySQL source,
-   * `Mts_submode_logical_clock::schedule_next_event`).
+   * Whether everything up to `last_committed` has committed. Like MySQL, this does not check which
+   * server's clock it is (MySQL source, `Mts_submode_logical_clock::schedule_next_event`).
    */
   #mayRunBeside(next: Relayed, { lastCommitted }: ReadTransaction): boolean {
     return this.#applying.every(
@@ -204,10 +203,7 @@ export class ReplicaApplier {
     yield* this.#pipeline.commitApplied({ edits, schemaChange, xid, gtid: relayed.gtid });
   }
 
-  /**
-   * The transaction stays in the relay log: a start tries it again. Those behind it could only
-   * commit after it.
-   */
+  /** The transaction stays in the relay log for the next start. No later one may commit. */
   #fail({ relayed }: Applying, error: SimSqlError): void {
     if (error.number !== SimError.queryInterrupted && this.#error === null) {
       this.#error = `${error.number} ${error.message}`;
@@ -234,7 +230,7 @@ export class ReplicaApplier {
  */
 class RowCheck {
   readonly #current: (table: string, key: string) => string | null;
-  /** What the transaction itself made of a row. */
+  /** The rows that this transaction has changed. */
   readonly #own = new Map<string, string | null>();
 
   constructor(current: (table: string, key: string) => string | null) {

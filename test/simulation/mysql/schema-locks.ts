@@ -5,9 +5,8 @@ import type { SchemaChange } from './sql-text.ts';
 import { SimError } from './statements.ts';
 
 /**
- * What DDL locks: the metadata of its table, or, for an account, the access control lists as a
- * whole. Held until the commit is over, so that while a CREATE USER waits for its ack nobody can
- * log in.
+ * Takes the locks of DDL: its table's metadata lock, or the ACL lock for an account. They are held
+ * through the commit, so nobody can log in while a CREATE USER waits for its ack.
  */
 export function takeSchemaLocks(locks: LockTable, owner: LockOwner, change: SchemaChange): Steps {
   const isAccount = change.kind === 'create-user' || change.kind === 'drop-user';

@@ -1,7 +1,7 @@
 import { type Steps, WaitList } from './fibers.ts';
 import type { ServerLife } from './server-life.ts';
 
-/** A place in the binlog, by number of its file. */
+/** A binlog position, with the file as its number. */
 export interface BinlogPlace {
   readonly file: number;
   readonly offset: number;
@@ -12,8 +12,8 @@ export function isAtOrBefore(left: BinlogPlace, right: BinlogPlace): boolean {
 }
 
 /**
- * The semisync source plug-in (MySQL source, `ReplSemiSyncMaster`): which places wait for an ack,
- * how far the acks reach, and who waits. Acks are cumulative, and any semisync replica's will do.
+ * The semisync source plugin (MySQL source, `ReplSemiSyncMaster`). It tracks the waiting and the
+ * acknowledged positions. Acks are cumulative, and any semisync replica may send them.
  */
 export class Semisync {
   readonly #life: ServerLife;
@@ -27,7 +27,7 @@ export class Semisync {
   readonly #clients = new Set<number>();
   #isOn = true;
   #isForced = false;
-  /** How often a RESET made all places meaningless. */
+  /** The number of RESETs, each of which invalidates all positions. */
   #resets = 0;
   acknowledged = 0;
   unacknowledged = 0;
@@ -62,8 +62,7 @@ export class Semisync {
   }
 
   /**
-   * Waits until an ack reaches the place, or nothing makes it wait any more. What never had to wait
-   * is not counted.
+   * Waits for an ack of this position, or a release. Commits that need not wait are not counted.
    */
   *wait(end: BinlogPlace): Steps {
     if (!this.#life.settings.semisyncEnabled) return;
@@ -99,7 +98,7 @@ export class Semisync {
     this.#waiters.wakeAll();
   }
 
-  /** RESET BINARY LOGS AND GTIDS: no place means anything any more, and whoever waited goes on. */
+  /** RESET BINARY LOGS AND GTIDS invalidates all positions, and releases the waiting commits. */
   reset(): void {
     this.#active = [];
     this.#acked = null;
@@ -109,7 +108,7 @@ export class Semisync {
     this.#waiters.wakeAll();
   }
 
-  /** A polite shutdown waits for no ack. */
+  /** A graceful shutdown waits for no ack. */
   release(): void {
     this.#isForced = true;
     this.#waiters.wakeAll();

@@ -5,7 +5,7 @@ import { LockTable } from './lock-table.ts';
 import type { SimMysqlDisk } from './sim-mysql-disk.ts';
 import type { GlobalSettings } from './statements.ts';
 
-/** What does not change in a simulated server. */
+/** The fixed settings of a simulated server. */
 export interface ServerIdentity {
   readonly serverId: number;
   readonly timestampSeconds: number;
@@ -16,7 +16,7 @@ export interface ServerIdentity {
   readonly connectRetryMs: number;
 }
 
-/** As the sidecar starts its server. */
+/** The settings with which a node starts its server. */
 export const startSettings: GlobalSettings = {
   readOnly: true,
   superReadOnly: true,
@@ -28,7 +28,7 @@ export const startSettings: GlobalSettings = {
   syncBinlog: 1,
 };
 
-/** Numbers for work and timers, never used twice, whatever lives and dies. */
+/** Ids for work and timers, which are unique across restarts. */
 export class WorkNumbers {
   #last = 0;
 
@@ -39,8 +39,8 @@ export class WorkNumbers {
 }
 
 /**
- * One life of the process, from its start to its end: everything in it is forgotten by a kill. Its
- * parts share this: the disk, the threads, the locks, the settings, and the way out.
+ * The state of one mysqld process, which a kill discards. Its parts share the disk, the threads,
+ * the locks, the settings and the output through it.
  */
 export class ServerLife {
   readonly identity: ServerIdentity;

@@ -197,7 +197,7 @@ export class SessionStatements {
     }
   }
 
-  /** Behind this point nothing interrupts. */
+  /** Nothing can interrupt a commit from here on. */
   *#commitContent(
     session: Session,
     content: TransactionContent,

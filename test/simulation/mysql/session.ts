@@ -17,7 +17,7 @@ export class Session {
   fiber: Fiber | null = null;
   /** On its way through the commit: no KILL reaches it (`cases/commit-cases.ts`). */
   isCommitting = false;
-  /** KILL QUERY met it at work: it ends where it next could wait. */
+  /** KILL QUERY arrived during the statement, which ends at its next possible wait. */
   isQueryKilled = false;
   /** The connection is gone, closed by either side: no answer leaves any more. */
   isClosed = false;

@@ -14,10 +14,10 @@ import {
   type SimStatement,
 } from './statements.ts';
 
-/** Connections that a server takes; the sidecar sets `max_connections` far lower than this. */
+/** Connections that a server takes; the node process sets `max_connections` far lower than this. */
 const sessionsMax = 100_000;
 
-/** The connections of a running server: who is there, what each does, and how each ends. */
+/** The connections of a running server, and their statements. */
 export class Sessions {
   readonly #life: ServerLife;
   readonly #own: SessionStatements;

@@ -18,9 +18,8 @@ const writers = 6;
 const bridge = 100;
 
 /**
- * A server under luck: its writers insert one row after the other, its replica acks some of what
- * comes, and whatever may happen next happens in an order that the seed draws. What was promised to
- * whom is written down.
+ * A server under a random schedule. Writers insert rows one at a time, a replica acknowledges some
+ * of them, and the seed orders all events. Every acknowledgement is recorded.
  */
 export class ShakenServer {
   readonly mysqld: SimMysqld = new SimMysqld({
@@ -77,7 +76,7 @@ export class ShakenServer {
     }
   }
 
-  /** The process or the machine dies, with as much left of what was not safe as luck has it. */
+  /** Kills the process or cuts the power. A random part of the unsynced data survives. */
   crash(): void {
     const { newest } = this.mysqld.disk.binlog;
     const unsynced = (newest?.length ?? 0) - (newest?.syncedLength ?? 0);
@@ -102,7 +101,7 @@ export class ShakenServer {
     }
   }
 
-  /** What the sidecar does after a crash: nothing stays in the binlog that was not acked. */
+  /** Removes the unacknowledged transactions from the binlog, as a node does after a crash. */
   cut(): void {
     const first = this.#dumped.find(({ gtid }) => !this.acked.has(gtid));
     const { newest } = this.mysqld.disk.binlog;
@@ -115,7 +114,7 @@ export class ShakenServer {
     return this.mysqld.disk.engine.scan('t', null).map(([key]) => key);
   }
 
-  /** Behind the last acked transaction of the file, or its head. */
+  /** The end of the file's last acknowledged transaction, or else of its header. */
   #ackedEnd(file: string): number | null {
     const last = this.#dumped.findLast(
       ({ gtid, end }) => end.file === file && this.acked.has(gtid),

@@ -43,9 +43,7 @@ class SimCall implements Call {
   }
 }
 
-/**
- * Cases against the model: everything that can happen happens at once, and nothing else ever will.
- */
+/** Runs cases against the model. All work completes at once, so a blocked call stays blocked. */
 export class SimDriver implements MysqlUnderTest {
   readonly #mysqld = new SimMysqld({ serverId, serverUuid });
   readonly #sessions = new Map<string, number>();

@@ -4,8 +4,8 @@ import type { SimSqlError } from './fibers.ts';
 import type { ByteRange } from './inputs.ts';
 
 /**
- * The data folder of a simulated server: what is left of it between two lives. `binlog` is read,
- * and cut while the server is stopped, by whoever plays the sidecar.
+ * The data directory of a simulated server, which survives restarts. The node reads `binlog`, and
+ * cuts it while the server is stopped.
  */
 export class SimMysqlDisk {
   /** `auto.cnf`. */
@@ -13,15 +13,14 @@ export class SimMysqlDisk {
   readonly binlog: BinlogFiles;
   readonly engine: Engine;
   /**
-   * CHANGE REPLICATION SOURCE was said; the relay log itself does not outlive the server
-   * (`relay_log_recovery`).
+   * CHANGE REPLICATION SOURCE has run. The relay log is lost at a restart (`relay_log_recovery`).
    */
   hasSource = false;
-  /** What every transaction that is applied here ends with: something is missing, or differs. */
+  /** If set, every transaction that is applied here fails with this error. */
   applierFault: SimSqlError | null = null;
   /** The applier refuses to create these tables. */
   refusedTables: ReadonlySet<string> = new Set();
-  /** Names of transactions for recovery are never used twice on one data folder. */
+  /** Xids are never reused within one data directory. */
   nextXid = 1;
 
   constructor(
@@ -34,7 +33,7 @@ export class SimMysqlDisk {
     this.engine = engine;
   }
 
-  /** Of a server that was stopped in order. */
+  /** Copies the directory of a server that was shut down gracefully. */
   copy(): SimMysqlDisk {
     const copy = new SimMysqlDisk(this.serverUuid, this.binlog.copy(), this.engine.copy());
     copy.hasSource = this.hasSource;
@@ -43,8 +42,8 @@ export class SimMysqlDisk {
   }
 
   /**
-   * Cuts a binlog file of a stopped server, as the sidecar does after a crash. It is synced, so no
-   * power cut brings it back.
+   * Cuts a binlog file of a stopped server, as the node process does after a crash. It is synced,
+   * so no power cut brings it back.
    */
   truncateBinlog(fileName: string, length: number): void {
     const file = this.binlog.all.find(({ name }) => name === fileName);

@@ -6,7 +6,7 @@ import { SimMysqld, type SimMysqldOptions } from './sim-mysqld.ts';
 import type { SimAnswer, SimStatement } from './statements.ts';
 import { Upstream } from './upstream.ts';
 
-// What the cases do not reach, since a real server does not stop between two steps.
+// Behaviour that the cases cannot test, because a real server does not stop between two steps.
 
 const serverUuid = 'aaaaaaaa-0000-0000-0000-000000000001';
 
@@ -43,7 +43,7 @@ class SteppedServer {
       this.step({ kind: 'done', id: next.id });
   }
 
-  /** Sessions whose connections the server closes at this. */
+  /** Returns the sessions that the server closes because of this input. */
   closedBy(input: SimMysqlInput): readonly number[] {
     return this.step(input).flatMap((effect) => (effect.kind === 'closed' ? [effect.session] : []));
   }
@@ -85,7 +85,7 @@ function insert(key: string): SimStatement {
   return { kind: 'write', table: 't', changes: [{ kind: 'insert', key, value: '1' }] };
 }
 
-test('a stopped process does nothing until it goes on; then it does what came meanwhile; a kill it does not wait for', () => {
+test('a paused server processes its inputs when it resumes, but a kill takes effect at once', () => {
   const server = SteppedServer.ready();
   server.step({ kind: 'pause' });
   server.say(1, insert('a'));
@@ -103,7 +103,7 @@ test('a stopped process does nothing until it goes on; then it does what came me
   expect(server.mysqld.state).toBe('stopped');
 });
 
-test('killed between the binlog and its sync it has the transaction, killed by a power cut it may not', () => {
+test('an unsynced binlog transaction survives a kill, but may be lost in a power cut', () => {
   for (const [binlogBytesKept, found] of [
     [0, null],
     [100, null],
@@ -178,7 +178,7 @@ test('workers apply what is independent at once, and commit in the order of the 
   expect(committed).toEqual([1n, 2n, 3n]);
 });
 
-test('a reader that stands in front of a schema change is named, until it is killed', () => {
+test('a reader that blocks a schema change is reported until it is killed', () => {
   const upstream = new Upstream({
     serverUuid: 'eeeeeeee-0000-0000-0000-000000000001',
     serverId: 7,
@@ -275,7 +275,7 @@ test('a file that is full is rotated, once nothing is prepared, and the dump goe
   expect(events).toHaveLength(3 * 3 + 2 + 2 + 6 * 5);
 });
 
-test('with the wait behind the engine commit others see the row before its ack', () => {
+test('with AFTER_COMMIT, other sessions see a row before its ack', () => {
   const server = SteppedServer.ready();
   const settings = { semisyncEnabled: true, semisyncWaitPoint: 'AFTER_COMMIT' } as const;
   server.say(1, { kind: 'set-global', settings });
@@ -286,7 +286,7 @@ test('with the wait behind the engine commit others see the row before its ack',
   expect(server.answerOf(1)).toMatchObject({ affected: 0 });
 });
 
-test('without a replica to wait for, and told not to, commits pass and are counted', () => {
+test('with wait_no_replica off and no replica, commits pass and are counted', () => {
   const server = SteppedServer.ready();
   const settings = { semisyncEnabled: true, semisyncWaitsWithoutReplica: false };
   server.say(1, { kind: 'set-global', settings });
@@ -342,7 +342,7 @@ test('a COMMIT that a KILL meets before it is in the pipeline is rolled back', (
   expect(server.mysqld.disk.engine.current('t', 'a')).toBe(null);
 });
 
-/** Feeds a replica all that a source has; answers how many transactions. */
+/** Feeds a replica everything that a source has. Returns the number of transactions. */
 function follow(replica: SteppedServer, source: SteppedServer): number {
   replica.step({ kind: 'start' });
   replica.work();
@@ -356,7 +356,7 @@ function follow(replica: SteppedServer, source: SteppedServer): number {
   let transactions = 0;
   for (const { bytes } of pieces) {
     if (bytes[4] === 33) transactions += 1;
-    // The table first, so that what comes behind it may begin.
+    // The table comes first, so that the later transactions can begin.
     replica.step({ kind: 'source-event', connection: 1, event: bytes });
     if (transactions === 1) replica.work();
   }

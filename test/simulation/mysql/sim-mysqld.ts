@@ -8,9 +8,9 @@ import { SimMysqlDisk } from './sim-mysql-disk.ts';
 
 export interface SimMysqldOptions {
   readonly serverId: number;
-  /** Of the data folder that is there at the beginning. */
+  /** The UUID of the initial data directory. */
   readonly serverUuid: string;
-  /** `replicate_same_server_id`; default true, as the sidecar configures its servers. */
+  /** `replicate_same_server_id`; default true, as the node process configures its servers. */
   readonly replicateSameServerId?: boolean;
   /** `replica_parallel_workers`, commit order preserved; default 4. */
   readonly applierWorkers?: number;
@@ -85,27 +85,24 @@ export class SimMysqld {
     return this.#isPaused;
   }
 
-  /**
-   * What would be there if the process ended now. Cut the binlog of a stopped server by
-   * `disk.truncateBinlog`.
-   */
+  /** The data directory. Use `disk.truncateBinlog` to cut the binlog of a stopped server. */
   get disk(): SimMysqlDisk {
     return this.#disk;
   }
 
-  /** A new, empty data folder, as after moving the old one aside. Only while stopped. */
+  /** A new, empty data directory, as after moving the old one aside. Only while stopped. */
   rebuild(serverUuid: string): void {
     assert(this.#life === null, 'a data folder is replaced while its server is stopped');
     this.#disk = new SimMysqlDisk(serverUuid);
   }
 
-  /** Somebody puts a copy of a data folder in the place of this one. Only while stopped. */
+  /** Somebody puts a copy of a data directory in the place of this one. Only while stopped. */
   putBack(copy: SimMysqlDisk): void {
     assert(this.#life === null, 'a data folder is replaced while its server is stopped');
     this.#disk = copy.copy();
   }
 
-  /** What happens, and what the server does about it, in order. */
+  /** Processes one input, and returns its effects in order. */
   step(input: SimMysqlInput): readonly SimMysqlEffect[] {
     this.#effects = [];
     this.#take(input);

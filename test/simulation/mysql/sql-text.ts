@@ -1,5 +1,5 @@
-// The statements that stand in the binlog as text, and the schema that all tables are in. The same
-// text goes to a real server.
+// The statements that the binlog has as text, and the schema of all tables. A real server gets the
+// same text.
 
 export const simSchema = 'sim';
 

@@ -1,7 +1,7 @@
 import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 
-// What a session may ask of the simulated server. Statements are data, not text: the proxy and the
+// The statements of the simulated server. Statements are data, not text: the proxy and the
 // bridge never depend on what a statement says, and the driver for a real server has the SQL of
 // each (`real-sql.ts`). Every table has one shape:
 //   CREATE TABLE t (k VARBINARY(64) PRIMARY KEY, v MEDIUMBLOB NOT NULL)
@@ -69,7 +69,7 @@ export const settingNames: Readonly<Record<keyof GlobalSettings, string>> = {
   syncBinlog: 'sync_binlog',
 };
 
-/** What concerns a session, its transaction, or another session. */
+/** Statements about a session, its transaction, or another session. */
 export type SessionStatement =
   | { readonly kind: 'ping' }
   | { readonly kind: 'begin'; readonly isReadOnly?: boolean }
@@ -78,10 +78,7 @@ export type SessionStatement =
   | { readonly kind: 'set-isolation'; readonly isolation: Isolation }
   /** SET sql_log_bin: not within a transaction. */
   | { readonly kind: 'set-log-bin'; readonly isOn: boolean }
-  /**
-   * Answers with the rows found, in the order of the keys given. `lock` makes it FOR SHARE or FOR
-   * UPDATE.
-   */
+  /** Returns the rows found, in the order of the keys. `lock` adds FOR SHARE or FOR UPDATE. */
   | {
       readonly kind: 'read';
       readonly table: string;
@@ -120,9 +117,9 @@ export type SessionStatement =
   /** SHUTDOWN, as SIGTERM. */
   | { readonly kind: 'shutdown' };
 
-/** What concerns the server: its settings, its binlog, its replication. */
+/** Statements about the server: its settings, its binlog and its replication. */
 export type ServerStatement =
-  /** Answers rows [`table NAME`, comment] and [`user NAME`, '']. Locks nothing. */
+  /** Returns rows [`table NAME`, comment] and [`user NAME`, '']. Locks nothing. */
   | { readonly kind: 'show-schema' }
   | { readonly kind: 'set-global'; readonly settings: Partial<GlobalSettings> }
   | { readonly kind: 'flush-binary-logs' }
@@ -146,7 +143,7 @@ export type ServerStatement =
   | { readonly kind: 'global-settings' }
   /** File and position where the next event goes: rows [`file`, …], [`position`, …]. */
   | { readonly kind: 'binlog-status' }
-  /** The four statements that follow, one after the other. */
+  /** Combines the next four statements. */
   | { readonly kind: 'follow' }
   /** RESET REPLICA ALL: relay logs are dropped, and the server has no source. */
   | { readonly kind: 'reset-replica' }
@@ -164,7 +161,7 @@ export type ServerStatement =
 
 export type SimStatement = SessionStatement | ServerStatement;
 
-/** Of every table's rows: key and value. Of other questions: name and value. */
+/** A key and a value of a table, or a name and a value of a status query. */
 export type SimRow = readonly [string, string];
 
 export type SimAnswer =

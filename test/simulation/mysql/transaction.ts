@@ -26,13 +26,13 @@ export class Transaction {
     this.isReadOnly = options.isReadOnly;
   }
 
-  /** What a locking read or a change works on: the newest committed value, or the own one. */
+  /** The value for a locking read or a change: its own, or else the newest committed one. */
   current(table: string, key: string): string | null {
     const own = this.#overlay.get(overlayKey(table, key));
     return own === undefined ? this.#engine.current(table, key) : own;
   }
 
-  /** What a plain read sees: the own value, else that of the snapshot. */
+  /** The value for a plain read: its own, or else that of the snapshot. */
   seen(table: string, key: string): string | null {
     const own = this.#overlay.get(overlayKey(table, key));
     return own === undefined ? this.#engine.readAt(table, key, this.snapshot()) : own;
@@ -49,7 +49,7 @@ export class Transaction {
     return [...rows].sort(([left], [right]) => (left < right ? -1 : 1));
   }
 
-  /** REPEATABLE READ: of the first plain read. */
+  /** Under REPEATABLE READ, the first plain read takes the snapshot. */
   snapshot(): number {
     this.#snapshot ??= this.#engine.openSnapshot();
     return this.#snapshot;
@@ -60,7 +60,7 @@ export class Transaction {
     this.#snapshot = null;
   }
 
-  /** Under the row's exclusive lock. Answers how many rows it affected, as MySQL counts them. */
+  /** Needs the row's exclusive lock. Returns the affected rows, as MySQL counts them. */
   change(table: string, change: RowChange): number {
     const before = this.current(table, change.key);
     const after = valueAfter(change, before);

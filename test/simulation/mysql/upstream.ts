@@ -50,12 +50,12 @@ export class Upstream {
     return this.#committed;
   }
 
-  /** Of its dump, ROTATE and FORMAT_DESCRIPTION first, without semisync headers. */
+  /** The source's dump, beginning with ROTATE and FORMAT_DESCRIPTION, without semisync headers. */
   get pieces(): readonly PacketPiece[] {
     return this.#pieces;
   }
 
-  /** Commits it, and answers the transactions that are new by it. */
+  /** Commits a statement, and returns the new transactions. */
   commit(statement: SimStatement): readonly UpstreamTransaction[] {
     const before = this.#transactions.length;
     this.#answers = [];

@@ -9,9 +9,7 @@ interface AdminFaultContext {
   asRoot(machine: Machine, statements: readonly SimStatement[]): void;
 }
 
-/**
- * What an administrator does on the socket of one server that no GTID tells of (HAZARDS N8, H10).
- */
+/** An administrator's actions on a server's socket that leave no GTID (HAZARDS N8, H10). */
 const faultsByKind: FaultTable<AdminFaultContext> = {
   'unlogged-write': ({ machine, nowUs, asRoot }) =>
     asRoot(machine, [
@@ -27,7 +25,7 @@ const faultsByKind: FaultTable<AdminFaultContext> = {
 
 export const adminFaultKinds: readonly string[] = Object.keys(faultsByKind);
 
-/** Carries out what an administrator does; false for any other fault. */
+/** Injects an administrator's fault. Returns false for any other kind. */
 export function strikeAsAdmin(kind: string, context: AdminFaultContext): boolean {
   return strikeOf(faultsByKind, kind, context);
 }

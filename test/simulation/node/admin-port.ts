@@ -10,7 +10,7 @@ import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
 import { type Translation, translate } from './admin-sql.ts';
 import type { MysqldHost } from './mysqld-host.ts';
 
-/** Sidecar to server, on a reserved connection: one statement at a time. */
+/** A statement from a node to its server, on a reserved connection. */
 export interface AdminRequest {
   readonly statement: SimStatement;
 }
@@ -37,10 +37,7 @@ export function listenForAdmin(
   });
 }
 
-/**
- * What the product's `SqlConnection` stands on, in place of a client library that needs a real
- * socket.
- */
+/** Replaces the client library under the product's `SqlConnection`, which needs a real socket. */
 export function adminSessions(options: {
   readonly process: SimProcess;
   readonly connections: AdminConnections;
@@ -85,7 +82,7 @@ class AdminSession implements SqlSession {
   readonly threadId: number;
   readonly #process: SimProcess;
   readonly #socket: AdminSocket;
-  /** In the order in which they were asked; the first of them is at the server. */
+  /** The pending statements in order. The first is running on the server. */
   readonly #asked: Asked[] = [];
 
   constructor(options: {
@@ -133,7 +130,7 @@ class AdminSession implements SqlSession {
   }
 }
 
-/** As a client library shows what the server itself refused. */
+/** Builds the error that a client library throws for a server's refusal. */
 function serverError({ number, message }: Extract<SimAnswer, { readonly kind: 'error' }>): Error {
   return Object.assign(new Error(message), { errno: number, sqlState: 'HY000' });
 }

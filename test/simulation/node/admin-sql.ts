@@ -10,13 +10,12 @@ import {
   settingNames,
 } from '../mysql/statements.ts';
 
-// The SQL that a sidecar says to its own server, as statements of the simulated one, and what that
-// answers, as rows.
+// Translates a node's SQL to statements of the simulated server, and their results to rows.
 
 /** The version that the simulated server says it has. */
 export const simulatedVersion = '9.7.4';
 
-/** One statement, asked and read. */
+/** A statement of the model, with the conversion of its result. */
 export interface Translation {
   readonly statement: SimStatement;
   readonly rows: (answer: SimAnswer) => readonly SqlRow[];
@@ -85,11 +84,11 @@ const forms: readonly Form[] = [
   ],
   [
     /^\s*SELECT @@GLOBAL\.rpl_semi_sync_source_wait_point/,
-    () => facts({ kind: 'semisync-status' }, look),
+    () => facts({ kind: 'semisync-status' }, traceRows),
   ],
   // The simulated server does not report what sessions hold, so none of them moves.
   [/^(?:PREPARE probe|SET @probe|SELECT CONNECTION_ID\(\) AS id$)/, () => done({ kind: 'ping' })],
-  // Who it was is not remembered here: the session is gone.
+  // The model keeps no history of statements.
   [/FROM performance_schema\.events_statements_history_long/, () => done({ kind: 'ping' })],
   [
     /FROM performance_schema\.setup_consumers/,
@@ -140,7 +139,7 @@ function value(statement: SimStatement, column: string): Translation {
 
 type Facts = ReadonlyMap<string, string>;
 
-/** Of a statement that answers with names and values. */
+/** The translation for a statement that returns names and values. */
 function facts(statement: SimStatement, read: (found: Facts) => readonly SqlRow[]): Translation {
   return {
     statement,
@@ -150,7 +149,7 @@ function facts(statement: SimStatement, read: (found: Facts) => readonly SqlRow[
 
 const reader = 'reader';
 
-/** Somebody holds each of these, and the applier wants all of it. */
+/** Rows of `metadata_locks`, each with a holder and the applier waiting for it. */
 function metadataLocks(found: Facts): readonly SqlRow[] {
   return [...found]
     .filter(([, resource]) => !isOfRows(resource))
@@ -191,7 +190,7 @@ function settingsOf(list: string): Partial<GlobalSettings> {
 
 const version = parseVersion(simulatedVersion);
 
-/** What the model does not have is as the sidecar configures it. */
+/** Variables that the model lacks have the values that a node configures. */
 function variables(settings: Facts): readonly SqlRow[] {
   const configured = version === null ? [] : requiredSettings(version);
   const modelled = Object.entries(settingNames).map(([key, name]) => {
@@ -210,7 +209,7 @@ function semisyncCounters(status: Facts): readonly SqlRow[] {
 }
 
 /** See `StatementTraces`. */
-function look(status: Facts): readonly SqlRow[] {
+function traceRows(status: Facts): readonly SqlRow[] {
   const off = { text: 'SET `sql_log_bin` = OFF', at: 'some time' };
   return [
     {
@@ -222,7 +221,7 @@ function look(status: Facts): readonly SqlRow[] {
   ];
 }
 
-/** Whatever is asked for by name remembers statements. */
+/** Reports every name in the query as enabled. */
 function switchedOn(sql: string): readonly SqlRow[] {
   return [...sql.matchAll(/'([\w/]+)'/g)].map(([, name]) => ({ name, value: 'YES' }));
 }
@@ -240,7 +239,7 @@ function replicaRow(status: Facts): SqlRow {
   };
 }
 
-/** From a number and its text. */
+/** Splits an error into its number and its message. */
 function errorOf(text = ''): { readonly number: string; readonly message: string } {
   const [number = ''] = text.split(' ');
   return { number: number === '' ? '0' : number, message: text.slice(number.length + 1) };
@@ -251,7 +250,7 @@ function errorColumns(prefix: string, text: string | undefined): SqlRow {
   return { [`${prefix}_Errno`]: number, [`${prefix}_Error`]: message };
 }
 
-/** It names no transaction. */
+/** The model's applier errors name no transaction. */
 function applierErrors(status: Facts): readonly SqlRow[] {
   const error = errorOf(status.get('applier_error'));
   return error.number === '0' ? [] : [{ ...error, gtid: '' }];

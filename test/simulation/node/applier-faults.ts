@@ -14,14 +14,14 @@ interface ApplierFaultContext {
 }
 
 /**
- * What keeps a server from applying the log while everything else works: people who read and do
- * not go away (docs/concepts/failover.md), and statements that the primary took and another server
- * cannot (docs/operating/replication-stopped.md). One server at a time: when no server but one has
- * a transaction, the cluster waits for that one, and says so.
+ * Faults that stop replication while everything else works: readers that hold locks
+ * (docs/concepts/failover.md), and statements that only a replica rejects
+ * (docs/operating/replication-stopped.md). They affect one server at a time, because if only one
+ * server has a transaction, the cluster waits for it.
  */
 const faultsByKind: FaultTable<ApplierFaultContext> = {
   'endless-reader': readForEver,
-  /** Something passes by itself; somebody has to install something; data differs. */
+  /** Three kinds of applier errors: a transient one, a missing installation, and diverged data. */
   'applier-waits': (context) =>
     standStill(context, { number: 1037, message: 'Out of memory; restart server and try again' }),
   'server-lacks': (context) =>
@@ -35,7 +35,7 @@ const faultsByKind: FaultTable<ApplierFaultContext> = {
 
 export const applierFaultKinds: readonly string[] = Object.keys(faultsByKind);
 
-/** Carries out what an applier meets; false for any other fault. */
+/** Injects an applier fault. Returns false for any other kind. */
 export function strikeApplier(kind: string, context: ApplierFaultContext): boolean {
   const { cluster, machine, random } = context;
   // A primary applies nothing.
@@ -45,10 +45,7 @@ export function strikeApplier(kind: string, context: ApplierFaultContext): boole
   return strikeOf(faultsByKind, kind, { ...context, machine: victim });
 }
 
-/**
- * On the server's own socket: a transaction that has read a table, and then nothing. It ends only
- * if somebody ends it, however long the run is.
- */
+/** Opens a transaction on the server's socket that reads a table, and never ends by itself. */
 function readForEver({ cluster, machine, random }: ApplierFaultContext): void {
   const { mysqld } = machine;
   if (!mysqld.isReady) return;

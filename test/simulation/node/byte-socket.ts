@@ -2,7 +2,7 @@ import type { SessionSocket } from '../../../proxy/worker/session-socket.ts';
 import type { Connections, SimSocket } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 
-/** What travels on a connection of bytes: a chunk, or the end of one direction. */
+/** A chunk of a byte stream, or the end of one direction. */
 export type Frame = Uint8Array | 'fin';
 export type ByteConnections = Connections<Frame, Frame>;
 
@@ -19,7 +19,7 @@ export class ByteSocket implements SessionSocket {
   readonly #allowHalfOpen: boolean;
   readonly #listeners = new Map<string, Listener[]>();
   #transport: SimSocket<Frame, Frame> | null = null;
-  /** Written before the connection stood. */
+  /** Data that was written before the connection was established. */
   #unsent: Frame[] = [];
   /** Arrived while paused. */
   readonly #unread: Frame[] = [];
@@ -160,7 +160,7 @@ export class ByteSocket implements SessionSocket {
 
   #fail(reason: string): void {
     if (this.#isClosed) return;
-    // What both sides had ended before is no failure, whoever closed first.
+    // It is not an error if the peer had already ended the connection.
     if (!this.#isPeerEnded) this.#emit('error', new Error(reason));
     this.#close();
   }

@@ -29,7 +29,7 @@ export class CheckpointFile {
     return { used: this.#used, refused: this.#refused };
   }
 
-  /** A ledger was opened, and had read so far already. */
+  /** Records that a ledger was opened at this index. */
   opened(ledgerIndex: number): void {
     if (ledgerIndex > 0) this.#used += 1;
     else if (this.#text !== null) this.#refused += 1;
@@ -60,7 +60,7 @@ export class CheckpointFile {
     return this.#text;
   }
 
-  /** Somebody empties the folder, or puts an old copy back. */
+  /** Empties the directory, or restores an old copy. */
   putBack(text: string | null): void {
     this.#text = text;
     this.#before = text;

@@ -25,7 +25,7 @@ import type { SimStatement } from '../mysql/statements.ts';
 import type { ByteConnections } from './byte-socket.ts';
 import type { SimCluster } from './sim-cluster.ts';
 
-/** One history per workload: each is judged by a model of its own. */
+/** One history for each workload, because each has its own model. */
 export interface Histories {
   readonly registers: Recorder;
   readonly lists: Recorder;
@@ -36,7 +36,7 @@ export interface Histories {
   readonly staleSet: Recorder;
 }
 
-/** What an application was told. */
+/** Receives the results that applications get. */
 export interface AppObserver {
   /** A statement committed under this GTID, and its client knows. */
   acknowledged(client: string, gtid: string): void;
@@ -123,9 +123,8 @@ export class ClusterApps {
   }
 
   /**
-   * A last look at everything on fresh connections; settles when all of it was answered. An error
-   * is no answer: a write that began on a disk that hung ends as late as it would have, and its
-   * leader may still step down over it.
+   * Reads everything on new connections, and retries after errors: a write on a hung disk still
+   * ends late after the heal, and its leader may step down because of it.
    */
   async readAll(to: string, options: { readonly isReadOnly: boolean }): Promise<void> {
     const app = this.#app(`last ${to}`, options.isReadOnly, { nodes: () => [to] });
@@ -157,8 +156,8 @@ export class ClusterApps {
         pace: 1,
         operate: (app) => registerOperation(app, histories.registers, values),
       },
-      // Readers that ask often see a leader that does not know yet that it is none; those that ask
-      // seldom are the ones whose question waits in the socket of a process that is stopped.
+      // Frequent readers catch a deposed leader that does not know it yet. Rare readers have their
+      // request waiting in the socket of a paused process.
       {
         name: 'glance',
         count: 2,

@@ -18,11 +18,11 @@ export interface LogTransaction {
   readonly content: ReadTransaction;
 }
 
-/** Somebody acted on the belief that a transaction is committed. */
+/** A component has acted as if a transaction were committed. */
 interface Claim {
   readonly rule: string;
   readonly who: string;
-  /** What they take it for, if they have it: a GTID alone may name two things. */
+  /** The content that it assumed, if known. One GTID may name two different transactions. */
   readonly content: TransactionContent | null;
   readonly commitIndexThen: number;
 }
@@ -30,9 +30,8 @@ interface Claim {
 const readBytesMax = 8 * 1024 * 1024;
 
 /**
- * The one committed log of a run, as an outsider sees it who is told of every node's commit index
- * at once: what all other checkers compare with. That the nodes agree on it is for the checkers of
- * Raft (I5).
+ * The committed log of a run, built from every node's commit index as soon as it advances. The
+ * other checkers compare with it. The Raft checkers verify that the nodes agree on it (I5).
  */
 export class CommittedLog {
   readonly #simulation: Simulation;
@@ -104,10 +103,7 @@ export class CommittedLog {
     follow();
   }
 
-  /**
-   * `who` acts on it that this transaction is committed now. Judged at once or as soon as the log
-   * is known that far.
-   */
+  /** Records that `who` treats this transaction as committed now, and checks that when possible. */
   claim(
     gtid: string,
     rule: string,

@@ -3,7 +3,7 @@ import type { SimMysqlEffect } from '../mysql/effects.ts';
 /** An applier creates a table with this prefix differently from the primary. */
 export const divergingPrefix = 'diverging_';
 
-/** What only a comparison or a page check shows of a server's data. Copies inherit it. */
+/** Flaws in a server's data that only a comparison or a page check shows. Copies inherit them. */
 export interface DataFlaws {
   /** One row of the table `bank` is lost, which no client touches. */
   readonly lacksRow: boolean;

@@ -7,13 +7,10 @@ interface DiskFaultContext {
   readonly forUs: number;
 }
 
-/** Longer than a node waits for the disk of its server before it gives it up, now and then. */
+/** A hang sometimes outlasts the node's timeout for MySQL's disk. */
 const hangUsMin = 4_000_000;
 
-/**
- * What befalls the disk of a server alone, while its node's log takes every write (HAZARDS N7,
- * R11).
- */
+/** Faults of MySQL's disk only, while the Raft log still works (HAZARDS N7, R11). */
 const faultsByKind: FaultTable<DiskFaultContext> = {
   'hang-mysqld-disk': ({ machine, nowUs, forUs }) =>
     machine.mysqld.hangDiskUntil(nowUs + hangUsMin + forUs),
@@ -21,7 +18,7 @@ const faultsByKind: FaultTable<DiskFaultContext> = {
 
 export const diskFaultKinds: readonly string[] = Object.keys(faultsByKind);
 
-/** Carries out what is a fault of a server's disk; false for any other fault. */
+/** Injects a fault of MySQL's disk. Returns false for any other kind. */
 export function strikeServerDisk(kind: string, context: DiskFaultContext): boolean {
   return strikeOf(faultsByKind, kind, context);
 }

@@ -1,4 +1,4 @@
-/** What is done for each fault, by the name that a plan lists. */
+/** The action of each fault, by the name that a plan lists. */
 export type FaultTable<Context> = Readonly<Record<string, (context: Context) => void>>;
 
 /** Carries out a fault of this table; false for one of another. */

@@ -2,7 +2,7 @@ import { SeededRandom } from '../../../base/random.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
 import { drawFaults, type RunPlan, type Wishes } from '../kernel/scenario.ts';
 
-/** What befalls replicas beside their slowness. The network and the disks stay healthy. */
+/** Further faults of the slow replicas. The network and the disks stay healthy. */
 const troubles = [
   'appliers-hang',
   'applier-waits',
@@ -49,7 +49,7 @@ export function drawFlowPlan(seed: number, wishes: Wishes): RunPlan {
   return { scenario: 'flow', seed, nodeCount, faultyMs, knobs, faults };
 }
 
-/** What enough runs together must have shown. */
+/** Lists the events that many runs together have failed to produce. */
 export function missingInFlow(totals: Readonly<Record<string, number>>, runs: number): string[] {
   const wanted = [...troubles, 'held commits', 'bounded backlogs', 'timed failovers'];
   return wanted.filter((name) => runs >= 50 && !totals[name]).map((name) => `no ${name}`);

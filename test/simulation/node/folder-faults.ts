@@ -16,8 +16,8 @@ interface FolderFaultContext {
 }
 
 /**
- * What operators do to the folder of a node and to its `node.yaml`, past all advice, and one node
- * at a time (HAZARDS H27, N10). Each ends by itself: a file is corrected, a node is started again.
+ * Operator errors with a data directory or a `node.yaml`, on one node at a time (HAZARDS H27, N10).
+ * Each ends by itself: the file is corrected, or the node is restarted.
  */
 const faultsByKind: FaultTable<FolderFaultContext> = {
   'edit-members': editMembers,
@@ -28,7 +28,7 @@ const faultsByKind: FaultTable<FolderFaultContext> = {
     machine.emptyFolder();
     cluster.simulation.after(forUs, () => cluster.release(machine));
   },
-  'old-folder': copyFolder,
+  'old-folder': copyDirectory,
   'hasty-restarts': ({ cluster, random }) => {
     let atUs = 0;
     for (const { node } of cluster.machines) {
@@ -40,15 +40,15 @@ const faultsByKind: FaultTable<FolderFaultContext> = {
 
 export const folderFaultKinds: readonly string[] = Object.keys(faultsByKind);
 
-/** What these faults must have led to. */
+/** The events that these faults must have produced. */
 export const folderCounts: readonly string[] = ['folders put back', 'wrong lists refused'];
 
-/** Carries out what is done to a folder; false for any other fault. */
+/** Injects a fault of a data directory. Returns false for any other kind. */
 export function strikeFolder(kind: string, context: FolderFaultContext): boolean {
   return strikeOf(faultsByKind, kind, context);
 }
 
-/** What a person takes to notice, and to find out what is wrong. */
+/** The time that an operator needs to notice and correct a mistake. */
 const correctionUs: readonly [number, number] = [2_000_000, 15_000_000];
 const copyUs = 300_000;
 const lookUs = 200_000;
@@ -90,7 +90,7 @@ function mistakenList(
     case 1:
       return others.length < 2 ? null : right.filter((member) => member !== one);
     case 2:
-      // Who is alone and has nothing yet is a cluster of one, and nobody can know better.
+      // An empty node that lists only itself would rightly bootstrap a cluster of one.
       return isLogEmpty ? null : right.filter((member) => member.id === id);
     default:
       if (one === other) return null;
@@ -101,8 +101,8 @@ function mistakenList(
   }
 }
 
-/** A copy of a stopped node is taken, and some time later put in the place of the folder. */
-function copyFolder(context: FolderFaultContext): void {
+/** Copies the directory of a stopped node, and restores the copy later. */
+function copyDirectory(context: FolderFaultContext): void {
   const { cluster, machine, forUs } = context;
   if (machine.isWitness || !machine.isWhole) return;
   // Only an operator knows of such a write once its server has ended (docs/developing/sql.md).
@@ -133,9 +133,9 @@ function putBack({ cluster, machine, count }: FolderFaultContext): void {
 }
 
 /**
- * Nobody notices an old copy when the leader that counted on it is gone
- * (docs/operating/rebuild-node.md), so everybody else must have what is forgotten, and nobody may
- * still ask for a vote that was given.
+ * An old copy goes unnoticed if the leader that counted on it is gone
+ * (docs/operating/rebuild-node.md). So all other nodes must have the lost entries, and no candidate
+ * may still ask for a lost vote.
  */
 function mayForget(cluster: SimCluster, machine: Machine): boolean {
   const { entries, hardState } = machine.disk.content;

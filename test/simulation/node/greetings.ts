@@ -3,8 +3,8 @@ import { type Cluster, encodeHello, judgeHello } from '../../../raft/tcp/handsha
 import { plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
 
 /**
- * Who lets whom in: the product's handshake, without the streams that it stands in front of. Asked
- * for each message, so that what a node learns meanwhile counts at once.
+ * The product's handshake, without its connections. It is checked for each message, so that a
+ * change in a node's state applies at once.
  */
 export class Greetings {
   readonly #clusters = new Map<string, () => Cluster>();
@@ -20,12 +20,12 @@ export class Greetings {
     this.#clusters.delete(host);
   }
 
-  /** Both run, and would not speak to each other. */
+  /** Whether both nodes run, and their handshake fails. */
   isRefused(from: NodeId, to: NodeId): boolean {
     return this.#clusters.has(from) && this.#clusters.has(to) && !this.isLetIn(from, to, to);
   }
 
-  /** `from` calls `host`, where it takes `to` to be. */
+  /** Whether the node on `host` accepts a hello from `from` that is meant for `to`. */
   isLetIn(from: NodeId, to: NodeId, host: string): boolean {
     const [caller, called] = [this.#clusters.get(from)?.(), this.#clusters.get(host)?.()];
     if (caller === undefined || called === undefined) return false;

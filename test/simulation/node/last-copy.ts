@@ -4,7 +4,7 @@ import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/sn
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
 
-/** What a fault may cost. `lineage`: the server, and the trust in every snapshot of its data. */
+/** The data that a fault may destroy. `lineage` is the server and the trust in its snapshots. */
 type Loss = 'server' | 'lineage' | 'snapshots' | 'machine';
 
 interface Risk {
@@ -25,13 +25,13 @@ export interface LastCopyOptions {
 const removalUs = 15_000_000;
 
 /**
- * A compacted log builds no server: with every trusted copy of the data gone, a cluster rightly
- * waits for a restore. So each fault that can cost a copy asks here first.
+ * A server cannot be rebuilt from a compacted log alone, so a cluster without a trusted copy of the
+ * data rightly waits for a restore. Each fault that can destroy a copy asks here first.
  */
 export class LastCopy {
   readonly #cluster: SimCluster;
   readonly #options: LastCopyOptions;
-  /** Of faults whose harm shows only later. */
+  /** The losses that earlier faults may still cause. */
   #risks: readonly Risk[] = [];
 
   constructor(cluster: SimCluster, options: LastCopyOptions) {
@@ -70,7 +70,7 @@ export class LastCopy {
       (what === loss && victims.includes(machine)) || this.#isLosing(machine, what);
     const wrong = machines.filter((machine) => loses(machine, 'lineage'));
     const staying = machines.filter((machine) => !loses(machine, 'machine'));
-    // Also of those that leave: what they have compacted is committed, and a copy must reach it.
+    // Departing members count too: their compacted entries are committed, so a copy needs them.
     const logStart = Math.max(...machines.map(({ disk }) => disk.content.firstIndex));
     return staying.some((machine) => {
       const { disk, node, shelf } = machine;
@@ -79,17 +79,17 @@ export class LastCopy {
       // Only a server's own data is sure to stay, and only as long as it continues its log.
       if (mayGoWithoutSnapshots)
         return this.#hasOwnData(machine, wrong) && !loses(machine, 'server');
-      const isSound = (note: SnapshotNote): boolean =>
+      const isTrusted = (note: SnapshotNote): boolean =>
         !loses(machine, 'snapshots') &&
         !shelf.damaged.includes(note) &&
         note.index >= firstIndex - 1 &&
         this.#isTrusted(note, wrong);
-      // The last server that runs is never given up (docs/operating/replication-stopped.md):
-      // another must begin anew.
+      // The last running server is never discarded (docs/operating/replication-stopped.md), so
+      // another must be rebuilt.
       if (wrong.includes(machine))
-        return shelf.held.some((note) => isSound(note) && note.index >= logStart - 1);
-      // A whole log is compacted as soon as there is a snapshot, sound or not.
-      if (shelf.held.some(isSound) || (firstIndex === 1 && shelf.held.length === 0)) return true;
+        return shelf.held.some((note) => isTrusted(note) && note.index >= logStart - 1);
+      // A complete log is compacted as soon as there is a snapshot, trusted or not.
+      if (shelf.held.some(isTrusted) || (firstIndex === 1 && shelf.held.length === 0)) return true;
       const role = node?.bridge?.state.kind;
       const isServing = role === 'primary' || role === 'replica';
       // Without a quorum it would not start again.

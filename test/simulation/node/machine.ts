@@ -17,7 +17,7 @@ const closeUsMax = 10_000_000;
 export interface MachineOptions {
   readonly simulation: Simulation;
   readonly id: NodeId;
-  /** Votes and stores; has a server never. */
+  /** A witness votes and stores the log, and has no server. */
   readonly isWitness: boolean;
   /** Empty for a node that waits to be added. */
   readonly initialMembers: readonly Member[];
@@ -25,19 +25,19 @@ export interface MachineOptions {
   readonly disk: SimLogDisk;
   readonly mysqld: MysqldHost;
   readonly start: (machine: Machine) => void;
-  /** As the others have it committed; null while nobody can say. */
+  /** The committed membership according to the other nodes; null while it is unknown. */
   readonly membership: () => Membership | null;
 }
 
-/** What stands beside the Raft log in a copy of the folder. */
-interface FolderCopy {
+/** The files besides the Raft log in a copy of the data directory. */
+interface DirectoryCopy {
   readonly data: DataCopy;
   readonly replayed: string | null;
   readonly checkpoint: string | null;
   readonly shelf: ShelfDisk;
 }
 
-/** One machine: what stays when its processes come and go. */
+/** The state of one machine that survives its processes. */
 export class Machine implements OperatedNode {
   readonly id: NodeId;
   readonly isWitness: boolean;
@@ -46,12 +46,12 @@ export class Machine implements OperatedNode {
   readonly disk: SimLogDisk;
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
-  /** The notes of verification and repair, by their paths. */
+  /** The state files of verification and repair, by their paths. */
   readonly stateFiles = new Map<string, string>();
   shelf: ShelfDisk = new ShelfDisk();
-  /** The life of the sidecar that is not over. */
+  /** The running node process. */
   node: SimNode | null = null;
-  /** Somebody is at its files: nobody starts it. */
+  /** An operator is changing the node's files, so it must not be started. */
   isHeld = false;
   /** The members by its `node.yaml`, where that is wrong. */
   mistake: readonly MemberConfig[] | null = null;
@@ -62,7 +62,7 @@ export class Machine implements OperatedNode {
   isScaledAway = false;
   /** Its log is damaged together with those of a majority. */
   isDamageShared = false;
-  #copy: FolderCopy | null = null;
+  #copy: DirectoryCopy | null = null;
   readonly #membership: () => Membership | null;
   readonly #simulation: Simulation;
   readonly #start: (machine: Machine) => void;
@@ -103,7 +103,7 @@ export class Machine implements OperatedNode {
     return this.#isRetired;
   }
 
-  /** A supervisor starts its sidecar again when it dies, unless it must not run any more. */
+  /** A supervisor starts its node process again when it dies, unless it must not run any more. */
   get isSupervised(): boolean {
     return this.#ruin === null && !this.#isRetired && !this.isHeld && !this.isScaledAway;
   }
@@ -129,7 +129,7 @@ export class Machine implements OperatedNode {
     this.mysqld.wipe();
   }
 
-  /** Everything in it is gone, but for `node.yaml`. */
+  /** Deletes everything in the data directory except `node.yaml`. */
   emptyFolder(): void {
     this.mysqld.wipe();
     this.mysqld.replayed = null;
@@ -165,7 +165,7 @@ export class Machine implements OperatedNode {
     return true;
   }
 
-  /** It votes with this disk, and has caught up with what the one before held. */
+  /** Whether the node votes with its new disk, and has caught up with the old one. */
   get #isBackIn(): boolean {
     const { identity, content, former } = this.disk;
     const isAdmitted = this.#membership()?.incoming.some(

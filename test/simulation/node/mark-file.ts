@@ -2,10 +2,7 @@ import type { Random } from '../../../base/random.ts';
 import type { CondemnedMark } from '../../../mysql-bridge/replication/server/mysql-server.ts';
 import { happens } from '../kernel/random-streams.ts';
 
-/**
- * The mark in one data folder of a machine. What is not synced may be gone, or there and damaged,
- * after a power cut.
- */
+/** The file that marks a server for rebuild. Unsynced, a power cut may lose or damage it. */
 export class MarkFile {
   readonly #random: Random;
   #text: CondemnedMark | null = null;

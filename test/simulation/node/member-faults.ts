@@ -38,14 +38,14 @@ const faultsByKind: FaultTable<MemberFaultContext> = {
 
 export const memberFaultKinds: readonly string[] = Object.keys(faultsByKind);
 
-/** Carries out what is a change of members; false for any other fault. */
+/** Injects a membership change. Returns false for any other kind. */
 export function changeMembers(kind: string, context: MemberFaultContext): boolean {
   return strikeOf(faultsByKind, kind, context);
 }
 
 /**
- * Until it has begun, a cluster waits for each of its members: there is no leader to replace one.
- * A first entry that only the lost machine had is no beginning.
+ * Whether the cluster has bootstrapped on another machine than the lost one. Until then it needs
+ * every member, because there is no leader to replace one.
  */
 function hasBegunBeside(lost: Machine, { machines }: SimCluster): boolean {
   return machines.some((machine) => machine !== lost && machine.disk.content.lastIndex > 0);

@@ -17,9 +17,9 @@ import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
 import { type DataFlaws, flawsAfter, noFlaws } from './data-flaws.ts';
 import { MarkFile } from './mark-file.ts';
 
-/** What one connection of a server is told. */
+/** The callbacks of one connection to a server. */
 export interface ServerSessionEvents {
-  /** It came in by the port for applications. */
+  /** Whether the connection came through the client port. */
   readonly isClient?: boolean;
   /** With the connection id. May come before `openSession` returns. */
   connected(session: number): void;
@@ -29,15 +29,15 @@ export interface ServerSessionEvents {
   dumpRefused?(number: number, message: string): void;
 }
 
-/** A data folder as a whole. */
+/** A data directory as a whole. */
 export interface DataCopy {
   readonly disk: SimMysqlDisk;
-  /** The file that says so is in it. */
+  /** The directory has the file that records a completed rebuild. */
   readonly isReplayComplete: boolean;
   readonly origin: SnapshotOrigin | null;
 }
 
-/** What CLONE takes of a server: no binlog and no identity, but whatever is wrong in its data. */
+/** The result of CLONE. It has no binlog and no server identity, but inherits flawed data. */
 export interface ServerClone {
   readonly engine: Engine;
   readonly applierFault: SimSqlError | null;
@@ -55,7 +55,7 @@ export interface SourceLink {
   close(connection: number): void;
 }
 
-/** What checkers are told of a server, at the moment it happens. */
+/** Reports a server's events to checkers as they happen. */
 export interface ServerObserver {
   /** The engine made a transaction visible. */
   committed(
@@ -100,16 +100,16 @@ export interface MysqldHostOptions {
 const lockWaitTimeoutMs = 2_000;
 const redoFlushUs = 1_000_000;
 
-/** `auto.cnf` of a new data folder. */
+/** `auto.cnf` of a new data directory. */
 function drawUuid(random: Random): string {
   const word = (): string => random.below(0, 0x1_0000).toString(16).padStart(4, '0');
   return `${word()}${word()}-${word()}-${word()}-${word()}-${word()}${word()}${word()}`;
 }
 
 /**
- * A machine's mysqld: its data folder, which outlives every process, and the process while there is
- * one. The server itself is the pure machine of `../mysql`; here is what surrounds it: how long its
- * work takes, who is connected, and how it dies.
+ * A machine's mysqld: its data directory, which outlives every process, and the process while there
+ * is one. The server itself is the pure machine of `../mysql`; here is what surrounds it: how long
+ * its work takes, who is connected, and how it dies.
  */
 export class MysqldHost {
   readonly name: string;
@@ -127,20 +127,20 @@ export class MysqldHost {
   #isEndedByAdmin = false;
   /** How much slower than usual the disk is now. */
   diskFactor = 1;
-  /** What an applier needs for each transaction beyond the usual time. */
+  /** The extra time that an applier needs for each transaction. */
   applyDelayUs = 0;
   /** A transaction that an applier begins before this time ends no earlier. */
   applierHangsUntilUs = 0;
   #diskHangsUntilUs = 0;
-  /** What this machine lacks, whatever data its server has; null: nothing. */
+  /** An applier error that the machine causes, whatever the data is; otherwise null. */
   #lack: SimSqlError | null = null;
   /** The data of a server that takes writes is right by definition, and so are its copies. */
   #faultOfPrimary: SimSqlError | null = null;
-  /** Beside the data folder: from what log the server was rebuilt. */
+  /** The log from which the server was rebuilt. It is stored beside the data directory. */
   replayed: string | null = null;
-  /** In the data folder: it has applied all of that. */
+  /** Whether the server has applied all of that log. It is stored in the data directory. */
   isReplayComplete = false;
-  /** In the data folder: the snapshot that it began from. */
+  /** The snapshot that the server began from. It is stored in the data directory. */
   origin: SnapshotOrigin | null = null;
   flaws: DataFlaws = noFlaws;
   rowRepairs = 0;
@@ -153,20 +153,17 @@ export class MysqldHost {
     this.#mark = this.#newMark();
   }
 
-  /** In the data folder: another one has another. */
+  /** The rebuild mark of the current data directory. */
   get mark(): MarkFile {
     return this.#mark;
   }
 
-  /** Null without a data folder. */
+  /** Null without a data directory. */
   get program(): SimMysqld | null {
     return this.#program;
   }
 
-  /**
-   * What the server writes from now on is on the disk no earlier; what it writes already is not
-   * held up.
-   */
+  /** Delays all new writes of the server until then. Pending writes are not affected. */
   hangDiskUntil(untilUs: number): void {
     this.#diskHangsUntilUs = untilUs;
   }
@@ -184,7 +181,7 @@ export class MysqldHost {
     return this.#isReady && this.#process !== null;
   }
 
-  /** `mysqld --initialize` into a new folder; what was there is gone. */
+  /** Runs `mysqld --initialize`, and discards the previous data directory. */
   initialise(): void {
     const { serverId, binlogBytesMax, applierWorkers } = this.#options;
     const serverUuid = drawUuid(this.#random);
@@ -201,16 +198,13 @@ export class MysqldHost {
     this.#mark = this.#newMark();
   }
 
-  /**
-   * From now on the server can apply nothing. `machine`: until somebody mends that; `data`: until
-   * its data is rebuilt.
-   */
+  /** Stops replication until the `machine` is repaired, or until the `data` is rebuilt. */
   breakApplier(error: SimSqlError, where: 'machine' | 'data'): void {
     if (where === 'machine') this.#lack = error;
     if (this.#program !== null) this.#program.disk.applierFault = error;
   }
 
-  /** What the machine lacked is there. */
+  /** Repairs an applier fault of the machine. */
   mendApplier(): void {
     const disk = this.#program?.disk;
     if (disk !== undefined && disk.applierFault === this.#lack) disk.applierFault = null;
@@ -221,7 +215,7 @@ export class MysqldHost {
     return this.#program !== null && this.#program.disk.applierFault === null;
   }
 
-  /** The data folder is lost (HAZARDS N10). */
+  /** The data directory is lost (HAZARDS N10). */
   wipe(): void {
     this.#process?.kill('its data folder is gone');
     this.#program = null;
@@ -229,7 +223,7 @@ export class MysqldHost {
     this.#mark = this.#newMark();
   }
 
-  /** Of its data folder, while no server runs on it; null where nothing can be copied whole. */
+  /** Copies the data directory of a stopped server; null if no consistent copy is possible. */
   copy(): DataCopy | null {
     const isWhole = this.#process === null && this.#mark.text === null;
     const disk = this.#program?.disk;
@@ -237,7 +231,7 @@ export class MysqldHost {
     return { disk: disk.copy(), isReplayComplete: this.isReplayComplete, origin: this.origin };
   }
 
-  /** An old copy takes the place of the data folder, while no server runs. */
+  /** An old copy takes the place of the data directory, while no server runs. */
   putBack({ disk, isReplayComplete, origin }: DataCopy): void {
     this.initialise();
     this.#program?.putBack(disk);
@@ -255,7 +249,7 @@ export class MysqldHost {
     };
   }
 
-  /** A new data folder from a snapshot. */
+  /** A new data directory from a snapshot. */
   beginFrom({ engine, applierFault, flaws }: ServerClone, origin: SnapshotOrigin): void {
     this.initialise();
     assert(this.#program !== null, 'it was initialised');
@@ -265,7 +259,7 @@ export class MysqldHost {
     this.origin = origin;
   }
 
-  /** Executes mysqld; `onReady` listeners hear when it accepts connections. */
+  /** Starts mysqld. The `onReady` listeners are called when it accepts connections. */
   execute(): SimProcess {
     const { processes, host, simulation } = this.#options;
     const process = processes.start(host, 'mysqld');
@@ -284,12 +278,12 @@ export class MysqldHost {
     return process;
   }
 
-  /** The process was told to end by somebody who is not its sidecar. */
+  /** Whether an administrator, and not the node, has asked the process to stop. */
   get isEndedByAdmin(): boolean {
     return this.#isEndedByAdmin;
   }
 
-  /** SIGTERM by an administrator, past the sidecar. */
+  /** Sends SIGTERM as an administrator, bypassing the node. */
   endByAdmin(): void {
     this.#isEndedByAdmin = true;
     this.shutDown();

@@ -13,10 +13,7 @@ import type { RaftChecker } from '../checkers/raft-checker.ts';
 import { TailDecided } from '../checkers/tail-decided.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 
-/**
- * I1–I12 and R11 on the Raft of whole nodes. The order matters: the ledger is ahead of those that
- * measure by it.
- */
+/** The checkers of I1–I12 and R11. The ledger comes before those that compare with it. */
 export function raftCheckers(
   simulation: Simulation,
   initial: Membership,

@@ -50,12 +50,12 @@ export interface SimClusterOptions extends LastCopyOptions {
   readonly nodeCount: number;
   /** Whether the last of the first nodes keeps the log only. */
   readonly hasWitness: boolean;
-  /** Of the disks under the Raft logs. */
+  /** The conditions of the disks under the Raft logs. */
   readonly disk: DiskConditions;
   readonly settings: NodeSettings;
   readonly binlogBytesMax: number;
   readonly applierWorkers: number;
-  /** What a dump needs for a large event. */
+  /** The time that a dump needs for a large event. */
   readonly largeEventMs: number;
   readonly log: CommittedLog;
   readonly observers: ClusterObservers;
@@ -66,23 +66,23 @@ export interface SimClusterOptions extends LastCopyOptions {
 }
 
 const clusterId = 'simulated';
-/** Members beyond those of the beginning, at one time. */
+/** The limit on additional members at one time. */
 const newcomersMax = 2;
-/** A supervisor waits so long before it starts a dead sidecar again. */
+/** A supervisor waits so long before it starts a dead node process again. */
 const restartMs: readonly [number, number] = [100, 1_500];
 
 /**
- * The machines of a run, the network between them, and a supervisor on each that starts its sidecar
- * again.
+ * The machines of a run, the network between them, and a supervisor on each that starts its node
+ * process again.
  */
 export class SimCluster {
   readonly simulation: Simulation;
   readonly processes: Processes;
   readonly network: Network;
   readonly wires: Wires;
-  /** All machines there ever were, and who adds, replaces and removes them. */
+  /** The simulated operator, who knows all machines, and adds, replaces and removes them. */
   readonly operator: RaftCluster<Machine>;
-  /** Ends the transactions of people who never do. */
+  /** Functions that end the transactions of the blocking readers. */
   readonly readers: (() => void)[] = [];
   /** No applier can create these tables, until an operator replaces the statement. */
   readonly refusedTables = new Set<string>();
@@ -146,7 +146,7 @@ export class SimCluster {
     return found;
   }
 
-  /** Whoever leads in the newest term, as far as the nodes themselves know. */
+  /** The machine that considers itself the leader in the newest term. */
   get leader(): Machine | null {
     let best: Machine | null = null;
     let bestTerm = -1;
@@ -215,7 +215,7 @@ export class SimCluster {
     machine.node?.process.kill('started again with the right list of members');
   }
 
-  /** Starts the sidecar of this machine, unless it runs. */
+  /** Starts the node process of this machine, unless it runs. */
   start(machine: Machine): void {
     if (machine.node !== null || !machine.isSupervised) return;
     const process = this.processes.start(machine.host, 'sidecar');
@@ -372,7 +372,7 @@ function wiresOf(network: Network): Wires {
   };
 }
 
-/** Messages of all protocols but bytes are records; what they are about is in one of these. */
+/** Names a message for the trace. */
 function kindOf(message: unknown): string {
   if (typeof message !== 'object' || message === null) return '';
   if ('statement' in message) return kindOf(message.statement);

@@ -25,8 +25,8 @@ const orders: readonly string[] = ['flush', 'rebuild', 'record', 'repair', 'rese
 const notNow: CompareReply = { fault: { kind: 'moment', message: 'its server is not ready' } };
 
 /**
- * A node's part in a comparison. Orders go to the product. Definitions are those of the engine as
- * they are now, and rows are equal but for the server's `DataFlaws`.
+ * A node's side of a comparison. Requests to act go to the product's code. Definitions come from
+ * the engine, and rows are equal except for the server's `DataFlaws`.
  */
 export async function compareReply(
   request: CompareRequest,

@@ -10,10 +10,10 @@ import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost, ServerClone } from './mysqld-host.ts';
 
-/** Copies and transfers take so many steps, and may end behind each. */
+/** Copies and transfers take this many steps, and may fail after each. */
 export const pieces = 8;
 
-/** What is in the files of each snapshot. Nodes pass notes on as the same objects. */
+/** The data of each snapshot. Nodes pass manifests on as the same objects. */
 const contents = new WeakMap<SnapshotNote, ServerClone>();
 
 interface Copier {
@@ -22,13 +22,13 @@ interface Copier {
   readonly pieceMs: number;
 }
 
-/** What a simulated tunnel delivers in place of bytes: the donor's server as it is just then. */
+/** A simulated tunnel delivers the donor's current server instead of bytes. */
 export interface TunnelAnswer {
   readonly life: SimProcess;
   readonly clone: ServerClone;
 }
 
-/** As `writeCopy`: a copy is one file with a byte for each piece. */
+/** Replaces `writeCopy`. A copy is one file with a byte for each chunk. */
 export async function copyServer(
   { head, source, signal, confirm, onProgress }: CopyOrder,
   copier: Copier,
@@ -73,7 +73,7 @@ export function contentOf(note: SnapshotNote): ServerClone | undefined {
   return contents.get(note);
 }
 
-/** Reads a snapshot whole, as for a new data folder. */
+/** Reads a snapshot whole, as for a new data directory. */
 export async function cloneIn(copy: SnapshotCopy): Promise<ServerClone> {
   const clone = contents.get(copy.note);
   const isWhole = (await Array.fromAsync(copy.read(0, 0))).length === pieces;

@@ -19,7 +19,7 @@ export type FromDump =
 
 export type DumpConnections = Connections<ToDump, FromDump>;
 
-/** What checkers are told of the dump of a server to its sidecar. */
+/** Reports to checkers the binlog dump from a server to its node. */
 export interface DumpObserver {
   received(server: string, pieces: readonly PacketPiece[]): void;
   acked(server: string, position: BinlogPosition): void;

@@ -29,10 +29,7 @@ interface Run {
   isEndWanted: boolean;
 }
 
-/**
- * The supervisor of a node's mysqld, in its sidecar: the rules of `MysqldProcess` over a simulated
- * process.
- */
+/** A node's supervisor of mysqld: the rules of `MysqldProcess` over a simulated process. */
 export class SimServer implements MySqlServer {
   readonly socketPath = 'mysql.sock';
   readonly port: number = portNumbers.mysql;
@@ -46,7 +43,7 @@ export class SimServer implements MySqlServer {
   #isReady = false;
 
   /**
-   * `diesWithParent`: the launcher asks the kernel to kill mysqld with its sidecar
+   * `diesWithParent`: the launcher asks the kernel to kill mysqld with its node process
    * (PR_SET_PDEATHSIG).
    */
   constructor(options: {
@@ -121,7 +118,7 @@ export class SimServer implements MySqlServer {
     await late;
   }
 
-  /** The file is there before it is durable, and in between a power cut decides. */
+  /** A power cut may come between writing the file and syncing it. */
   async condemn(mark: CondemnedMark): Promise<void> {
     const folder = this.#mysqld.mark;
     await this.#diskStep();
@@ -143,7 +140,7 @@ export class SimServer implements MySqlServer {
     return hangsMs < timeoutMs ? null : `the disk did not take a write for ${timeoutMs} ms`;
   }
 
-  /** There is always room. */
+  /** There is always free space. */
   freeBytes(): Promise<number> {
     return Promise.resolve(Number.MAX_SAFE_INTEGER);
   }
@@ -169,7 +166,7 @@ export class SimServer implements MySqlServer {
 
   async rebuild(from: SnapshotCopy | null = null): Promise<void> {
     assert(this.#run === null, 'a server is rebuilt while it is stopped');
-    // A crash in between leaves no data folder, and the next start makes one.
+    // A crash in between leaves no data directory, and the next start makes one.
     this.#mysqld.wipe();
     if (from !== null) {
       await this.#process.clock.delay(initialiseMs);
@@ -203,15 +200,15 @@ export class SimServer implements MySqlServer {
   async #createDataFolder(): Promise<void> {
     if (this.#mysqld.program !== null) return;
     await this.#process.clock.delay(initialiseMs);
-    // In a new folder, renamed when it is whole.
+    // The real server initializes a new directory, and renames it when it is complete.
     this.#mysqld.initialise();
   }
 
-  /** The parent is told of its child's end when it gets to it. */
+  /** The parent notices the exit of its child with a delay. */
   #exited(how: string): void {
     const { simulation } = this.#process;
     const run = this.#run;
-    // One that an earlier sidecar left behind is nobody's child here.
+    // A server that an earlier node process left behind is not a child of this one.
     if (run === null) return;
     simulation.after(reapUs, () =>
       this.#process.enter(() => {

@@ -14,7 +14,7 @@ import type { MysqldHost, ServerClone } from './mysqld-host.ts';
 import { cloneIn, copyServer, pieces, writeDurably } from './sim-copy.ts';
 import { SimServerFiles } from './sim-server-files.ts';
 
-/** The snapshots on a machine: what stays when its processes come and go. */
+/** The snapshots on a machine, which survive its processes. */
 export class ShelfDisk {
   held: readonly SnapshotNote[] = [];
   begun: { readonly note: SnapshotNote; readonly bytes: number } | null = null;
@@ -26,7 +26,7 @@ export class ShelfDisk {
   isSmall = false;
   /** The format of the data directory; null: the one with which the run begins. */
   format: number | null = null;
-  /** Their files on this disk are not what was written. */
+  /** The snapshots whose files on this disk are corrupt. */
   damaged: readonly SnapshotNote[] = [];
   /** Somebody removed or damaged snapshots here. */
   wasTampered = false;
@@ -43,7 +43,7 @@ export class ShelfDisk {
   }
 }
 
-/** What checkers are told of snapshots, at the moment it happens. */
+/** Reports snapshot events to checkers as they happen. */
 export interface ShelfObserver {
   taken(note: SnapshotNote, clone: ServerClone): void;
   fetched(isResumed: boolean): void;
@@ -61,7 +61,7 @@ export interface SimShelfOptions {
   readonly observer: ShelfObserver;
 }
 
-/** In place of `SnapshotFolder`: a snapshot is one file with a byte for each piece. */
+/** The simulated snapshot storage. A snapshot is one file with a byte for each chunk. */
 export class SimShelf implements SnapshotShelf {
   readonly server: SimServerFiles;
   readonly #options: SimShelfOptions;

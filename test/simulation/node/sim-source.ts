@@ -26,14 +26,14 @@ export type SourceConnections = Connections<ToSource, FromSource>;
 const heartbeatPeriodNs = 2_000_000_000n;
 const unknownGtidWaitMs = 10_000;
 const retryable = 1053;
-/** On their way to a server that begins anew. */
+/** The limit on events in flight, which a server under rebuild can reach. */
 const eventsMax = 1_000;
 const packetBytesMax = 64 * 1024 * 1024;
 
 /**
- * The binlog port of a sidecar for its own server: the product's `DumpStream` on the log, without
- * the log-in and the questions in front of it. One dump at a time: a server that attaches again has
- * lost its earlier connection.
+ * A node's binlog port for its own server: the product's `DumpStream`, without the login and the
+ * initial queries. It serves one dump at a time, because a server that reconnects has lost its
+ * earlier connection.
  */
 export class SimSource implements NodeSource {
   readonly #process: SimProcess;
@@ -145,7 +145,7 @@ class EventSink {
   }
 }
 
-/** The receiver's side: a server reaches the sidecar of its own host. */
+/** The receiver's side: a server reaches the node process of its own host. */
 export function sourceLinkOf(connections: SourceConnections, sidecar: string): SourceLink {
   const sockets = new Map<number, SimSocket<FromSource, ToSource>>();
   return {

@@ -25,7 +25,7 @@ export const portNumbers: Readonly<Record<PortName | 'mysql' | 'unused', number>
   forwardReadWrite: 3,
   forwardReadOnly: 4,
   mysql: 5,
-  /** What listens there is connected by other means. */
+  /** For listeners that the simulation connects by other means. */
   unused: 6,
 };
 
@@ -58,7 +58,7 @@ class SimWorkers implements Workers {
   /** Messages of one direction arrive in the order in which they were sent. */
   readonly #newestArrivalUs = new Map<string, number>();
   #accepted = 0;
-  /** Safety must not depend on what is expected of a command: here that is luck. */
+  /** Safety must not depend on the forecast for a command, so here it is random. */
   readonly #coin: CommitForecast = {
     expectsCommit: () => this.#forecastRandom.below(0, 2) === 1,
     learn: () => undefined,

@@ -10,7 +10,7 @@ interface SnapshotFaultContext {
 }
 
 const faultsByKind: FaultTable<SnapshotFaultContext> = {
-  /** For so long that the others compact what it lacks. */
+  /** Keeps a node down until the others have compacted the entries that it lacks. */
   'long-absence': ({ cluster, machine, forUs }) => {
     if (cluster.machines.some(({ isHeld }) => isHeld)) return;
     cluster.hold(machine, 'its machine is off');
@@ -48,7 +48,7 @@ const cloneFaultsByKind: FaultTable<SnapshotFaultContext> = {
 export const snapshotFaultKinds: readonly string[] = Object.keys(faultsByKind);
 export const cloneFaultKinds: readonly string[] = Object.keys(cloneFaultsByKind);
 
-/** Carries out what makes a node need a snapshot; false for any other fault. */
+/** Injects a fault that makes a node need a snapshot. Returns false for any other kind. */
 export function strikeSnapshots(kind: string, context: SnapshotFaultContext): boolean {
   return strikeOf({ ...faultsByKind, ...cloneFaultsByKind }, kind, context);
 }
@@ -60,8 +60,8 @@ const fullDiskUs = 5_000_000;
 
 /**
  * One of two servers is away, and the other commits with the witness. It keeps its log for the
- * absent one until its disk fills up. Then it loses its folder, so that only the witness has those
- * commits. `LastCopy` does not count a witness, so the plan needs `isCopyUnguarded`.
+ * absent one until its disk fills up. Then it loses its directory, so that only the witness has
+ * those commits. `LastCopy` does not count a witness, so the plan needs `isCopyUnguarded`.
  */
 export function loseLoneServer(cluster: SimCluster): void {
   const { machines, primary, simulation } = cluster;

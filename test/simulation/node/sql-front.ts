@@ -20,7 +20,7 @@ import {
 const packetBytesMax = 64 * 1024 * 1024;
 const deadlock = 1213;
 
-/** What checkers are told of statements, at the server. */
+/** Reports to checkers the statements that reach a server. */
 export interface StatementObserver {
   /** The server was given a statement of a client. */
   received(server: string, statement: ClientStatement): void;

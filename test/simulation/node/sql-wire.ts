@@ -18,8 +18,8 @@ import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writ
 import { writeTextRow } from '../../../mysql-bridge/formats/protocol/result-set.ts';
 import type { SimAnswer, SimStatement } from '../mysql/statements.ts';
 
-// What simulated clients and servers say on the wire: the real protocol, with statements as JSON
-// behind the first word of their SQL, where that matters.
+// The wire format of simulated clients and servers. It is the real protocol, with each statement as
+// JSON, after its first SQL keyword where that matters.
 
 /** Every client and server of a run speaks this. */
 export const capabilities: number =
@@ -69,7 +69,7 @@ export function handshakeResponse(user: string): Uint8Array {
   return encodePacket(payload, 1);
 }
 
-/** By which the proxy knows the steps of a transaction. */
+/** The keywords by which the proxy recognizes the steps of a transaction. */
 const words: Readonly<Partial<Record<SimStatement['kind'], string>>> = {
   read: 'select from',
   scan: 'select from',

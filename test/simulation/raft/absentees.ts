@@ -19,9 +19,8 @@ export interface AbsenteesOptions {
 }
 
 /**
- * The minority that stays ill when all others are healed. What remains is a bare majority, so that
- * everybody in it is needed: a node that others keep waiting for an answer, or that goes on leading
- * when it cannot, is made up for by nobody (HAZARDS C10, R6).
+ * The minority that stays faulty after the heal. Every node of the remaining bare majority is then
+ * needed, so no other node can hide one that waits forever or fails to step down (HAZARDS C10, R6).
  */
 export class Absentees {
   readonly #options: AbsenteesOptions;
@@ -43,7 +42,7 @@ export class Absentees {
     return ids.length === 0 || this.#mayBeWithout(ids);
   }
 
-  /** As many as can be spared. */
+  /** Disables as many nodes as a majority can spare. */
   begin(): void {
     const { simulation } = this.#options;
     const chosen: NodeId[] = [];
@@ -66,9 +65,7 @@ export class Absentees {
     return names.join(', ') || 'nobody';
   }
 
-  /**
-   * Who goes first: the leader, or anybody, or those whom the two that differ most have no use for.
-   */
+  /** Orders the victims: leader first, at random, or sparing the highest term and the best log. */
   #inTurn(): readonly RaftMember[] {
     const voters = this.#shuffled(this.#voters);
     const { leader } = this.#options.cluster;
@@ -84,10 +81,7 @@ export class Absentees {
     }
   }
 
-  /**
-   * By anybody's configuration. Whoever has no vote is not missed by a majority, only by its
-   * clients.
-   */
+  /** The voters of any node's configuration. A majority does not need the other members. */
   get #voters(): RaftMember[] {
     const { members } = this.#options.cluster;
     const voting = members
@@ -96,10 +90,7 @@ export class Absentees {
     return members.filter((member) => voting.some(({ id }) => id === member.id));
   }
 
-  /**
-   * A majority of every configuration that anybody has is there and whole, and in it somebody who
-   * can serve.
-   */
+  /** Whether every configuration in use keeps an intact majority that has a database. */
   #mayBeWithout(ids: readonly NodeId[]): boolean {
     const { members, everyMember } = this.#options.cluster;
     const isThere = (id: NodeId): boolean =>
@@ -114,7 +105,7 @@ export class Absentees {
       });
   }
 
-  /** Returns what cures it. */
+  /** Returns the function that ends the fault. */
   #afflict(member: RaftMember, ailment: Ailment): () => void {
     const { simulation, network, cluster } = this.#options;
     switch (ailment) {
@@ -139,7 +130,7 @@ export class Absentees {
       case 'with a hung disk':
         member.disk.hangUntil(simulation.nowUs + foreverUs);
         return () => {
-          // What hangs already goes on hanging: only a start brings the disk back.
+          // A write that already hangs stays hung, so only a restart recovers.
           member.disk.heal();
           member.restart('SIGKILL, its disk is replaced');
         };
@@ -156,7 +147,7 @@ export class Absentees {
   }
 }
 
-/** Those in front of it are the others, in their order. */
+/** Moves the member with the highest rank to the end, and keeps the order of the others. */
 function lastOfAll(
   members: readonly RaftMember[],
   rankOf: (member: RaftMember) => number,
@@ -165,7 +156,7 @@ function lastOfAll(
   return first === undefined ? [] : [...members.filter((member) => member !== first), first];
 }
 
-/** The term it is in: it may have campaigned often, and in vain. */
+/** The member's term, which failed campaigns may have raised. */
 function termOf({ disk }: RaftMember): number {
   return disk.content.hardState.term;
 }

@@ -31,17 +31,17 @@ function facts(changes: {
   };
 }
 
-test('what every node has durably applied goes, but for the newest entries', () => {
+test('entries that every node has durably applied are compacted, except for the newest', () => {
   expect(compactionIndex(facts({ applied: 50, others: [45, 48] }), limits)).toBe(40);
   expect(compactionIndex(facts({ applied: 50, others: [20, 48] }), limits)).toBe(20);
 });
 
-test('a node that is behind, or not heard of, keeps the log', () => {
+test('the log is kept for a node that lags, or whose progress is unknown', () => {
   expect(compactionIndex(facts({ applied: 90, others: [90, 0] }), limits)).toBeNull();
   expect(compactionIndex(facts({ applied: 90, others: [90, null] }), limits)).toBeNull();
 });
 
-test('a log above its limit in entries or in bytes is cut behind the newest snapshot', () => {
+test('a log above its limit in entries or in bytes is compacted up to the newest snapshot', () => {
   const many = facts({ applied: 150, others: [150, 3], snapshotIndex: 120 });
   const large = facts({ applied: 60, others: [60, 3], snapshotIndex: 55, entryBytes: 5000 });
 
@@ -64,7 +64,7 @@ test('a witness goes by what the others have applied, and no further than its ow
   expect(compactionIndex(facts({ applied: null, commit: 5000, others: [7] }), limits)).toBe(7);
 });
 
-test('whatever the facts, nothing goes that is not applied, or that somebody needs and no snapshot covers', () => {
+test('no entry is compacted that is unapplied, or that is needed and not in a snapshot', () => {
   const index = fc.nat(300);
   const drawn = fc.record({
     firstIndex: fc.integer({ min: 1, max: 200 }),

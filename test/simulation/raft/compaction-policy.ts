@@ -1,9 +1,6 @@
 import { type LogIndex, logIndex, type NodeId } from '../../../raft/core/types.ts';
 
-/**
- * What each member is known to have in effect so that no crash takes it back; null while that is
- * not known.
- */
+/** A member's durably applied index; null while it is unknown. */
 export interface MemberApplied {
   readonly id: NodeId;
   readonly durablyAppliedIndex: LogIndex | null;
@@ -12,10 +9,7 @@ export interface MemberApplied {
 export interface CompactionFacts {
   readonly firstIndex: LogIndex;
   readonly commitIndex: LogIndex;
-  /**
-   * What this node has in effect so that no crash takes it back; null at a node that has no state,
-   * a witness.
-   */
+  /** This node's durably applied index; null on a witness. */
   readonly durablyAppliedIndex: LogIndex | null;
   /**
    * The newest entry in the newest snapshot that this node can give to others; 0 when it has none.
@@ -33,25 +27,19 @@ export interface CompactionLimits {
    * a snapshot for it.
    */
   readonly entriesKept: number;
-  /**
-   * Past these the log is cut behind the newest snapshot, whoever still needs the entries: they get
-   * the snapshot.
-   */
+  /** A larger log is compacted up to the newest snapshot, even if a member needs the entries. */
   readonly entriesMax: number;
   readonly bytesMax: number;
 }
 
 /**
- * How far the log of one node may be compacted now; null when there is nothing to do. Behind what
- * every member has durably applied: then nobody misses anything. Else, once the log is larger than
- * its limits, behind what a snapshot covers. Never past what this node has durably applied, and
- * never anywhere without one of the two: a log that grows is a nuisance, entries that are gone
- * everywhere are a loss.
+ * Returns how far a node may compact its log now, or null. The usual limit is what every member has
+ * durably applied. A log above its size limits is compacted up to a snapshot instead, but never
+ * past what this node has durably applied. Without a snapshot the log grows rather than lose
+ * entries.
  *
- * A witness has applied nothing, and cannot give away what it dropped: where it and one voter are
- * the majority that committed, its log may be the only place an entry is left in. So it goes by
- * what the others have durably applied, as far as its own log is committed; where nothing is known
- * of any of them, nowhere.
+ * A witness has no snapshots, and its log may have the last copy of an entry. So it compacts only
+ * committed entries that the others have durably applied, and nothing while that is unknown.
  */
 export function compactionIndex(facts: CompactionFacts, limits: CompactionLimits): LogIndex | null {
   const { firstIndex, commitIndex, snapshotIndex, others, entryBytes } = facts;

@@ -8,10 +8,7 @@ import type { RaftChecker, RaftView } from '../checkers/raft-checker.ts';
 import type { SimLogDisk, SimProcess } from '../kernel/index.ts';
 import { ShadowLog } from './shadow-log.ts';
 
-/**
- * A machine with the checkers behind its back: they see each step after it was taken, before its
- * orders are carried out.
- */
+/** A Raft machine whose every step the checkers see, before its effects run. */
 export class ObservedMachine implements Machine, RaftView {
   readonly id: NodeId;
   readonly disk: SimLogDisk;
@@ -46,7 +43,7 @@ export class ObservedMachine implements Machine, RaftView {
 
   step(input: Input): readonly Effect[] {
     const effects = this.#machine.step(input);
-    // What a process computes after its death is nobody's concern.
+    // Steps of a dead process are ignored.
     if (this.#process.isDead) return effects;
     for (const effect of effects) if (effect.kind === 'persist') this.log.follow(effect);
     for (const checker of this.#checkers) checker.stepped?.(this, input, effects);

@@ -11,10 +11,10 @@ import type { RaftNode } from '../../../raft/node.ts';
 import type { Simulation } from '../kernel/index.ts';
 
 const inspectionUs = 1_000_000;
-/** What a learner is given to catch up before it takes a voter's place. */
+/** The time that a learner gets to catch up before it replaces a voter. */
 const swapUs = 1_500_000;
 
-/** A node over all its lives, as an operator sees it. */
+/** A node across its restarts, as an operator sees it. */
 export interface OperatedNode {
   readonly id: NodeId;
   /** Null while it is down, and while it starts. */
@@ -22,11 +22,11 @@ export interface OperatedNode {
   readonly isLeader: boolean;
   /** Why it can never be started again; null while it can. */
   readonly ruin: string | null;
-  /** Its log is as it was written; a damage that nobody has met yet counts. */
+  /** False if the log is damaged, even if nobody has noticed yet. */
   readonly isWhole: boolean;
   readonly isRetired: boolean;
   start(): void;
-  /** Stops it for good: it is no member any more. */
+  /** Stops a removed node permanently. */
   retire(): void;
 }
 
@@ -56,13 +56,11 @@ export class RaftCluster<Node extends OperatedNode> {
   readonly #options: RaftClusterOptions<Node>;
   readonly #members: Node[] = [];
   readonly #retiring = new Set<NodeId>();
-  /**
-   * What each node had in effect when it was last seen up: nobody can be asked while all are down.
-   */
+  /** The last known configuration of each node, for when all are down. */
   readonly #memberships = new Map<NodeId, Membership>();
-  /** What was asked for and not answered: it may wait for a large transaction. */
+  /** Requested changes that have not ended. They may wait for a large transaction. */
   readonly #asked = new Set<Membership>();
-  /** Those that came later and had a vote. */
+  /** The added nodes that have become voters. */
   readonly #joined = new Set<NodeId>();
 
   constructor(options: RaftClusterOptions<Node>) {
@@ -152,7 +150,7 @@ export class RaftCluster<Node extends OperatedNode> {
     if (this.#hasRoom) this.#change([{ kind: 'add', member: this.#newLearner(promotion) }]);
   }
 
-  /** All of them at once. */
+  /** Removes these members in one change. */
   remove(ids: readonly NodeId[]): void {
     if (this.#mayLeave(ids, 2)) this.#change(ids.map((id) => ({ kind: 'remove', id })));
   }
@@ -235,7 +233,7 @@ export class RaftCluster<Node extends OperatedNode> {
       this.#asked.delete(asked);
       count(how);
     };
-    // Refused or unsettled: whoever was to be added is stopped in time, or is a member after all.
+    // After a refusal or an unknown outcome, the new node is stopped later unless it is a member.
     node.changeMembership(changes).then(ended('member-changes'), ended('member-changes-failed'));
   }
 

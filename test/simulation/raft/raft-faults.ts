@@ -13,7 +13,7 @@ import {
 import type { RaftCluster } from './raft-cluster.ts';
 import type { RaftMember } from './raft-member.ts';
 
-type Luck = ReturnType<typeof luckOf>;
+type FaultRandom = ReturnType<typeof luckOf>;
 
 export interface RaftFaultsOptions {
   readonly simulation: Simulation;
@@ -24,52 +24,52 @@ export interface RaftFaultsOptions {
   readonly clockSkewPermille: number;
 }
 
-type FaultAction = (faults: RaftFaults, fault: FaultEvent, luck: Luck) => void;
+type FaultAction = (faults: RaftFaults, fault: FaultEvent, random: FaultRandom) => void;
 
 /** HAZARDS N1, N3, N5, N6, N7, N9, N11: each name and what it does. */
 const actions = {
-  crash: (faults, fault, luck) => faults.crash(faults.any(luck), fault),
+  crash: (faults, fault, random) => faults.crash(faults.any(random), fault),
   'crash-leader': (faults, fault) => faults.crash(faults.leader(), fault),
-  'crash-mid-step': (faults, _fault, luck) => faults.crashMidStep(luck),
-  'crash-majority': (faults, fault, luck) => faults.crashMany(fault, luck, faults.majority),
-  'crash-all': (faults, fault, luck) => faults.crashMany(fault, luck, Infinity),
-  'crash-starting': (faults, fault, luck) => faults.crashTwice(fault, luck),
-  pause: (faults, fault, luck) => faults.pause(faults.any(luck), fault),
+  'crash-mid-step': (faults, _fault, random) => faults.crashMidStep(random),
+  'crash-majority': (faults, fault, random) => faults.crashMany(fault, random, faults.majority),
+  'crash-all': (faults, fault, random) => faults.crashMany(fault, random, Infinity),
+  'crash-starting': (faults, fault, random) => faults.crashTwice(fault, random),
+  pause: (faults, fault, random) => faults.pause(faults.any(random), fault),
   'pause-leader': (faults, fault) => faults.pause(faults.leader(), fault),
-  'partition-halves': (faults, fault, luck) => faults.cut('halves', fault, luck),
-  'partition-isolate': (faults, fault, luck) => faults.cut('isolate', fault, luck),
-  'partition-bridge': (faults, fault, luck) => faults.cut('bridge', fault, luck),
-  'partition-ring': (faults, fault, luck) => faults.cut('ring', fault, luck),
-  'partition-deaf': (faults, fault, luck) => faults.cut('deaf', fault, luck),
-  'partition-mute': (faults, fault, luck) => faults.cut('mute', fault, luck),
-  'partition-one-way': (faults, fault, luck) => faults.cut('one-way', fault, luck),
-  'partition-left-behind': (faults, fault, luck) => faults.leaveBehind(fault, luck),
-  'partition-flapping': (faults, fault, luck) => faults.flap(fault, luck),
-  clog: (faults, fault, luck) => faults.clog(fault, luck),
-  'disk-hang': (faults, fault, luck) => faults.hang(faults.any(luck), fault),
+  'partition-halves': (faults, fault, random) => faults.cut('halves', fault, random),
+  'partition-isolate': (faults, fault, random) => faults.cut('isolate', fault, random),
+  'partition-bridge': (faults, fault, random) => faults.cut('bridge', fault, random),
+  'partition-ring': (faults, fault, random) => faults.cut('ring', fault, random),
+  'partition-deaf': (faults, fault, random) => faults.cut('deaf', fault, random),
+  'partition-mute': (faults, fault, random) => faults.cut('mute', fault, random),
+  'partition-one-way': (faults, fault, random) => faults.cut('one-way', fault, random),
+  'partition-left-behind': (faults, fault, random) => faults.leaveBehind(fault, random),
+  'partition-flapping': (faults, fault, random) => faults.flap(fault, random),
+  clog: (faults, fault, random) => faults.clog(fault, random),
+  'disk-hang': (faults, fault, random) => faults.hang(faults.any(random), fault),
   'disk-hang-leader': (faults, fault) => faults.hang(faults.leader(), fault),
-  'disk-error': (faults, _fault, luck) => faults.failDisk(faults.leaderOr(luck)),
-  'disk-damage': (faults, _fault, luck) => faults.damage(luck),
-  'disk-rollback': (faults, fault, luck) => faults.rollBack(fault, luck),
-  clock: (faults, _fault, luck) => faults.changeClock(luck),
-  transfer: (faults, _fault, luck) => faults.transfer(luck),
+  'disk-error': (faults, _fault, random) => faults.failDisk(faults.leaderOr(random)),
+  'disk-damage': (faults, _fault, random) => faults.damage(random),
+  'disk-rollback': (faults, fault, random) => faults.rollBack(fault, random),
+  clock: (faults, _fault, random) => faults.changeClock(random),
+  transfer: (faults, _fault, random) => faults.transfer(random),
   abdicate: (faults) => faults.abdicate(),
-  'forgetful-voters': (faults, fault, luck) => faults.forgetfulVoters(fault, luck),
-  'late-timeout-now': (faults, fault, luck) => faults.lateTimeoutNow(fault, luck),
-  'campaign-in-vain': (faults, fault, luck) => faults.campaignInVain(fault, luck),
-  unelectable: (faults, fault, luck) => faults.makeUnelectable(fault, luck),
+  'forgetful-voters': (faults, fault, random) => faults.forgetfulVoters(fault, random),
+  'late-timeout-now': (faults, fault, random) => faults.lateTimeoutNow(fault, random),
+  'campaign-in-vain': (faults, fault, random) => faults.campaignInVain(fault, random),
+  unelectable: (faults, fault, random) => faults.makeUnelectable(fault, random),
   'member-add': (faults) => faults.changeMembers((cluster) => cluster.add('voter')),
   'member-witness': (faults) => faults.changeMembers((cluster) => cluster.add('witness')),
-  'member-remove': (faults, _fault, luck) =>
-    faults.changeMembers((cluster) => cluster.remove([faults.leaderOr(luck).id])),
-  'member-shrink': (faults, _fault, luck) =>
+  'member-remove': (faults, _fault, random) =>
+    faults.changeMembers((cluster) => cluster.remove([faults.leaderOr(random).id])),
+  'member-shrink': (faults, _fault, random) =>
     faults.changeMembers((cluster) =>
-      cluster.remove([faults.leaderOr(luck).id, faults.any(luck).id]),
+      cluster.remove([faults.leaderOr(random).id, faults.any(random).id]),
     ),
-  'member-swap': (faults, _fault, luck) =>
-    faults.changeMembers((cluster) => cluster.swap(faults.leaderOr(luck).id)),
-  'member-replace': (faults, _fault, luck) =>
-    faults.changeMembers((cluster) => cluster.replace(faults.leaderOr(luck).id)),
+  'member-swap': (faults, _fault, random) =>
+    faults.changeMembers((cluster) => cluster.swap(faults.leaderOr(random).id)),
+  'member-replace': (faults, _fault, random) =>
+    faults.changeMembers((cluster) => cluster.replace(faults.leaderOr(random).id)),
 } satisfies Readonly<Record<string, FaultAction>>;
 
 export const faultKinds: readonly string[] = Object.keys(actions);
@@ -105,14 +105,14 @@ export class RaftFaults {
     }
   }
 
-  // Who is hit.
+  // The choice of victims.
 
   get majority(): number {
     return Math.floor(this.#options.cluster.members.length / 2) + 1;
   }
 
-  any(luck: Luck): RaftMember {
-    return pickFrom(luck, this.#options.cluster.members);
+  any(random: FaultRandom): RaftMember {
+    return pickFrom(random, this.#options.cluster.members);
   }
 
   /** The leader of the newest term among those that run. */
@@ -120,12 +120,12 @@ export class RaftFaults {
     return this.#options.cluster.leader;
   }
 
-  leaderOr(luck: Luck): RaftMember {
-    const other = this.any(luck);
-    return luck.below(0, 2) === 0 ? other : (this.leader() ?? other);
+  leaderOr(random: FaultRandom): RaftMember {
+    const other = this.any(random);
+    return random.below(0, 2) === 0 ? other : (this.leader() ?? other);
   }
 
-  // What happens to it.
+  // The faults.
 
   crash(member: RaftMember | undefined, { forMs }: FaultEvent): void {
     if (member === undefined) return;
@@ -135,26 +135,26 @@ export class RaftFaults {
     this.#after(forMs, () => member.release());
   }
 
-  crashMidStep(luck: Luck): void {
-    const member = this.leaderOr(luck);
+  crashMidStep(random: FaultRandom): void {
+    const member = this.leaderOr(random);
     if (member.process === null) return;
     this.#hit(member, 'crash');
-    member.process.dieAfterActs(luck.below(0, 12));
+    member.process.dieAfterActs(random.below(0, 12));
   }
 
-  crashMany(fault: FaultEvent, luck: Luck, count: number): void {
+  crashMany(fault: FaultEvent, random: FaultRandom, count: number): void {
     const members = [...this.#options.cluster.members];
     for (let left = count; left > 0 && members.length > 0; left -= 1) {
-      const [member] = members.splice(luck.below(0, members.length), 1);
+      const [member] = members.splice(random.below(0, members.length), 1);
       this.crash(member, fault);
     }
   }
 
   /** The second crash falls into the start that follows the first. */
-  crashTwice({ forMs }: FaultEvent, luck: Luck): void {
-    const member = this.any(luck);
+  crashTwice({ forMs }: FaultEvent, random: FaultRandom): void {
+    const member = this.any(random);
     this.crash(member, { atMs: 0, kind: '', pick: 0, forMs });
-    this.#after(forMs + luck.below(0, 250), () => member.kill('SIGKILL while it starts'));
+    this.#after(forMs + random.below(0, 250), () => member.kill('SIGKILL while it starts'));
   }
 
   pause(member: RaftMember | undefined, { forMs }: FaultEvent): void {
@@ -165,50 +165,50 @@ export class RaftFaults {
     this.#after(forMs, () => process.resume());
   }
 
-  cut(shape: PartitionShape, { forMs }: FaultEvent, luck: Luck): void {
-    const cut = this.#cut(shape, luck);
+  cut(shape: PartitionShape, { forMs }: FaultEvent, random: FaultRandom): void {
+    const cut = this.#cut(shape, random);
     this.#after(forMs, () => cut.lift());
   }
 
   /** Made and lifted again and again, faster than elections are. */
-  flap({ forMs }: FaultEvent, luck: Luck): void {
+  flap({ forMs }: FaultEvent, random: FaultRandom): void {
     const { simulation } = this.#options;
-    const shape = pickFrom(luck, Object.values(PartitionShape));
+    const shape = pickFrom(random, Object.values(PartitionShape));
     const endUs = simulation.nowUs + forMs * 1000;
     const next = (): void => {
       if (simulation.nowUs >= endUs) return;
-      const cut = this.#cut(shape, luck);
-      this.#after(luck.below(20, 900), () => {
+      const cut = this.#cut(shape, random);
+      this.#after(random.below(20, 900), () => {
         cut.lift();
-        this.#after(luck.below(20, 900), next);
+        this.#after(random.below(20, 900), next);
       });
     };
     next();
   }
 
   /**
-   * The leader and a follower are cut off together; when the others have another leader, the old
-   * one is back among them, and the follower hears nobody else.
+   * Isolates the leader with one follower. Once the others have a new leader, the old one rejoins
+   * them, and the follower can reach only the old leader.
    */
-  leaveBehind({ forMs }: FaultEvent, luck: Luck): void {
+  leaveBehind({ forMs }: FaultEvent, random: FaultRandom): void {
     const { network, cluster } = this.#options;
     const leader = this.leader();
     const followers = cluster.members.filter((member) => member !== leader);
     if (leader === undefined || followers.length < 2) return;
     this.#hit(leader, 'left-behind');
-    const lost = pickFrom(luck, followers);
+    const lost = pickFrom(random, followers);
     const others = followers.filter((member) => member !== lost);
     const lostCut = network.cut(between(lost, others));
     const leaderCut = network.cut(between(leader, others));
-    this.#after(1000 + luck.below(0, 1500), () => {
+    this.#after(1000 + random.below(0, 1500), () => {
       leaderCut.lift();
       this.#after(forMs, () => lostCut.lift());
     });
   }
 
-  clog({ forMs }: FaultEvent, luck: Luck): void {
+  clog({ forMs }: FaultEvent, random: FaultRandom): void {
     const { network, simulation } = this.#options;
-    const [from, to] = [this.leaderOr(luck), this.any(luck)];
+    const [from, to] = [this.leaderOr(random), this.any(random)];
     if (from === to) return;
     this.#hit(from, 'clog');
     network.clog({ from: from.id, to: to.id }, simulation.nowUs + forMs * 1000);
@@ -225,19 +225,19 @@ export class RaftFaults {
     member.disk.failNextWrite();
   }
 
-  damage(luck: Luck): void {
-    const member = this.leaderOr(luck);
+  damage(random: FaultRandom): void {
+    const member = this.leaderOr(random);
     const { firstIndex, lastIndex } = member.disk.content;
     if (!this.#options.cluster.mayRuin(member) || lastIndex < firstIndex) return;
-    if (!member.disk.damage(logIndex(luck.below(firstIndex, lastIndex + 1)))) return;
+    if (!member.disk.damage(logIndex(random.below(firstIndex, lastIndex + 1)))) return;
     this.#hit(member, 'disk-damage');
     // Found at the next start, or by a read before.
-    if (luck.below(0, 2) === 0) member.kill('SIGKILL');
+    if (random.below(0, 2) === 0) member.kill('SIGKILL');
   }
 
-  /** Somebody restores a backup of the log's folder, and starts the node on it. */
-  rollBack({ forMs }: FaultEvent, luck: Luck): void {
-    const member = this.leaderOr(luck);
+  /** Somebody restores a backup of the log's directory, and starts the node on it. */
+  rollBack({ forMs }: FaultEvent, random: FaultRandom): void {
+    const member = this.leaderOr(random);
     const { cluster } = this.#options;
     if (!cluster.mayRuin(member)) return;
     member.disk.takeCopy();
@@ -248,20 +248,20 @@ export class RaftFaults {
     });
   }
 
-  changeClock(luck: Luck): void {
+  changeClock(random: FaultRandom): void {
     const { clockSkewPermille } = this.#options;
     if (clockSkewPermille === 0) return;
-    const member = this.leaderOr(luck);
+    const member = this.leaderOr(random);
     this.#hit(member, 'clock');
-    member.host.setRate(1 + luck.below(-clockSkewPermille, clockSkewPermille + 1) / 1000);
-    member.host.bumpWallClock(luck.below(-100_000, 100_000));
+    member.host.setRate(1 + random.below(-clockSkewPermille, clockSkewPermille + 1) / 1000);
+    member.host.bumpWallClock(random.below(-100_000, 100_000));
   }
 
-  transfer(luck: Luck): void {
+  transfer(random: FaultRandom): void {
     const leader = this.leader();
     if (leader?.raft === undefined || leader.raft === null) return;
     this.#hit(leader, 'transfer');
-    const target = luck.below(0, 3) === 0 ? null : this.any(luck).id;
+    const target = random.below(0, 3) === 0 ? null : this.any(random).id;
     leader.raft.transferLeadership(target).catch(() => undefined);
   }
 
@@ -273,18 +273,18 @@ export class RaftFaults {
   }
 
   /**
-   * One follower loses its leader and asks for votes; then those who still hear that leader restart
-   * at once and hear it no more. What they had promised to it, a lease may rest on (R9).
+   * One follower loses its leader and campaigns. Then the other followers restart at once, and lose
+   * the leader too, whose lease may still rely on them (R9).
    */
-  forgetfulVoters({ forMs }: FaultEvent, luck: Luck): void {
+  forgetfulVoters({ forMs }: FaultEvent, random: FaultRandom): void {
     const leader = this.leader();
     const others = this.#options.cluster.members.filter((member) => member !== leader);
     if (leader === undefined || others.length < 2) return;
     this.#hit(leader, 'forgetful-voters');
-    const lost = pickFrom(luck, others);
+    const lost = pickFrom(random, others);
     const { network } = this.#options;
     const cut = network.cut(between(leader, [lost]));
-    this.#after(500 + luck.below(0, 700), () => {
+    this.#after(500 + random.below(0, 700), () => {
       const whole = network.cut(between(leader, others));
       cut.lift();
       for (const other of others) {
@@ -295,15 +295,15 @@ export class RaftFaults {
   }
 
   /**
-   * The leader is down, and one node is not heard whenever it has just become a candidate: its term
-   * grows, and nobody else's does. What it asks as a pre-candidate gets through.
+   * The leader is down, and one node's messages are lost whenever it is a candidate, so only its
+   * term grows. Its pre-vote requests arrive.
    */
-  campaignInVain({ forMs }: FaultEvent, luck: Luck): void {
+  campaignInVain({ forMs }: FaultEvent, random: FaultRandom): void {
     const { simulation, network, cluster } = this.#options;
     const leader = this.leader();
     const others = cluster.members.filter((member) => member !== leader);
     if (leader === undefined || others.length < 2) return;
-    const candidate = pickFrom(luck, others);
+    const candidate = pickFrom(random, others);
     this.crash(leader, { atMs: 0, kind: '', pick: 0, forMs });
     const endUs = simulation.nowUs + forMs * 1000;
     let cut: Cut | null = null;
@@ -321,20 +321,18 @@ export class RaftFaults {
     look();
   }
 
-  /**
-   * TimeoutNow of a transfer that was given up arrives later, when the leader hears nobody else.
-   */
-  lateTimeoutNow({ forMs }: FaultEvent, luck: Luck): void {
+  /** The TimeoutNow of an aborted transfer arrives late, while the leader is isolated. */
+  lateTimeoutNow({ forMs }: FaultEvent, random: FaultRandom): void {
     const { network, simulation, cluster } = this.#options;
     const leader = this.leader();
     const others = cluster.members.filter((member) => member !== leader);
     if (leader === undefined || leader.raft === null || others.length < 2) return;
     this.#hit(leader, 'late-timeout-now');
-    const target = pickFrom(luck, others);
-    const lateMs = 2000 + luck.below(50, 1000);
+    const target = pickFrom(random, others);
+    const lateMs = 2000 + random.below(50, 1000);
     leader.raft.transferLeadership(target.id).catch(() => undefined);
     network.clog({ from: leader.id, to: target.id }, simulation.nowUs + lateMs * 1000);
-    this.#after(lateMs + luck.below(0, 30), () => {
+    this.#after(lateMs + random.below(0, 30), () => {
       const cut = network.cut(between(leader, others));
       this.#after(forMs, () => cut.lift());
     });
@@ -346,19 +344,19 @@ export class RaftFaults {
     change(this.#options.cluster);
   }
 
-  makeUnelectable({ forMs }: FaultEvent, luck: Luck): void {
-    const member = this.leaderOr(luck);
+  makeUnelectable({ forMs }: FaultEvent, random: FaultRandom): void {
+    const member = this.leaderOr(random);
     this.#hit(member, 'unelectable');
     member.raft?.setElectable(false);
     this.#after(forMs, () => member.raft?.setElectable(true));
   }
 
-  #cut(shape: PartitionShape, luck: Luck): Cut {
+  #cut(shape: PartitionShape, random: FaultRandom): Cut {
     const { network, cluster } = this.#options;
-    const focus = this.leaderOr(luck);
+    const focus = this.leaderOr(random);
     this.#hit(focus, 'partition');
     const hosts = cluster.members.map(({ id }) => id);
-    return network.cut(partition({ shape, hosts, focus: focus.id, random: luck }));
+    return network.cut(partition({ shape, hosts, focus: focus.id, random: random }));
   }
 
   #hit(member: RaftMember, what: string): void {

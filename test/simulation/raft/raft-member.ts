@@ -30,7 +30,7 @@ import { SimTransport } from './sim-transport.ts';
 export const tickMs = 25;
 const role = 'sidecar';
 
-/** What a plan says about the members. */
+/** The settings of the members, from the plan. */
 export interface MemberSettings {
   readonly inflightAppendsMax: number;
   readonly appendEntriesMax: number;
@@ -80,7 +80,7 @@ export class RaftMember implements OperatedNode {
   constructor(options: {
     readonly id: NodeId;
     readonly initialMembers: readonly Member[];
-    /** It has no database, nor any place for a snapshot's. */
+    /** The member has no database, and no storage for snapshots. */
     readonly isStateless: boolean;
     readonly world: RaftWorld;
     readonly clockRate: number;
@@ -113,15 +113,12 @@ export class RaftMember implements OperatedNode {
     return this.#ruin;
   }
 
-  /** Its log is as it was written; a damage that nobody has met yet counts. */
+  /** False if the log is damaged, even if nobody has noticed yet. */
   get isWhole(): boolean {
     return this.#ruin === null && this.disk.content.damage.size === 0 && !this.disk.isRolledBack;
   }
 
-  /**
-   * What no crash takes back: a database may be ahead of its log, where a snapshot was installed
-   * and not yet filed.
-   */
+  /** The durable applied index, limited to the log, which a new snapshot may be ahead of. */
   get durablyAppliedIndex(): LogIndex {
     return logIndex(Math.min(this.database.durableIndex, this.disk.content.lastIndex));
   }
@@ -157,7 +154,7 @@ export class RaftMember implements OperatedNode {
     this.start();
   }
 
-  /** Stopped for good: it is no member any more. */
+  /** Stops a removed member permanently. */
   retire(): void {
     this.#isRetired = true;
     this.kill('retired');
@@ -167,7 +164,7 @@ export class RaftMember implements OperatedNode {
     return this.#isRetired;
   }
 
-  /** Its supervisor does not wait. */
+  /** Kills the process, and starts it again without a delay. */
   restart(reason: string): void {
     this.kill(reason);
     if (!this.#isHeld) this.start();
@@ -270,9 +267,9 @@ export class RaftMember implements OperatedNode {
     });
   }
 
-  /** What the log no longer holds must be in the database, whatever a crash took from it. */
+  /** Compacted entries must be in the database, even after a crash. */
   #checkBase({ status, log }: ObservedMachine): void {
-    // A witness has no database, nor has what was one before it was removed.
+    // A witness has no database, even after its removal.
     const { memberKind } = status;
     const isServing = memberKind === 'voter' || memberKind === 'learner';
     const hasDatabase = isServing && !this.#isStateless;
@@ -323,10 +320,7 @@ export class RaftMember implements OperatedNode {
   }
 }
 
-/**
- * Between 1 and `max`, by orders of magnitude: what restarts at once forgets as much as what
- * restarts late.
- */
+/** Draws from 1 to `max` on a log scale, so that fast restarts are as likely as slow ones. */
 function drawShort(random: Random, max: number): number {
   return Math.round(max ** (random.below(0, 1001) / 1000));
 }

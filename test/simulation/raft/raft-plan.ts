@@ -28,9 +28,8 @@ export function drawRaftPlan(scenario: string, seed: number, wishes: Wishes): Ru
     return on() ? Math.max(1, Math.round(max * share * share)) : 0;
   };
   const isLeaseOn = random.below(0, 2);
-  // Some clients in a hurry: what is stale for a moment only is seen by nobody else. And among them
-  // some that hardly write: a follower whose log is behind is elected by nobody, and so breaks no
-  // lease.
+  // Only fast clients see a value that is briefly stale. Some of them must hardly write, because a
+  // follower whose log lags cannot be elected, and so cannot break a lease.
   const thinkMs = Math.round(5 * 80 ** (random.below(0, 1001) / 1000));
   const isReading = thinkMs < 40 && random.below(0, 2) === 0;
   const knobs = {
@@ -42,7 +41,7 @@ export function drawRaftPlan(scenario: string, seed: number, wishes: Wishes): Ru
     syncUsMax: random.below(100, 1000) + some(10_000),
     diskSlowPermille: some(30),
     diskSlowUsMax: random.below(10_000, 1_500_000),
-    // With leases the clocks stay within the drift bound that they are told of.
+    // With leases, the clocks stay within the configured drift bound.
     clockSkewPermille: some(isLeaseOn === 1 ? 45 : 300),
     isLeaseOn,
     // Not drawn: a seed keeps the rest of its plan.

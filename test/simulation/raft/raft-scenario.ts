@@ -50,12 +50,9 @@ const membersMax = 7;
  * C10).
  */
 const recoveryMsMax = 20_000;
-/**
- * Where some stay away it takes longer: whoever asks one that is stopped waits in vain for two
- * seconds, and may do so again.
- */
+/** Recovery takes longer with faulty nodes, because each call to a paused one costs two seconds. */
 const absenceMsMax = 40_000;
-/** And everybody must hold the same within this time after the last call. */
+/** All members must be equal within this time after the last call. */
 const convergenceMsMax = 20_000;
 /** Calls that each client must get done after the heal. */
 const recoveryCalls = 3;
@@ -173,7 +170,7 @@ class RaftRun {
 
   // Set up.
 
-  /** The order matters: the ledger is ahead of those that measure by it. */
+  /** The ledger comes before the checkers that compare with it. */
   #buildCheckers(): Ledger {
     const simulation = this.#simulation;
     const ledger = new Ledger(simulation, (entry, node) => {
@@ -204,7 +201,7 @@ class RaftRun {
       protocol: 'raft',
       describe: describeBriefly,
     });
-    const checkers = [...this.#checkers, this.#strangerBehind(datagrams)];
+    const checkers = [...this.#checkers, this.#addNonMember(datagrams)];
     const world: RaftWorld = {
       simulation,
       processes: this.#processes,
@@ -252,11 +249,8 @@ class RaftRun {
     return member;
   }
 
-  /**
-   * Somebody who is no member overhears messages and sends them on, to anybody, under its own name
-   * (I12).
-   */
-  #strangerBehind(datagrams: Datagrams<Message>): RaftChecker {
+  /** A non-member replays overheard messages to random nodes under its own id (I12). */
+  #addNonMember(datagrams: Datagrams<Message>): RaftChecker {
     const simulation = this.#simulation;
     const permille = knobOf(this.#plan, 'strangerPermille');
     const stranger = this.#processes.start(new SimHost(simulation, strangerId), 'sidecar');
@@ -322,10 +316,7 @@ class RaftRun {
     absentees.end();
   }
 
-  /**
-   * A majority must do, whatever became of the others: what is healed is no more than that in half
-   * of the runs (C10).
-   */
+  /** In half of the runs only a bare majority is healed, which must be enough (C10). */
   #startAbsence(): Absentees {
     const absentees = new Absentees({
       simulation: this.#simulation,
@@ -357,7 +348,7 @@ class RaftRun {
     );
   }
 
-  /** Those that must hold the same in the end. */
+  /** The members whose data must be equal in the end. */
   #databases(): RaftMember[] {
     const members = this.#cluster.settledNodes ?? [];
     return members.filter(({ raft }) => raft?.status.memberKind !== 'witness');
@@ -381,7 +372,7 @@ class RaftRun {
     });
   }
 
-  /** Looks now and then: to look after every event would cost more than the events. */
+  /** Polls `isOver`, because checking after every event would cost more than the events. */
   #runUntil(isOver: () => boolean, msMax: number): Promise<void> {
     const simulation = this.#simulation;
     let nextUs = simulation.nowUs;
@@ -404,10 +395,7 @@ class RaftRun {
     return `ledger ${this.#ledger.length}; ${nodes.join('; ')}`;
   }
 
-  /**
-   * HAZARDS C11: a run in which nothing happened proves nothing. One of reads, with a write in a
-   * hundred, is judged by its reads.
-   */
+  /** An idle run proves nothing (HAZARDS C11). A read-heavy run is measured by its reads. */
   #checkActivity(): void {
     const { faults, faultyMs } = this.#plan;
     const simulation = this.#simulation;

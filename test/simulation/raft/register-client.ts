@@ -7,10 +7,7 @@ import type { RegisterConnections, RegisterRequest, RegisterResponse } from './r
 const keys = ['a', 'b', 'c', 'd'];
 const answerMsMax = 2000;
 const largeBytes = 20_000;
-/**
- * After so many calls of a thousand it turns to any other server, so that somebody asks those that
- * should not answer.
- */
+/** How often the client switches servers, so that nodes that must not answer are asked too. */
 const roamingPermille = 200;
 
 type Socket = SimSocket<RegisterResponse, RegisterRequest>;
@@ -35,8 +32,7 @@ export interface RegisterClientOptions {
 }
 
 /**
- * One caller, one call at a time, never twice the same. What is not answered in time may have
- * happened or not.
+ * A client with one call at a time and no retries. A call that times out has an unknown outcome.
  */
 export class RegisterClient {
   readonly #options: RegisterClientOptions;

@@ -10,9 +10,8 @@ export interface RegisterContent {
 const empty: RegisterContent = { values: {}, appliedIndex: 0 };
 
 /**
- * What the committed entries are applied to: registers, and the index of the newest applied. Like a
- * follower's MySQL with relaxed flushing it may lose its newest part in a crash, values and index
- * together, never one without the other.
+ * The state machine: registers and an applied index. Like a replica with relaxed flushing, it may
+ * lose its newest changes in a crash, but always values and index together.
  */
 export class RegisterDatabase {
   #values: Record<string, string> = {};
@@ -50,19 +49,19 @@ export class RegisterDatabase {
     this.#durable = { values: { ...this.#values }, appliedIndex: this.#appliedIndex };
   }
 
-  /** Takes this in place of what is there, durably. */
+  /** Replaces the content durably. */
   install(content: RegisterContent): void {
     this.#durable = content;
     this.crash();
   }
 
-  /** What a crash leaves. */
+  /** Reverts to the durable content. */
   crash(): void {
     this.#values = { ...this.#durable.values };
     this.#appliedIndex = this.#durable.appliedIndex;
   }
 
-  /** All of it, for comparison. */
+  /** The whole content as text, for comparison. */
   describe(): string {
     return Object.entries(this.#values)
       .toSorted(([left], [right]) => (left < right ? -1 : 1))

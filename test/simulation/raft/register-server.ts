@@ -10,14 +10,14 @@ import type { RegisterSnapshots } from './register-snapshots.ts';
 
 export type RegisterRequest =
   | { readonly kind: 'write'; readonly key: string; readonly value: string; readonly bytes: number }
-  /** `isAnywhere`: whoever is asked answers, leader or not (Raft thesis §6.4). */
+  /** With `isAnywhere`, followers serve the read too (Raft thesis §6.4). */
   | { readonly kind: 'read'; readonly key: string; readonly isAnywhere: boolean };
 
 export type RegisterResponse =
   | { readonly kind: 'done'; readonly place: number; readonly value: string | null }
   /** Certainly not carried out. */
   | { readonly kind: 'refused'; readonly leader: string | null }
-  /** May have been, or may yet be. */
+  /** The request may have taken effect, or may still do so. */
   | { readonly kind: 'unknown' };
 
 export type RegisterConnections = Connections<RegisterRequest, RegisterResponse>;
@@ -45,11 +45,9 @@ export interface RegisterServerOptions {
   readonly snapshotEvery: number;
   /** Entries that stay in the log although everybody has applied them. */
   readonly keptEntries: number;
-  /**
-   * What another member has in its log and, durably, in its database; null when that is not known.
-   */
+  /** Another member's durably applied index; null if it is unknown. */
   readonly durablyAppliedBy: (member: NodeId) => LogIndex | null;
-  /** How long the database takes for a piece of the log; 0 is at once. */
+  /** The time that the database takes to apply a batch of entries. */
   readonly applyMs: () => number;
   /** Entries that are applied before the database makes its state durable. */
   readonly flushEvery: number;
@@ -57,10 +55,7 @@ export interface RegisterServerOptions {
   readonly onApplied: (index: number, isNext: boolean) => void;
 }
 
-/**
- * A register service on Raft, as a bridge would use it: proposes, applies what is committed, reads
- * behind a read index.
- */
+/** A register service on Raft. It proposes writes, applies commits, and reads at a read index. */
 export class RegisterServer {
   readonly #options: RegisterServerOptions;
   /** By log index. */
@@ -104,7 +99,7 @@ export class RegisterServer {
       reply({ kind: 'refused', leader: raft.status.leaderId });
       return;
     }
-    // A lease is judged when the read comes, and what was committed then is what it must see.
+    // The lease is checked when the read arrives, which must see the commit index of that time.
     if (process.clock.monotonicMs() < raft.leaseUntilMs()) {
       this.#readAt(raft.status.commitIndex, key, reply);
       return;
@@ -149,10 +144,7 @@ export class RegisterServer {
     return isStateless || raft.status.memberKind === 'witness';
   }
 
-  /**
-   * Now and then; and at once when the log no longer reaches back to the last one, or a new member
-   * could never begin.
-   */
+  /** Runs periodically, and at once if the log no longer continues the last snapshot. */
   #takeSnapshot({ appliedIndex, firstIndex }: RaftStatus): void {
     const { raft, database, snapshots, snapshotEvery } = this.#options;
     const newest = snapshots.describe()?.last.index ?? 0;

@@ -4,9 +4,7 @@ import type { SnapshotMeta } from '../../../raft/core/snapshot.ts';
 import type { LogView } from '../checkers/raft-checker.ts';
 import type { SimLogDisk } from '../kernel/index.ts';
 
-/**
- * The log of one life as its machine sees it, durable or not, followed from the orders it gives.
- */
+/** A process's log as its state machine sees it, durable or not, rebuilt from the effects. */
 export class ShadowLog implements LogView {
   #entries: Entry[];
   #snapshot: SnapshotMeta | null;

@@ -3,7 +3,7 @@ import { type LogIndex, type NodeId, nodeId } from '../../../raft/core/types.ts'
 import type { PeerPlace, Transport, TransportEvents } from '../../../raft/transport.ts';
 import { type Datagrams, hostOf, type Network, type SimProcess } from '../kernel/index.ts';
 
-/** How often a transport looks whether its peers can be reached, as keepalive pings do. */
+/** How often a transport checks that its peers are reachable, as keepalive pings do. */
 const probeMs = 500;
 
 export interface SimTransportOptions {
@@ -12,30 +12,27 @@ export interface SimTransportOptions {
   readonly datagrams: Datagrams<Message>;
   /** The process that a node's Raft messages go to. */
   readonly processOf: (peer: NodeId) => string;
-  /** Whether the peer listens to this node; all do without it. */
+  /** Whether the peer accepts this node. By default all do. */
   readonly isLetIn?: (peer: NodeId) => boolean;
-  /** What was on its way to an earlier life of this node has passed no handshake with this one. */
+  /** Filters messages that were sent before this node's restart, and so passed no handshake. */
   readonly refuses?: (peer: NodeId) => boolean;
   /**
-   * Its disk was emptied or put back. Then it matters that a real link carries nothing before the
-   * node has heard that it is up, and has introduced itself.
+   * The disk was emptied or restored. As on a real link, nothing may then be sent before the node
+   * has introduced itself.
    */
   readonly hasOtherDisk?: boolean;
   /** A message leaves the process. */
   readonly onSend: (to: NodeId, message: Message) => void;
 }
 
-/**
- * Raft messages as datagrams, each one on its own; and now and then the news that a peer came or
- * went, late.
- */
+/** Sends Raft messages as datagrams, and reports connected and lost peers with a delay. */
 export class SimTransport implements Transport {
   readonly #options: SimTransportOptions;
   readonly #up = new Set<NodeId>();
   #peers: readonly NodeId[] = [];
   #stopProbing: () => void = () => undefined;
   #isOpen = false;
-  /** Of the configuration in effect. */
+  /** The index of the current configuration. */
   membershipIndex = 0;
 
   constructor(options: SimTransportOptions) {

@@ -7,8 +7,7 @@ import {
   words,
 } from './mysql-under-test.ts';
 
-// What waits while a transaction waits for its ack, and what releases it
-// (docs/internals/mysql-facts.md).
+// Cases on what a semisync wait blocks, and what releases it (docs/internals/mysql-facts.md).
 
 export const commitCases: readonly ModelCase[] = [
   {

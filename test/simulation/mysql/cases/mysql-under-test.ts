@@ -1,7 +1,7 @@
 import type { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { SimAnswer, SimStatement } from '../statements.ts';
 
-/** Of the server that the one under test follows; cases call its GTIDs `source:1`. */
+/** The UUID of the tested server's source. Cases write its GTIDs as `source:1`. */
 export const sourceUuid = 'eeeeeeee-0000-0000-0000-000000000001';
 
 /** A statement under way. */
@@ -35,7 +35,7 @@ export interface DumpUnderTest {
 
 export interface AttachOptions {
   readonly isSemisync: boolean;
-  /** What not to send: what the server has executed, or nothing. */
+  /** The GTIDs that the dump leaves out: those that the server has executed, or none. */
   readonly excludes: 'executed' | 'nothing';
   /** Dumps of one name are the same replica to the server. */
   readonly name: string;
@@ -47,20 +47,20 @@ export interface AttachOptions {
  * uses it alone.
  */
 export interface MysqlUnderTest {
-  /** Of the present life of the server; attached anew after a start. */
+  /** The semisync replica, which is attached again after each start. */
   readonly bridge: DumpUnderTest;
   /** From now on `bridge` acks whatever comes, or nothing. */
   acknowledgeAll(isOn: boolean): void;
-  /** Logs in. One that is impatient waits for a row lock no longer than it must. */
+  /** Logs in. An impatient session has the shortest lock wait timeout. */
   connect(session: string, options?: { readonly isImpatient?: boolean }): Promise<void>;
   disconnect(session: string): Promise<void>;
-  /** Log-ins that are held up. Settles when that is so. */
+  /** Begins a login that blocks, and resolves once it is blocked. */
   connectHeldUp(
     session: string,
   ): Promise<{ readonly isConnected: boolean; connected(): Promise<void> }>;
-  /** Says a statement and settles with its answer. */
+  /** Sends a statement, and returns its result. */
   ask(session: string, statement: SimStatement): Promise<SimAnswer>;
-  /** Says a statement and settles when it waits for something, or is answered. */
+  /** Sends a statement, and resolves when it is blocked or done. */
   begin(session: string, statement: SimStatement): Promise<Call>;
   /** Settles when it is sure that the statement still waits; rejects when it was answered. */
   stillWaits(call: Call): Promise<void>;
@@ -68,9 +68,9 @@ export interface MysqlUnderTest {
   sessionNumber(session: string): number;
   killDump(): Promise<void>;
   attach(options: AttachOptions): Promise<DumpUnderTest>;
-  /** What the server executed since the case began: `own+1-3, source:1-2`; empty when nothing. */
+  /** The GTIDs executed since the case began, such as `own+1-3, source:1-2`. */
   executed(): Promise<string>;
-  /** Lets a moment pass, for a condition that is asked again. */
+  /** Pauses between two polls of a condition. */
   pass(): Promise<void>;
   kill(): Promise<void>;
   shutDown(): Promise<void>;
@@ -80,15 +80,9 @@ export interface MysqlUnderTest {
   start(): Promise<void>;
   /** Starts it and leaves it as it comes: read-only, with no replica. */
   startOnly(): Promise<void>;
-  /**
-   * Of a stopped server: the binlog ends in front of the transaction that `bridge` received as this
-   * one.
-   */
+  /** Truncates a stopped server's binlog before the `count`-th transaction that `bridge` got. */
   cutBinlogBefore(count: number): Promise<void>;
-  /**
-   * What the source of this server commits next; the server is told as it follows. Answers when it
-   * is in the source's log.
-   */
+  /** Commits a statement on this server's source, and resolves when the source has logged it. */
   upstream(statement: SimStatement): Promise<void>;
   /**
    * The source commits under this server's own UUID and server id from now on, as after a rebuild.
@@ -158,7 +152,7 @@ export async function prepareTable(mysql: MysqlUnderTest, table: string): Promis
   await askAcknowledged(mysql, 'setup', say.createTable(table));
 }
 
-/** Says a statement; whatever it commits is acknowledged. */
+/** Sends a statement, and acknowledges whatever it commits. */
 export async function askAcknowledged(
   mysql: MysqlUnderTest,
   session: string,
@@ -179,13 +173,13 @@ export async function binlogPlace(
   return { file, position: Number(fieldOf(answer, 'position')) };
 }
 
-/** Of an answer with rows of name and value; `missing` when it is not there. */
+/** Reads a field from rows of name and value. Returns `missing` if it is not there. */
 export function fieldOf(answer: SimAnswer, name: string): string {
   const row = answer.kind === 'rows' ? answer.rows.find(([key]) => key === name) : undefined;
   return row?.[1] ?? 'missing';
 }
 
-/** Waits for what no statement tells: a commit whose session is gone. */
+/** Waits until GTIDs are executed, for a commit whose session is gone. */
 export async function untilExecuted(mysql: MysqlUnderTest, gtids: string): Promise<void> {
   for (;;) {
     if ((await mysql.executed()) === gtids) return;
@@ -193,10 +187,7 @@ export async function untilExecuted(mysql: MysqlUnderTest, gtids: string): Promi
   }
 }
 
-/**
- * `own+1-3, source:1-2`: what of a set is new since `base`, which holds the server's own first
- * numbers.
- */
+/** Formats the GTIDs that are new since `base`, as in `own+1-3, source:1-2`. */
 export function executedWords(
   set: GtidSet,
   names: { readonly own: string; readonly source: string; readonly base: bigint },

@@ -1,6 +1,6 @@
 import { type ModelCase, prepareTable, say, words } from './mysql-under-test.ts';
 
-// What sessions see of each other, and where they wait for each other.
+// Cases on isolation and locking between sessions.
 
 export const sessionCases: readonly ModelCase[] = [
   {
