@@ -27,7 +27,7 @@ import { dataPath } from '../../node/directory/layout.ts';
 import { isWitness, listedMembers } from '../../node/wiring/raft-wiring.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
-import { logIndex, nodeId, term } from '../../raft/core/types.ts';
+import { type EntryId, logIndex, nodeId, term } from '../../raft/core/types.ts';
 import {
   defaultBasePort,
   makeClusterFolder,
@@ -42,8 +42,7 @@ import type { MySqlOptions } from './restore-options.ts';
 import { addOptionsTo, mergedOptions, withOptionsOf } from './restore-options.ts';
 import { isServerOwnFile } from './survivor-data.ts';
 
-/** Where the log of such a cluster begins. Not at 1, where nodes look for a birth. */
-const start = { index: logIndex(2), term: term(1) };
+const startIndexStep = 1_000_000_000;
 
 /**
  * Gives the data of `source` to the first node of a new cluster: the one whose `node.yaml` is in
@@ -114,6 +113,7 @@ export async function restoreFounder(
       promotion: isWithoutState(member) ? 'witness' : 'voter',
     };
   });
+  const start = startAfter(source.logFrom(1).status.lastIndex);
   const membership = { index: start.index, membership: { incoming, outgoing: [] } };
   const empty = emptyRecord(4);
   const head: NoteHead = {
@@ -143,6 +143,16 @@ export async function restoreFounder(
   claimDataFolder(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
   await syncFolder(dataDirectory);
   return restored.installation;
+}
+
+/**
+ * The new log begins far beyond the end of the old one, which the lost nodes may have continued.
+ * The binlog port names its files after log indexes, so it refuses a position in the old log
+ * instead of serving other transactions from there.
+ */
+function startAfter(oldIndex: number): EntryId {
+  const index = (Math.round(oldIndex / startIndexStep) + 1) * startIndexStep;
+  return { index: logIndex(index), term: term(1) };
 }
 
 /** What the user must know about the settings of the new cluster. */
