@@ -105,7 +105,7 @@ function firstIndexOf({ store }: SurvivingNode): number {
 }
 
 /** What the cluster had committed before the first entry of this node's log; null if unknown. */
-async function startOfLog(
+export async function startOfLog(
   node: SurvivingNode,
 ): Promise<Pick<SnapshotNote, 'index' | 'term' | 'ledger' | 'membership'> | null> {
   const { directory, snapshots, store } = node;

@@ -81,7 +81,7 @@ export function metaOf(
 }
 
 /** Returns the ledger's state at the snapshot's index. Throws if the manifest is damaged. */
-export function recordOf(manifest: SnapshotNote): LedgerRecord {
+export function recordOf(manifest: Pick<SnapshotNote, 'index' | 'ledger'>): LedgerRecord {
   const finding = decodeCheckpoint(manifest.ledger, 4);
   if (finding.kind !== 'found') throw new SnapshotDamagedError(manifest.index, 'snapshot.json');
   return finding.record;
