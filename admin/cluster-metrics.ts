@@ -23,6 +23,15 @@ const gauges: readonly {
     read: ({ failuresSurvived }) => [[{}, failuresSurvived]],
   },
   {
+    name: 'binraft_cluster_zone_lag_seconds',
+    help: 'Age of the oldest committed transaction that no node of this zone has; 0 if it lacks none.',
+    labelNames: ['zone'],
+    read: ({ zones = [] }) =>
+      zones.flatMap(({ zone, lagSeconds }): Series[] =>
+        lagSeconds === null ? [] : [[{ zone }, lagSeconds]],
+      ),
+  },
+  {
     name: 'binraft_cluster_problems',
     help: 'Problems with this code in binraft status, as seen from this node.',
     labelNames: ['code'],

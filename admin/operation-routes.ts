@@ -30,11 +30,13 @@ export function transferRoute({ members, operations }: OperationParts): Handler 
   };
 }
 
+const memberBodies = '{"promote": NODE}, {"demote": NODE}, {"add": NODE} or {"remove": NODE}';
+
 export function membersRoute({ members, operations }: OperationParts): Handler {
   return (request, reply) => {
     const change = memberRequestOf(request.body);
     if (change === null || (change.address === undefined && !isMember(change.node, members)))
-      return badRequest(reply, expected('{"add": NODE} or {"remove": NODE}', members));
+      return badRequest(reply, expected(memberBodies, members));
     return operations.changeMembers(change, sourceOf(request));
   };
 }

@@ -10,8 +10,11 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Names the request to each route; null if the request changes nothing. */
 const requestNames: Readonly<Record<string, (body: Fields) => string | null>> = {
   '/transfer': ({ target }) => `Switchover to ${nameOf(target, 'the best follower')}`,
-  '/members': ({ add, remove }) =>
-    add === undefined ? `Removal of ${nameOf(remove)}` : `Addition of ${nameOf(add)}`,
+  '/members': ({ add, remove, promote, demote }) => {
+    if (promote !== undefined) return `Promotion of ${nameOf(promote)} to a voter`;
+    if (demote !== undefined) return `Demotion of ${nameOf(demote)} to a read replica`;
+    return add === undefined ? `Removal of ${nameOf(remove)}` : `Addition of ${nameOf(add)}`;
+  },
   '/drain': ({ node }) => `Drain of ${nameOf(node)}`,
   '/undrain': ({ node }) => `Return of ${nameOf(node)} to service`,
   '/restart': ({ node }) => `Restart of ${nameOf(node)}`,

@@ -226,6 +226,8 @@ export const logEvents = {
     'verification-failed':
       'The verification of DDL and account statements, or saving its progress, failed. The node tries again.',
     'wrong-password': 'The admin or gRPC port received a wrong password from `address`.',
+    'zone-lag-failed':
+      'The node could not use `zones.json` or read its log. The commits that a zone lacks may be shown as unknown.',
   },
   info: {
     'administrator-unlocked':

@@ -1,19 +1,21 @@
 import { type Command, Option } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { OperationalError } from '../base/errors.ts';
-import type { TransferReport } from '../cluster/local-member.ts';
-import type { MovedSessions } from '../cluster/moved-sessions.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
 import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
 import { runSnapshot } from '../tools/client/request-snapshot.ts';
 import { requestTransfer } from '../tools/client/request-transfer.ts';
+import { runZoneTransfer } from '../tools/members/transfer-zone.ts';
 import { renderComparisons } from '../tools/text/comparison-text.ts';
+import { renderHandOver } from '../tools/text/handover-text.ts';
 import { renderStatus } from '../tools/text/status-table.ts';
 import { renderHeadline, renderNotices, renderProblems } from '../tools/text/status-text.ts';
 import { renderStorage } from '../tools/text/storage-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import { renderZones } from '../tools/text/zone-text.ts';
 import { type AskingArguments, askedAddress, asking } from './asking.ts';
 import type { CommandShell } from './command-shell.ts';
+import { confirmAtTerminal } from './standard-streams.ts';
 import { previewTransfer } from './transfer-preview.ts';
 
 /** The cluster answered, and writes are not possible, or more than one node leads. */
@@ -32,23 +34,36 @@ export function addStatus(program: Command, { terminal, clock, end }: CommandShe
 }
 
 interface TransferArguments extends AskingArguments {
+  readonly zone?: string;
+  readonly yes?: boolean;
   readonly dryRun?: boolean;
   readonly json?: boolean;
 }
 
-export function addTransfer(program: Command, { terminal }: CommandShell): void {
+export function addTransfer(program: Command, { terminal, clock }: CommandShell): void {
   asking(
     program
       .command('transfer')
       .description('switch the primary over to another node (switchover)')
       .argument('[node]', 'the new primary (default: the best follower)')
-      .option('--dry-run', 'list the sessions that would not move; nothing is changed')
-      .addOption(new Option('--json', 'print the report as JSON').conflicts('dryRun')),
-  ).action((node: string | undefined, options: TransferArguments) =>
-    options.dryRun === true
-      ? previewTransfer(askedAddress(options), terminal)
-      : runTransfer(askedAddress(options), node ?? null, terminal, options),
-  );
+      .option('--zone <zone>', 'move the primary and the votes to the nodes of this zone')
+      .option('--yes', 'with --zone: do not ask for confirmation after a warning')
+      .option(
+        '--dry-run',
+        'list the sessions that would not move, or the steps of --zone; nothing is changed',
+      )
+      .addOption(new Option('--json', 'print the report as JSON').conflicts(['dryRun', 'zone'])),
+  ).action((node: string | undefined, options: TransferArguments, command: Command) => {
+    const { zone, yes = false, dryRun: isDryRun = false } = options;
+    if (zone !== undefined && node !== undefined)
+      command.error('error: give either a node or --zone');
+    const admin = askedAddress(options);
+    const shell = { terminal, clock, ...(!yes && { confirm: confirmAtTerminal }) };
+    if (zone !== undefined) return runZoneTransfer(admin, { zone, isDryRun }, shell);
+    return isDryRun
+      ? previewTransfer(admin, terminal)
+      : runTransfer(admin, node ?? null, terminal, options);
+  });
 }
 
 export function addSnapshot(program: Command, { terminal, clock }: CommandShell): void {
@@ -81,12 +96,14 @@ async function runStatus(
   if (options.json) terminal.line(JSON.stringify({ ...cluster, summary }, null, 2));
   else {
     terminal.line(`${renderHeadline(summary, look)}\n\n${renderStatus(cluster, look)}`);
-    const storage = renderStorage(cluster, look);
-    if (storage !== '') terminal.line(`\n${storage}`);
-    const comparisons = renderComparisons(cluster, look.nowMs);
-    if (comparisons !== '') terminal.line(`\n${comparisons}`);
-    if (summary.problems.length > 0) terminal.line(`\n${renderProblems(summary.problems, look)}`);
-    if (summary.notices) terminal.line(`\n${renderNotices(summary.notices)}`);
+    const sections = [
+      renderZones(cluster, look),
+      renderStorage(cluster, look),
+      renderComparisons(cluster, look.nowMs),
+      renderProblems(summary.problems, look),
+      renderNotices(summary.notices ?? []),
+    ];
+    for (const section of sections) if (section !== '') terminal.line(`\n${section}`);
   }
   return summary.areWritesPossible && summary.leaders.length === 1 ? 0 : exitNoWrites;
 }
@@ -112,26 +129,4 @@ export async function runTransfer(
   throw new OperationalError('ADMIN_TRANSFER_FAILED', `${what}: ${report.reason}`, {
     retryable: report.outcome === 'aborted',
   });
-}
-
-export function renderHandOver(report: TransferReport): string {
-  const { from, to, durationMs, sessions } = report;
-  if (report.isServing === false) return `${from} gave up leadership; ${report.reason}`;
-  return [
-    `${from} handed over to ${to ?? 'a follower'} in ${Math.round(durationMs)} ms`,
-    ...(sessions === undefined ? [] : sessionLines(sessions)),
-  ].join('\n');
-}
-
-function sessionLines({ moved, ended, moving, uncountedNodes }: MovedSessions): string[] {
-  const lines = [
-    `sessions: ${moved} moved, ${ended} ended${moving > 0 ? `, ${moving} still moving` : ''}`,
-  ];
-  if (ended > 0)
-    lines.push('The logs of the nodes name each ended session under session-not-moved.');
-  for (const node of uncountedNodes)
-    lines.push(
-      `The clients of ${node} are not counted: it does not answer, or runs an earlier version.`,
-    );
-  return lines;
 }

@@ -72,7 +72,7 @@ export function addHosts(program: Command, { terminal, clock }: CommandShell): v
     .option('--config <file>', `path of node.yaml (default: ${usualConfigFiles.join(', or ')})`)
     .option('--host <host>', 'address of a new node, which is added to the cluster when it starts')
     .option('--witness', 'make the new node a witness: it votes, but runs no MySQL', false)
-    .option('--replica', 'make the new node a read replica, which never votes or leads', false)
+    .option('--replica', 'make the new node a read replica, which does not vote or lead', false)
     .action(async (names: readonly string[], options: InviteArguments, command: Command) => {
       const { host, witness: isWitness, replica: isReplica } = options;
       if (isWitness && isReplica) command.error('error: give either --witness or --replica');

@@ -4,12 +4,14 @@ import { InvalidArgumentError } from 'commander';
 import { isHost, readAddress } from '../base/host.ts';
 import type { MemberRequest } from '../cluster/member-change.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
+import { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
 import { configFileOf, usualConfigFiles } from '../node/config/own-node.ts';
 import type { MemberAddress } from '../raft/core/membership.ts';
 import { fetchCluster } from '../tools/client/admin-client.ts';
 import { defaultBasePort, localPorts } from '../tools/local/local-cluster.ts';
 import type { MemberShell } from '../tools/members/change-members.ts';
 import { runAdd, runReplace } from '../tools/members/change-members.ts';
+import { runDemote, runPromote } from '../tools/members/change-vote.ts';
 import { runFinishUpgrade } from '../tools/members/finish-upgrade.ts';
 import { runRemove, runRemoveDry } from '../tools/members/remove-member.ts';
 import { upgradePlan } from '../tools/members/upgrade-plan.ts';
@@ -43,8 +45,6 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
     );
   const placed = ({ host }: AddArguments): Pick<MemberRequest, 'address'> =>
     host ? { address: host } : {};
-  const confirming = ({ yes }: RemoveArguments): MemberShell =>
-    yes ? shell : { ...shell, confirm: confirmAtTerminal };
   asking(
     program
       .command('remove')
@@ -57,14 +57,18 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
       )
       .option('--yes', yesText, false),
   ).action((node: string, options: RemoveArguments & { readonly dryRun: boolean }) =>
-    (options.dryRun ? runRemoveDry : runRemove)(askedAddress(options), node, confirming(options)),
+    (options.dryRun ? runRemoveDry : runRemove)(
+      askedAddress(options),
+      node,
+      confirming(shell, options),
+    ),
   );
   withHost(
     program
       .command('add')
       .description('add a running node, and wait until it has caught up')
       .argument('<node>', 'a new name, or the name of a removed node')
-      .option('--replica', 'add it as a read replica, which never votes or leads', false),
+      .option('--replica', 'add it as a read replica, which does not vote or lead', false),
   ).action((node: string, options: AddArguments & { readonly replica: boolean }) =>
     runAdd(askedAddress(options), { node, isReplica: options.replica, ...placed(options) }, shell),
   );
@@ -76,7 +80,11 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
       .argument('<new>', 'the node to add; it must be running')
       .option('--yes', yesText, false),
   ).action((old: string, node: string, options: AddArguments & RemoveArguments) =>
-    runReplace(askedAddress(options), { old, node, ...placed(options) }, confirming(options)),
+    runReplace(
+      askedAddress(options),
+      { old, node, ...placed(options) },
+      confirming(shell, options),
+    ),
   );
   asking(
     program.command('upgrade').description('finish an upgrade of binraft, or plan one of MySQL'),
@@ -89,8 +97,34 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
       const cluster = await fetchCluster(askedAddress(options));
       shell.terminal.line(upgradePlan(cluster, summarize(cluster, shell.clock.wallMs())));
     });
+  addVoteCommands(program, shell);
   addRecover(program, shell);
+  addSalvage(program, shell);
   addRescue(program, shell);
+}
+
+function confirming(shell: MemberShell, { yes }: RemoveArguments): MemberShell {
+  return yes ? shell : { ...shell, confirm: confirmAtTerminal };
+}
+
+function addVoteCommands(program: Command, shell: MemberShell): void {
+  asking(
+    program
+      .command('promote')
+      .description('make a read replica a voter')
+      .argument('<node>', 'the read replica; it keeps its data'),
+  ).action((node: string, options: AskingArguments) =>
+    runPromote(askedAddress(options), node, shell),
+  );
+  asking(
+    program
+      .command('demote')
+      .description('make a voter a read replica, unless that would stop writes')
+      .argument('<node>', 'the voter; it keeps its data, and hands over first if it leads')
+      .option('--yes', yesText, false),
+  ).action((node: string, options: RemoveArguments) =>
+    runDemote(askedAddress(options), node, confirming(shell, options)),
+  );
 }
 
 interface UpgradeArguments extends AskingArguments {
@@ -150,6 +184,34 @@ function addRecover(program: Command, shell: MemberShell): void {
         ),
       );
     });
+}
+
+function addSalvage(program: Command, shell: MemberShell): void {
+  program
+    .command('salvage')
+    .description('save the transactions that a recovery lost, as a binlog file')
+    .argument('<directory>', 'data directory of a stopped node of the old cluster')
+    .requiredOption('--except <gtids>', '@@gtid_executed of the new cluster', gtidSet)
+    .requiredOption('--into <file>', 'the binlog file to create')
+    .action(
+      async (
+        directory: string,
+        { except, into }: { readonly except: GtidSet; readonly into: string },
+      ) =>
+        (await import('../tools/restore/salvage.ts')).runSalvage(
+          { directory: resolve(directory), except, into: resolve(into) },
+          shell,
+        ),
+    );
+}
+
+/** In batch mode, the `mysql` client prints the line breaks of a GTID set as `\n`. */
+function gtidSet(text: string): GtidSet {
+  try {
+    return GtidSet.parse(text.replaceAll('\\n', ''));
+  } catch {
+    throw new InvalidArgumentError('a GTID set is needed, as SELECT @@gtid_executed returns it');
+  }
 }
 
 function addRescue(program: Command, { terminal, clock }: MemberShell): void {

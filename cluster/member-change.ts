@@ -5,10 +5,13 @@ import { isNodeId } from '../raft/core/types.ts';
 import type { MemberStatus, NodeStatus } from './status/node-status.ts';
 import { versionOrder } from './status/version-order.ts';
 
-/** A request to remove a member, to add it again, or to add a new node. */
+/** A request to remove a member, to add one, or to change whether it votes. */
 export interface MemberRequest {
-  /** `add` adds a learner, which the leader promotes to a voter once it has caught up. */
-  readonly kind: 'add' | 'remove';
+  /**
+   * After `add` and `promote` the node is a learner, which the leader makes a voter once it has
+   * caught up. `demote` makes a voter a read replica.
+   */
+  readonly kind: 'add' | 'remove' | 'promote' | 'demote';
   readonly node: string;
   /** The Raft address of a new node. Its admin port is the next port. */
   readonly address?: MemberAddress;
@@ -17,7 +20,7 @@ export interface MemberRequest {
   /** The new node is a read replica: a learner that is never promoted. */
   readonly isReplica?: boolean;
   /**
-   * The `raft.membershipIndex` at which the caller assessed a removal. If the members have changed
+   * The `raft.membershipIndex` at which the caller assessed the change. If the members have changed
    * since, the request is refused.
    */
   readonly ifMembershipIndex?: number;
@@ -38,8 +41,11 @@ export interface MemberReport {
 const unfinishedUpgrade =
   'cannot add a new name while nodes may run version 0.1.0a: upgrade all nodes, then run binraft upgrade --finish';
 
+const condition = { ifMembershipIndex: z.int().min(0).optional() };
 const requestSchema = z.union([
-  z.strictObject({ remove: z.string(), ifMembershipIndex: z.int().min(0).optional() }),
+  z.strictObject({ remove: z.string(), ...condition }),
+  z.strictObject({ promote: z.string(), ...condition }),
+  z.strictObject({ demote: z.string(), ...condition }),
   z.strictObject({ add: z.string(), replica: z.boolean().optional() }),
   z.strictObject({
     add: z.string().refine(isNodeId),
@@ -53,9 +59,12 @@ const requestSchema = z.union([
 export function memberRequestOf(body: unknown): MemberRequest | null {
   const { data } = requestSchema.safeParse(body);
   if (data === undefined) return null;
-  if ('remove' in data) {
-    const { remove: node, ifMembershipIndex } = data;
-    return { kind: 'remove', node, ...(ifMembershipIndex !== undefined && { ifMembershipIndex }) };
+  if (!('add' in data)) {
+    const { ifMembershipIndex } = data;
+    const given = ifMembershipIndex === undefined ? {} : { ifMembershipIndex };
+    if ('promote' in data) return { kind: 'promote', node: data.promote, ...given };
+    if ('demote' in data) return { kind: 'demote', node: data.demote, ...given };
+    return { kind: 'remove', node: data.remove, ...given };
   }
   return {
     kind: 'add',

@@ -178,8 +178,8 @@ export class Operations {
       };
     if (ifMembershipIndex !== undefined && ifMembershipIndex !== raft.membershipIndex)
       return { outcome: 'refused', reason: 'the members have changed meanwhile', isOutdated: true };
-    if (change.kind === 'remove' && id === self && raft.role === 'leader')
-      return await this.#removeLeader(change);
+    const endsVote = change.kind === 'remove' || change.kind === 'demote';
+    if (endsVote && id === self && raft.role === 'leader') return await this.#handOverFirst(change);
     if (address === undefined) return await local.changeMembers(change);
     const peer = { id, host: address.host, adminPort: address.port + 1 };
     const newcomer = await this.#peers.statusOf(peer);
@@ -190,14 +190,15 @@ export class Operations {
   }
 
   /**
-   * A primary that is removed loses the commits in progress, as in a crash. So it hands over first,
-   * and its successor removes it. That node is not the one to remove, so the request ends there.
+   * A primary that loses its vote loses the commits in progress, as in a crash. So it hands over
+   * first, and its successor makes the change. That node keeps its vote, so the request ends there.
    */
-  async #removeLeader(change: MemberRequest): Promise<MemberReport> {
+  async #handOverFirst(change: MemberRequest): Promise<MemberReport> {
     const { outcome, reason, to } = await this.transfer(null, { isForwarded: true });
     const successor = this.#options.members.find(({ id }) => id === to && id !== change.node);
     if (outcome !== 'handed-over' || successor === undefined) {
-      const why = `${change.node} leads, and the switchover before its removal failed: ${reason}`;
+      const what = change.kind === 'remove' ? 'removal' : 'demotion';
+      const why = `${change.node} leads, and the switchover before its ${what} failed: ${reason}`;
       return { outcome: 'refused', reason: why };
     }
     const forwarded = await this.#forward(successor, { kind: 'change-members', change });

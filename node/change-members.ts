@@ -1,5 +1,6 @@
 import { codeOf, messageOf } from '../base/errors.ts';
 import type { MemberReport, MemberRequest } from '../cluster/member-change.ts';
+import { isWithoutState, type Membership } from '../raft/core/membership.ts';
 import { nodeId } from '../raft/core/types.ts';
 import type { MemberChange, Raft } from '../raft/index.ts';
 import type { NodeConfig } from './config/config-schema.ts';
@@ -17,7 +18,7 @@ const unsettledCodes: readonly (string | undefined)[] = [
  * is a learner until it has caught up. Its old entries either match the log or are overwritten.
  */
 export async function changeMembers(
-  raft: Pick<Raft, 'changeMembership'>,
+  raft: Pick<Raft, 'changeMembership' | 'status'>,
   settings: Settings,
   request: MemberRequest,
 ): Promise<MemberReport> {
@@ -26,8 +27,13 @@ export async function changeMembers(
       outcome: 'refused',
       reason: `${request.node} is a witness, and has no MySQL to read from`,
     };
+  const isAboutVote = request.kind === 'promote' || request.kind === 'demote';
+  const change = isAboutVote
+    ? voteChangeOf(raft.status.membership, request)
+    : changeOf(settings, request);
+  if (typeof change === 'string') return { outcome: 'refused', reason: change };
   try {
-    const index = await raft.changeMembership([changeOf(settings, request)]);
+    const index = await raft.changeMembership([change]);
     return { outcome: 'changed', reason: `committed at index ${index}` };
   } catch (thrown) {
     const isUnsettled = unsettledCodes.includes(codeOf(thrown));
@@ -46,5 +52,18 @@ function changeOf(settings: Settings, request: MemberRequest): MemberChange {
   const place = settings.members.find((member) => member.id === node);
   const address = request.address ?? (place ? { host: place.host, port: place.raftPort } : null);
   const promotion = request.isReplica === true ? null : votingKindOf(settings, request);
-  return { kind, member: { id, kind: 'learner', address, promotion } };
+  return { kind: 'add', member: { id, kind: 'learner', address, promotion } };
+}
+
+/** The change, or the reason to refuse it. Raft itself decides when a learner may begin to vote. */
+function voteChangeOf(
+  { incoming }: Membership,
+  { kind, node }: MemberRequest,
+): MemberChange | string {
+  const member = incoming.find(({ id }) => id === node);
+  if (member === undefined) return `${node} is not a member`;
+  if (isWithoutState(member)) return `${node} is a witness, and a witness always votes`;
+  if (kind === 'promote' && member.kind === 'voter') return `${node} votes already`;
+  const promotion = kind === 'promote' ? 'voter' : null;
+  return { kind: 'update', member: { ...member, kind: 'learner', promotion } };
 }

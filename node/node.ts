@@ -60,6 +60,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
     logins: parts.logins,
     replicaPassword: parts.replicaPassword,
   });
+  await parts.zoneLag.load();
   await raft.open();
   shell.startPolling(control);
 

@@ -5,6 +5,7 @@ import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
 import { otherServers } from '../cluster/other-servers.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { ZoneLag } from '../cluster/zones/zone-lag.ts';
 import { FeedValve } from '../mysql-bridge/consistency/compare/feed-valve.ts';
 import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
 import type { ConsumerLogins } from '../mysql-bridge/replication/consumers/consumer-logins.ts';
@@ -27,6 +28,7 @@ import type { NodeOptions } from './node-options.ts';
 import type { ControlPlane, NodeShell } from './shell.ts';
 import { AccountWatch } from './status/account-watch.ts';
 import { DiskSpaceWatch } from './status/disk-space-watch.ts';
+import { MoveWatch } from './status/move-watch.ts';
 import { nodeStatus } from './status/node-status-view.ts';
 import { bridgeOptions } from './wiring/bridge-options.ts';
 import { bridgeParts, type IntakeHolder } from './wiring/bridge-wiring.ts';
@@ -67,6 +69,7 @@ export class NodeParts {
   readonly flow: NodeFlow;
   readonly freshness: Freshness;
   readonly control: ControlPlane;
+  readonly zoneLag: ZoneLag;
   readonly comparison: NodeComparison;
   /** Null in most runs of the simulation. */
   readonly verification: Verification | null;
@@ -79,6 +82,7 @@ export class NodeParts {
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
   readonly #accountWatch: AccountWatch;
+  readonly #move: MoveWatch | null;
   readonly #disk: DiskSpaceWatch;
 
   constructor(foundation: NodeFoundation) {
@@ -131,6 +135,7 @@ export class NodeParts {
     this.bridge = this.#buildBridge();
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
+    this.zoneLag = lifetime.own(this.#buildZoneLag());
 
     const { proxy, bridge } = this;
     const { access, peers } = this.control;
@@ -152,6 +157,7 @@ export class NodeParts {
     );
     const read = world.diskUse?.bind(world, config.dataDirectory);
     this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
+    this.#move = world.tlsIdentity ? lifetime.own(this.#buildMoveWatch()) : null;
     this.#buildSnapshots();
     this.verification = this.#buildVerification();
   }
@@ -180,6 +186,27 @@ export class NodeParts {
     const { server, proxy, bridge, control } = this;
     const isFencing = (): boolean => bridge.state.kind === 'fencing';
     return new StatementWatch({ server, proxy, peers: control.peers, isFencing, clock, logger });
+  }
+
+  #buildMoveWatch(): MoveWatch {
+    const { shell, storage } = this.#foundation;
+    return new MoveWatch({
+      connection: this.#connect(),
+      isPrimary: () => this.#gate.isOpen,
+      committed: async () => {
+        await storage.ledger.caughtUpTo(storage.raft.status.commitIndex);
+        return storage.ledger.committed;
+      },
+      clock: shell.clock,
+    });
+  }
+
+  #buildZoneLag(): ZoneLag {
+    const { shell, storage, world } = this.#foundation;
+    const file = world.openZonesFile?.(shell.config.dataDirectory);
+    const lag = new ZoneLag({ raft: storage.raft, file, clock: shell.clock, logger: shell.logger });
+    this.control.watch.subscribe((cluster) => void lag.update(cluster));
+    return lag;
   }
 
   #buildSnapshots(): void {
@@ -370,6 +397,8 @@ export class NodeParts {
       bridge: this.bridge,
       freshness: this.freshness,
       flowControl: this.flow.control.status,
+      move: this.#move?.status ?? null,
+      zones: this.zoneLag.status,
       proxy: this.proxy,
       server: this.server,
       version: installation.version,

@@ -74,6 +74,7 @@ export function systemWorld(clock: Clock): World {
     createSettingsKeeper: (options) => new SettingsKeeper(options),
     createServer: (options) => new MysqldProcess(options),
     stateFile,
+    openZonesFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'zones')),
     openShelf: async (options) => {
       const folder = await SnapshotFolder.open(options);
       await folder.sweep();

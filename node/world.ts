@@ -108,6 +108,8 @@ export interface World {
   createTransport(options: TcpTransportOptions): NodeTransport;
   createRaft(options: Parameters<typeof createRaftNode>[0]): NodeRaft;
   createServer(options: MysqldOptions): MySqlServer;
+  /** Without it the zones of unreachable members are forgotten at a restart. */
+  openZonesFile?(dataDirectory: string): StateFile;
   /** Without it a node has no snapshots, and keeps its whole log. */
   openShelf?(options: SnapshotFolderOptions): Promise<SnapshotShelf>;
   /** For the notes of verification and repair. Without it, statements are not verified. */

@@ -7,7 +7,8 @@ import { slowDiskProblems } from './disk-speed.ts';
 import { dnsProblems } from './dns-problems.ts';
 import { flowNotice } from './flow-notice.ts';
 import { linkProblems } from './link-problems.ts';
-import type { ClusterStatus, NodeStatus } from './node-status.ts';
+import { moveText } from './move-status.ts';
+import type { ClusterStatus, NodeStatus, ZoneStatus } from './node-status.ts';
 import { crashNotice, type NodeNotice, pendingStopNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
 import { type Problem, problemOf, withRemedyForRefusal, worstFirst } from './problems.ts';
@@ -43,6 +44,8 @@ export interface ClusterSummary {
    * Absent while no writes are possible, or if the nodes name no zones.
    */
   readonly criticalZones?: readonly string[];
+  /** What each zone lacks. Absent without a leader, or if the nodes name no zones. */
+  readonly zones?: readonly ZoneStatus[];
   /** The worst first. */
   readonly problems: readonly Problem[];
   /** Absent if there are none. */
@@ -63,12 +66,14 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
   const takeOvers = view.reached
     .filter((one) => one !== leader && one.raft.memberKind === 'voter' && hasWorkingServer(one))
     .map(({ mysql }) => mysql.takeOverSeconds ?? 0);
-  const zones = areWritesPossible ? criticalZones(view) : null;
+  const zones = leader?.zones ?? [];
+  const critical = areWritesPossible ? criticalZones(view) : null;
   const notices = view.reached.flatMap((status) => [
     ...crashNotice(status, nowMs),
     ...activityNotice(status),
     ...pendingStopNotice(status),
     ...flowNotice(status),
+    ...(status.move ? [{ node: status.node, text: moveText(status.move) }] : []),
   ]);
   return {
     areWritesPossible,
@@ -78,7 +83,8 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
     leaders: leaders.map(({ node }) => node),
     failuresSurvived: areWritesPossible ? view.failuresSurvived : 0,
     ...(takeOvers.length > 0 && { takeOverSeconds: Math.min(...takeOvers) }),
-    ...(zones !== null && { criticalZones: zones }),
+    ...(critical !== null && { criticalZones: critical }),
+    ...(zones.length > 0 && { zones }),
     problems: withDeclaredProblems(view, [
       ...leaderProblems(leaders),
       ...view.reached.flatMap((status) => ownProblems(status, nowMs)),

@@ -82,6 +82,13 @@ export class ClusterView {
     return this.reached.find(({ node }) => node === id);
   }
 
+  /** Null if the member names no zone; undefined if it is silent and the leader knows of none. */
+  zoneOf(id: string): string | null | undefined {
+    const status = this.statusOf(id);
+    if (status !== undefined) return status.zone ?? null;
+    return this.leader?.zones?.find(({ nodes }) => nodes.includes(id))?.zone;
+  }
+
   /**
    * Whether the leader and this member are connected in both directions, as far as is known. The
    * member's admin port need not answer.

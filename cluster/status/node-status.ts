@@ -11,6 +11,7 @@ import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/cor
 import type { AccountStatus, MoveCounts } from '../../proxy/index.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { WatchedBackup } from './backup-report.ts';
+import type { DatabaseMove } from './move-status.ts';
 import type { NodeFiles } from './node-files.ts';
 import type { OwnProblem } from './problems.ts';
 import type { SuspectStatement } from './statement-news.ts';
@@ -90,11 +91,15 @@ export interface NodeStatus {
   readonly priority?: number;
   /** `zone` in `node.yaml`; null if it names none. */
   readonly zone?: string | null;
+  /** Empty unless this node leads. Absent on nodes without MySQL, and up to version 0.2.0. */
+  readonly zones?: readonly ZoneStatus[];
   /**
    * Present with `membership: declared`: the members in this node's `node.yaml`. While the file has
    * a `fault`, they are those of its last valid version.
    */
   readonly declared?: { readonly members: readonly string[]; readonly fault?: string };
+  /** The move of a live database. Null except on the primary; absent without MySQL and up to 0.2.0. */
+  readonly move?: DatabaseMove | null;
   readonly drain?: DrainState;
   /** Present while this primary has been asked to stop, and waits for a successor. */
   readonly pendingStop?: PendingStop;
@@ -114,6 +119,18 @@ export interface NodeStatus {
  * `stopping`: it is shutting down gracefully.
  */
 export type DrainState = 'none' | 'drained' | 'stopping';
+
+/** A zone, as the leader knows it. */
+export interface ZoneStatus {
+  readonly zone: string;
+  /** Its members, including those that do not answer. */
+  readonly nodes: readonly string[];
+  /**
+   * The age of the oldest committed transaction that no node of the zone has in its Raft log. It is
+   * 0 if the zone lacks nothing, and null if the leader does not know.
+   */
+  readonly lagSeconds: number | null;
+}
 
 export interface DnsFault {
   readonly peer: string;

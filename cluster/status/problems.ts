@@ -30,6 +30,7 @@ const warningCodes = [
   'backup-gap',
   'backup-proof',
   'backup-late',
+  'move-stalled',
   'disk-fills',
   'behind',
   'slow-disk',
@@ -228,7 +229,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'account-hosts': {
     advice:
-      'Rename the accounts that are in use to a network that also contains the nodes (docs/operating/status.md). Then check again:',
+      'Rename the accounts that are in use to a network that also contains the nodes, or change a TLS requirement to REQUIRE SSL (docs/operating/status.md). Then check again:',
     command: ask('status'),
   },
   'account-settings': {
@@ -290,6 +291,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     advice:
       'Do not rely on this backup: see docs/operating/backup.md. The proof is repeated every hour. To compare the nodes:',
     command: ask('check'),
+  },
+  'move-stalled': {
+    advice:
+      'Run the interrupted import or cutover again, or repair replication at the old server. To see how to undo or end the move:',
+    command: () => 'binraft cutover --help',
   },
   'tls-optional': {
     advice: 'Upgrade the remaining nodes, then finish the upgrade, which requires TLS:',

@@ -1,7 +1,11 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { mayReseed } from '../../mysql-bridge/replication/repair/core/verdict.ts';
-import { type MemberStatus, type MySqlStatus, reachedOf } from './node-status.ts';
+import { type MemberStatus, type MySqlStatus, type NodeStatus, reachedOf } from './node-status.ts';
 import { compareRanks, isOutOfService, rankOf } from './rank.ts';
 import { olderThan } from './version-order.ts';
+
+/** A replica that is further behind is not given a vote for a transfer to its zone. */
+const readyMsMax = scaledDeadline(5000);
 
 /**
  * A node that leadership may go to; `target` null leaves the choice to Raft, which knows who has
@@ -46,6 +50,16 @@ export function chooseSuccessor(
   if (target !== null || best.length === judged.length) return { kind: 'ready', target };
   const [soonest] = best.sort((one, other) => one.takeOverMs - other.takeOverMs);
   return { kind: 'ready', target: soonest?.id ?? null };
+}
+
+/** Why this replica could not take over soon if it had a vote; null if it could. */
+export function takeOverObstacle(status: NodeStatus): string | null {
+  if (isOutOfService(status)) return `it is ${status.drain}`;
+  const { standstill, lagSeconds } = status.mysql;
+  if (standstill) return `its replication has stopped at ${standstill.gtid}`;
+  const lagMs = 1000 * (lagSeconds ?? 0);
+  if (lagMs > readyMsMax) return `it is ${Math.ceil(lagMs / 1000)} s behind`;
+  return judge({ kind: 'reached', id: status.node, status }, readyMsMax).obstacle;
 }
 
 /** The replica that a planned stop waits for. */

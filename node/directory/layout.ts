@@ -37,6 +37,8 @@ export const dataLayout = {
   members: 'members.json',
   /** The last report of each backup that runs as a command. */
   backups: 'backups.json',
+  /** The zone of each member, and how much of the log it had at the last poll. */
+  zones: 'zones.json',
   /** Exists while this node is drained. */
   drained: 'drained',
   /** Exists while the administrator's account is known to be locked or dropped. */

@@ -1,3 +1,4 @@
+import { type DatabaseMove, moveFault } from '../../cluster/status/move-status.ts';
 import type {
   CheckStatus,
   DiskStatus,
@@ -6,6 +7,7 @@ import type {
   NodeStatus,
   PeerRefusal,
   WritesSeen,
+  ZoneStatus,
 } from '../../cluster/status/node-status.ts';
 import type { SuspectStatement } from '../../cluster/status/statement-news.ts';
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
@@ -31,6 +33,8 @@ export interface StatusFacts {
   readonly bridge: Bridge;
   readonly freshness: Pick<Freshness, 'hasCaughtUp' | 'lagMs' | 'overdueMs'>;
   readonly flowControl: FlowControlStatus;
+  readonly move: DatabaseMove | null;
+  readonly zones: readonly ZoneStatus[];
   readonly proxy: Pick<NodeProxy, 'accounts' | 'fullPorts'>;
   readonly ledger: TransactionLedger;
   readonly server: MySqlServer;
@@ -56,6 +60,7 @@ export interface StatusFacts {
 export function nodeStatus(facts: StatusFacts): NodeStatus {
   const { config, raft } = facts;
   const { status: accounts, faults } = facts.proxy.accounts;
+  const stall = facts.move && moveFault(facts.move);
   const { grpcPort: grpc } = config.listen;
   return {
     ...facts.common,
@@ -87,6 +92,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         sessionsMax: config.proxy.sessionsMax,
         isPrimary: facts.bridge.state.kind === 'primary',
       }),
+      stall === null ? [] : { code: 'move-stalled', text: stall },
     ),
     accounts,
     refusals: facts.refusals,
@@ -98,6 +104,8 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     disk: facts.disk,
     check: facts.check,
     flowControl: facts.flowControl,
+    move: facts.move,
+    zones: facts.zones,
     ...(facts.verification && { verification: facts.verification }),
     ...(facts.snapshots && { snapshots: facts.snapshots }),
   };

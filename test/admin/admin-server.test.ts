@@ -404,7 +404,7 @@ test('a change of members whose leader does not answer is unknown, not failed', 
 test.for([
   '{"remove":"n9"}',
   '{"remove":7}',
-  '{"promote":"n2"}',
+  '{"elect":"n2"}',
   '{"add":"n1","remove":"n2"}',
   '[]',
   'null',

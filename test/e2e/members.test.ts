@@ -233,6 +233,25 @@ test('a leader that is removed hands over first, and can come back as a read rep
   await settled();
 });
 
+test('a leader is demoted to a read replica and promoted again, and its MySQL keeps running', async () => {
+  const leader = await settled();
+  const admin = ['--admin', nodes.adminAddress(leader)];
+  const { pid } = (await nodes.status(leader)).mysql;
+
+  const demoted = await mustSucceed(['demote', leader, ...admin]);
+  const repeated = await mustSucceed(['demote', leader, ...admin]);
+  await insert(leader);
+  const { memberKind } = (await nodes.status(leader)).raft;
+  const promoted = await mustSucceed(['promote', leader, ...admin]);
+  await settled();
+
+  expect(demoted).toMatch(/^Warning: without the vote of .* drops from 1 to 0\.\n/);
+  expect(repeated).toBe(`${leader} is a read replica. No further node may fail.\n`);
+  expect(memberKind).toBe('learner');
+  expect(promoted).toContain(`${leader} is a member and votes`);
+  expect((await nodes.status(leader)).mysql.pid).toBe(pid);
+});
+
 test('a list of other members is refused with both lists, and makes no second primary', async () => {
   const leader = await settled();
   const [edited = ''] = three.filter((id) => id !== leader);

@@ -68,6 +68,8 @@ const cases: readonly (readonly [nodes: readonly Series[], ...alerts: string[]])
   [[{ [`${commits}le="0.01",`]: '0x20' }], 'BinraftCommitsSlow'],
   [[{ 'binraft_log_write_seconds_sum{': '0+300x20' }], 'BinraftLogDiskSlow'],
   [[{ 'binraft_mysql_lag_seconds{': '0+60x20' }], 'BinraftReplicaLag'],
+  [[{ 'binraft_cluster_zone_lag_seconds{zone="west",': '0+60x20' }], 'BinraftZoneLag'],
+  [[{ 'binraft_cluster_zone_lag_seconds{zone="west",': '2x20' }]],
   [[{ 'binraft_flow_control_is_slowing{': '1x20' }], 'BinraftFlowControl'],
   [[{ 'binraft_flow_control_is_slowing{': '0x9 1 1 1 0x9' }]],
   [[{ 'binraft_disk_free_bytes{': '5e9x20' }]],

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { changeMembers } from '../../node/change-members.ts';
 import type { MemberConfig } from '../../node/config/config-schema.ts';
+import { voterMember } from '../../raft/core/membership.ts';
 import { logIndex, nodeId } from '../../raft/core/types.ts';
 import {
   MembershipRefusedError,
@@ -9,6 +10,7 @@ import {
   ShuttingDownError,
 } from '../../raft/errors.ts';
 import type { MemberChange } from '../../raft/index.ts';
+import { nodeStatus } from '../support/node-status.ts';
 
 const member: MemberConfig = {
   id: 'n3',
@@ -19,9 +21,19 @@ const member: MemberConfig = {
   forwardReadOnlyPort: 7104,
 };
 
+const { raft: status } = nodeStatus({
+  raft: {
+    membership: {
+      incoming: [voterMember(nodeId('n1')), { ...voterMember(nodeId('n2')), kind: 'witness' }],
+      outgoing: [],
+    },
+  },
+});
+
 test('a node that comes back is a learner, found where the settings say, and becomes a voter', async () => {
   const asked: (readonly MemberChange[])[] = [];
   const raft = {
+    status,
     changeMembership: (changes: readonly MemberChange[]) => {
       asked.push(changes);
       return Promise.resolve(logIndex(9));
@@ -47,7 +59,7 @@ test.for([
   [new MembershipUnsettledError(null), 'unknown'],
   [new ShuttingDownError(), 'unknown'],
 ] as const)('%s ends a change as %s', async ([error, outcome]) => {
-  const raft = { changeMembership: () => Promise.reject(error) };
+  const raft = { status, changeMembership: () => Promise.reject(error) };
 
   const report = await changeMembers(
     raft,
@@ -56,4 +68,16 @@ test.for([
   );
 
   expect(report).toEqual({ outcome, reason: error.message });
+});
+
+test.for([
+  ['promote', 'n1', 'n1 votes already'],
+  ['demote', 'n2', 'n2 is a witness, and a witness always votes'],
+  ['promote', 'n3', 'n3 is not a member'],
+] as const)('a request to %s %s is refused: %s', async ([kind, node, reason]) => {
+  const raft = { status, changeMembership: () => Promise.resolve(logIndex(9)) };
+
+  const report = await changeMembers(raft, { members: [member], witnesses: [] }, { kind, node });
+
+  expect(report).toEqual({ outcome: 'refused', reason });
 });

@@ -63,7 +63,8 @@ export async function runReplace(
   await runRemove(admin, old, shell);
 }
 
-async function untilCaughtUp(
+/** Waits until a member has the data and, unless it is a read replica, votes. */
+export async function untilCaughtUp(
   admin: AdminAddress,
   node: string,
   { terminal, clock, signal }: MemberShell,

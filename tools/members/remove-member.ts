@@ -84,8 +84,12 @@ function assess(
   return { before, after };
 }
 
-/** What the cluster survives now and would not survive without the node; null if nothing. */
-function warningOf(node: string, before: ClusterSummary, after: ClusterSummary): string | null {
+/** What the cluster survives now and would not survive without `lost`; null if nothing. */
+export function warningOf(
+  lost: string,
+  before: ClusterSummary,
+  after: ClusterSummary,
+): string | null {
   const zones = (after.criticalZones ?? []).filter((zone) => !before.criticalZones?.includes(zone));
   const losses = [
     ...(after.failuresSurvived < before.failuresSurvived
@@ -95,7 +99,7 @@ function warningOf(node: string, before: ClusterSummary, after: ClusterSummary):
       : []),
     ...(zones.length > 0 ? [`the loss of zone ${zones.join(' or ')} would stop writes`] : []),
   ];
-  return losses.length === 0 ? null : `Warning: without ${node}, ${losses.join(', and ')}.`;
+  return losses.length === 0 ? null : `Warning: without ${lost}, ${losses.join(', and ')}.`;
 }
 
 function needsDrain(cluster: ClusterStatus, node: string): boolean {

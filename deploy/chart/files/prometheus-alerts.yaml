@@ -123,6 +123,15 @@ groups:
           summary: "The replica at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           manual: docs/operating/alerts.md#binraftreplicalag
 
+      - alert: BinraftZoneLag
+        expr: max by (job, zone) (binraft_cluster_zone_lag_seconds) > 30
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Zone {{ $labels.zone }} of {{ $labels.job }} lacks the commits of the last {{ $value | humanizeDuration }}"
+          manual: docs/operating/alerts.md#binraftzonelag
+
       - alert: BinraftFlowControl
         expr: avg_over_time(binraft_flow_control_is_slowing[5m]) > 0.5
         for: 10m
