@@ -5,6 +5,7 @@ import {
   declaredScenario,
   flowScenario,
   repairScenario,
+  sitesScenario,
 } from './node/cluster-scenario.ts';
 import { raftScenario } from './raft/raft-scenario.ts';
 
@@ -14,6 +15,7 @@ export const scenarios: readonly Scenario[] = [
   repairScenario,
   flowScenario,
   declaredScenario,
+  sitesScenario,
   clusterScenario,
 ];
 

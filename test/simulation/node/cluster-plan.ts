@@ -18,6 +18,7 @@ import { flowFaultKinds } from './flow-faults.ts';
 import { folderFaultKinds } from './folder-faults.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import type { NodeSettings } from './sim-world.ts';
+import { placementOf } from './sites-plan.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
 
 /** For elections, data folders, tables. Times of faults count from its end. */
@@ -242,6 +243,7 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
   const usual = defaultRaftTimings;
   const uncommittedBytesMax = knobOf(plan, 'uncommittedBytesMax') || usual.uncommittedBytesMax;
   return {
+    placementOf: placementOf(plan),
     tickMs: 25,
     readMode: knobOf(plan, 'isLeaseOn') === 1 ? 'lease' : 'read-index',
     isThrifty: knobOf(plan, 'isThrifty') === 1,

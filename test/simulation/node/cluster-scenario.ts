@@ -36,6 +36,8 @@ import { attendRepairs } from './repair-operator.ts';
 import { drawRepairPlan } from './repair-plan.ts';
 import { SimCluster } from './sim-cluster.ts';
 import type { SimNode } from './sim-node.ts';
+import { sitesFaultKinds, startLastTransfer } from './sites-faults.ts';
+import { drawSitesPlan } from './sites-plan.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
 
 /**
@@ -87,6 +89,18 @@ export const declaredScenario: Scenario = {
     'scale-ups',
     'scale-downs',
     'damaged logs discarded',
+  ]),
+};
+
+/** Six nodes in two zones, between which `binraft transfer --zone` moves the votes. */
+export const sitesScenario: Scenario = {
+  ...clusterScenario,
+  name: 'sites',
+  draw: drawSitesPlan,
+  missingIn: missingOf([
+    ...sitesFaultKinds,
+    'zone transfers complete',
+    'zone transfers interrupted',
   ]),
 };
 
@@ -216,6 +230,7 @@ class ClusterRun {
     this.#faults.schedule(faults.map((fault) => ({ ...fault, atMs: fault.atMs + warmUpMs })));
     await simulation.run({ untilUs: (warmUpMs + faultyMs) * 1000 });
     await this.#recover();
+    if (this.#plan.scenario === 'sites') await this.#transferOnceMore();
     await this.#drain();
     this.#judge();
     const report = this.#report();
@@ -239,6 +254,15 @@ class ClusterRun {
       this.#cluster.primary !== null;
     await this.#until(isServing, recoveryMsMax, () => `not served: ${this.#describe()}`);
     this.#recoveryMs = Math.round((this.#simulation.nowUs - begunUs) / 1000);
+  }
+
+  async #transferOnceMore(): Promise<void> {
+    const fault = startLastTransfer(this.#cluster, this.#plan.seed % 3 === 0 ? 'east' : 'west');
+    await this.#until(
+      () => fault() === null,
+      repairMsMax,
+      () => `${fault()}: ${this.#describe()}`,
+    );
   }
 
   /** A healthy majority gets a primary again (C10), and then all servers become equal. */

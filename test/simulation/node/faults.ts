@@ -13,6 +13,7 @@ import type { Machine } from './machine.ts';
 import { changeMembers } from './member-faults.ts';
 import { strikeRepair } from './repair-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
+import { strikeSites } from './sites-faults.ts';
 import { loseLoneServer, strikeSnapshots } from './snapshot-faults.ts';
 import { switchover } from './switchover.ts';
 
@@ -404,6 +405,7 @@ export class ClusterFaults {
       strikeAsAdmin,
       strikeRepair,
       strikeFlow,
+      strikeSites,
     ];
     if (tables.some((strikeFrom) => strikeFrom(fault.kind, context))) return;
     const strike =

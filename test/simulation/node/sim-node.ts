@@ -232,6 +232,7 @@ function configOf(
     reads: readMode,
     thrifty: settings.isThrifty,
     node: id,
+    ...settings.placementOf(id),
     dataDirectory: 'node',
     listen: {
       host: id,

@@ -48,6 +48,7 @@ export interface Wires {
 
 /** What a seed decides about the nodes of a run. */
 export interface NodeSettings {
+  readonly placementOf: (id: string) => { readonly zone?: string; readonly priority?: number };
   readonly tickMs: number;
   readonly readMode: ReadMode;
   readonly isThrifty: boolean;

@@ -12,6 +12,11 @@ import type {
   SendOptions,
 } from '../../../cluster/cluster-link.ts';
 import type { TransferReport } from '../../../cluster/local-member.ts';
+import {
+  transferToZone,
+  type ZoneAdmin,
+  type ZoneTransferEnd,
+} from '../../../cluster/zones/zone-transfer.ts';
 import type {
   CompareAnswers,
   ComparedNode,
@@ -121,6 +126,29 @@ export class StatusPort implements NodeAdmin {
     const reported = this.#options.operations.transfer(target, { isForwarded: false });
     const receipt = this.#link.lastTransfer;
     return { report: await reported, receipt };
+  }
+
+  /** As `binraft transfer --zone` on this node's host. Null if it was interrupted. */
+  transferToZone(
+    zone: string,
+    isInterrupted: (steps: number) => boolean,
+  ): Promise<ZoneTransferEnd | null> {
+    const { operations, peers, clock } = this.#options;
+    const source = { isForwarded: false };
+    const interruption = new Error('interrupted');
+    let steps = 0;
+    const admin: ZoneAdmin = {
+      status: () =>
+        isInterrupted(steps) ? Promise.reject(interruption) : peers.status({ mayRelay: true }),
+      changeMembers: (request) => operations.changeMembers(request, source),
+      transfer: (target) => operations.transfer(target, source),
+    };
+    const onStep = (): void => {
+      steps += 1;
+    };
+    return transferToZone(zone, { admin, clock, onStep, onWait: () => undefined }).catch(
+      (thrown: unknown) => (thrown === interruption ? null : Promise.reject(thrown)),
+    );
   }
 
   #serve(request: StatusRequest): unknown {
