@@ -45,7 +45,7 @@ const identitySchema = z.object({
   provenAt: time.default(null),
   /** Why the last test restore failed; null if it passed, or there was none. */
   proofFailure: z.string().nullable().default(null),
-  /** A random id of the backup process that opened the archive last. Any other must stop. */
+  /** A random id of the process that opened the backup last. Any other must stop. */
   writer: z.string().default(''),
 });
 
