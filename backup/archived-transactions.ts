@@ -22,7 +22,8 @@ import { commitTimeOf } from './read-entry.ts';
 import type { MappedTable, RowOperation } from './row-events.ts';
 import { countRows, mappedTableOf, rowOperations } from './row-events.ts';
 
-// The transactions of an archive, as people look for them: when each committed, and what it did.
+// Lists the transactions of a backup with their commit times and changes, so that an operator can
+// find a restore point.
 
 /** A statement as a binlog has it. MySQL rewrites some, such as `DROP TABLE`. */
 export interface LoggedStatement {
@@ -57,19 +58,19 @@ const transactionControl = /^(?:BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b/;
 const lenientText = new TextDecoder();
 
 /**
- * All transactions that end in `from` or in a later piece, in order, across gaps. Rejects with
+ * All transactions that end in `from` or in a later segment, in order, across gaps. Rejects with
  * BACKUP_DAMAGED.
  */
 export async function* transactionsOf(
-  archive: Pick<Archive, 'pieces' | 'store'>,
+  backup: Pick<Archive, 'pieces' | 'store'>,
   from: PieceRecord | undefined,
 ): AsyncGenerator<ArchivedTransaction> {
   if (from === undefined) return;
   const wanted = (decodeBefore(from)?.settled.index ?? from.first - 1) + 1;
-  for (const stretch of stretchesOf(archive.pieces)) {
+  for (const stretch of stretchesOf(backup.pieces)) {
     const first = logIndex(Math.max(wanted, stretch[0]?.first ?? 1));
     const last = logIndex(stretch.at(-1)?.last ?? 0);
-    yield* transactionsBetween(new ArchiveLog(archive, last), { first, last });
+    yield* transactionsBetween(new ArchiveLog(backup, last), { first, last });
   }
 }
 

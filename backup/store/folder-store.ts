@@ -8,29 +8,31 @@ import { makeFolder } from '../../base/make-folder.ts';
 import type { ObjectStore, OwnerCheck } from './object-store.ts';
 import { atStore } from './object-store.ts';
 
-/** No release takes a name with this suffix for an object. */
+/** Every release ignores files with this suffix. */
 const unfinished = '.unfinished';
 const stagingName = /^writer\..*\.unfinished$/;
 
-/** A file for each object, which only its owner can read. */
-export function folderStore(place: string): ObjectStore {
+/** Stores each object as a file in a directory. Only the owner can read the files. */
+export function folderStore(directory: string): ObjectStore {
   const store: ObjectStore = {
-    place,
+    place: directory,
     list: () =>
-      atStore(`read ${place}`, async () => {
-        const names = (await readdir(place).catch(nullIfMissing)) ?? [];
+      atStore(`read ${directory}`, async () => {
+        const names = (await readdir(directory).catch(nullIfMissing)) ?? [];
         return names.filter((name) => !name.endsWith(unfinished) && name !== 'lost+found');
       }),
     get: (name) =>
-      atStore(`read ${name} in ${place}`, () => readFile(join(place, name)).catch(nullIfMissing)),
+      atStore(`read ${name} in ${directory}`, () =>
+        readFile(join(directory, name)).catch(nullIfMissing),
+      ),
     put: (name, bytes) =>
-      atStore(`write to ${place}`, async () => {
-        makeFolder(place);
-        await replaceFile(join(place, name), bytes);
+      atStore(`write to ${directory}`, async () => {
+        makeFolder(directory);
+        await replaceFile(join(directory, name), bytes);
       }),
     remove: (name) =>
-      atStore(`remove ${name} in ${place}`, () => rm(join(place, name), { force: true })),
-    forWriter: async (checkOwner) => ({ ...store, ...(await fencedWrites(place, checkOwner)) }),
+      atStore(`remove ${name} in ${directory}`, () => rm(join(directory, name), { force: true })),
+    forWriter: async (checkOwner) => ({ ...store, ...(await fencedWrites(directory, checkOwner)) }),
   };
   return store;
 }
@@ -40,17 +42,17 @@ export function folderStore(place: string): ObjectStore {
  * that directory, so the file system itself refuses all later changes, also over NFS.
  */
 async function fencedWrites(
-  place: string,
+  directory: string,
   checkOwner: OwnerCheck,
 ): Promise<Pick<ObjectStore, 'put' | 'remove'>> {
   const own = `writer.${randomUUID()}${unfinished}`;
-  const staging = join(place, own);
-  await atStore(`write to ${place}`, async () => {
-    makeFolder(place);
+  const staging = join(directory, own);
+  await atStore(`write to ${directory}`, async () => {
+    makeFolder(directory);
     await mkdir(staging, { mode: 0o700 });
-    for (const name of await readdir(place))
+    for (const name of await readdir(directory))
       if (stagingName.test(name) && name !== own)
-        await rm(join(place, name), { recursive: true, force: true, maxRetries: 5 });
+        await rm(join(directory, name), { recursive: true, force: true, maxRetries: 5 });
   });
   let count = 0;
   const change = async (
@@ -70,14 +72,14 @@ async function fencedWrites(
   };
   return {
     put: (name, bytes) =>
-      change({ what: `write to ${place}`, name }, async (staged) => {
+      change({ what: `write to ${directory}`, name }, async (staged) => {
         await writeFile(staged, bytes, { mode: 0o600, flag: 'wx', flush: true });
-        await rename(staged, join(place, name));
-        await syncFolder(place);
+        await rename(staged, join(directory, name));
+        await syncFolder(directory);
       }),
     remove: (name) =>
-      change({ what: `remove ${name} in ${place}`, name }, async (staged) => {
-        await rename(join(place, name), staged).catch((thrown: unknown) => {
+      change({ what: `remove ${name} in ${directory}`, name }, async (staged) => {
+        await rename(join(directory, name), staged).catch((thrown: unknown) => {
           if (codeOf(thrown) !== 'ENOENT' || !existsSync(staging)) throw thrown;
         });
         await rm(staged, { force: true });

@@ -4,23 +4,19 @@ import { replaceFile } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { FatalError } from '../../../base/fatal.ts';
 
-/**
- * Lines of an index are paths; a million files are more than `max_binlog_files` of any server ever
- * held.
- */
+/** Enough for the paths of a million binlog files. */
 const indexBytesMax = 64 * 1024 * 1024;
 
 /**
- * The binlog files of a stopped server, oldest first, as names inside its data folder. None when
- * the server never opened a binlog. Rejects with FatalError BINLOG_UNDECIDABLE when a file is not
- * in that folder.
+ * Returns the names of a stopped server's binlog files, oldest first, or none if it never opened a
+ * binlog. Rejects with FatalError BINLOG_UNDECIDABLE if a file is outside the data directory.
  */
 export async function readBinlogIndex(options: {
   readonly dataDirectory: string;
   readonly baseName: string;
 }): Promise<readonly string[]> {
-  const folder = resolve(options.dataDirectory);
-  const index = join(folder, `${options.baseName}.index`);
+  const directory = resolve(options.dataDirectory);
+  const index = join(directory, `${options.baseName}.index`);
   // MySQL replaces its index by deleting it and renaming a complete copy. After a crash between
   // the two steps it starts from that copy.
   const text = (await readIfThere(index)) ?? (await readIfThere(`${index}_crash_safe`)) ?? '';
@@ -29,9 +25,9 @@ export async function readBinlogIndex(options: {
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => {
-      const path = resolve(folder, line);
-      if (dirname(path) !== folder) {
-        throw undecidable(`the index names ${line}, which is not in ${folder}`);
+      const path = resolve(directory, line);
+      if (dirname(path) !== directory) {
+        throw undecidable(`the index names ${line}, which is not in ${directory}`);
       }
       return basename(path);
     });
@@ -47,7 +43,7 @@ export async function removeBinlog(options: {
 }): Promise<void> {
   const { dataDirectory, baseName } = options;
   const index = `${baseName}.index`;
-  // MySQL encodes a dot in the name of a database, so none of these is one.
+  // MySQL encodes a dot in a database name, so this cannot match a database's directory.
   const names = (await namesIn(dataDirectory)).filter((name) => name.startsWith(`${baseName}.`));
   if (names.length === 0) return;
   await replaceFile(join(dataDirectory, index), '');
@@ -56,9 +52,9 @@ export async function removeBinlog(options: {
   }
 }
 
-async function namesIn(folder: string): Promise<readonly string[]> {
+async function namesIn(directory: string): Promise<readonly string[]> {
   try {
-    return await readdir(folder);
+    return await readdir(directory);
   } catch (thrown) {
     if (codeOf(thrown) === 'ENOENT') return [];
     throw thrown;

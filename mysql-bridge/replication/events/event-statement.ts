@@ -116,7 +116,7 @@ class Tokens {
     return taken;
   }
 
-  /** Takes the next token if it is this keyword or mark. */
+  /** Takes the next token if it is this keyword or punctuation. */
   accept(expected: string): boolean {
     if (this.current.toUpperCase() !== expected) return false;
     this.take();

@@ -13,9 +13,9 @@ import type { LedgerRecord } from './ledger-state.ts';
 import type { LoggedTransaction } from './transaction-scan.ts';
 
 /**
- * What a start need not read again. A checkpoint only ever covers committed entries, so what it
- * says stays true for ever; index, term and payload checksum of its settled point prove that it
- * speaks of this log (Log Matching, Raft thesis §3.5).
+ * The result of reading a checkpoint, which saves a start from reading the whole log. A checkpoint
+ * covers only committed entries, so it never becomes wrong. The index, term and payload checksum of
+ * its last entry prove that it belongs to this log (Log Matching, Raft thesis §3.5).
  */
 export type CheckpointFinding =
   | { readonly kind: 'found'; readonly record: LedgerRecord }
@@ -68,8 +68,8 @@ export interface CheckpointFiles {
   /** Null when there is none. */
   read(path: string): Promise<string | null>;
   /**
-   * The file whole or not at all, durable when settled but for its name: a power cut may bring the
-   * one before back.
+   * Replaces the file atomically. The rename is not synced, so a power cut may bring the previous
+   * checkpoint back.
    */
   replace(path: string, text: string): Promise<void>;
 }
@@ -87,13 +87,13 @@ export async function readCheckpoint(
   }
 }
 
-/** Replaces the file whole or not at all. */
+/** Replaces the checkpoint file atomically. */
 export async function writeCheckpoint(
   path: string,
   record: LedgerRecord,
   files: CheckpointFiles = realFiles,
 ): Promise<void> {
-  // Before the first wait: the ledger goes on meanwhile.
+  // Encode before the first `await`, because the ledger keeps advancing.
   const text = encodeCheckpoint(record);
   await files.replace(path, text);
 }
@@ -108,7 +108,7 @@ const realFiles: CheckpointFiles = {
 
 function fromFields(fields: unknown, marksMax: number): LedgerRecord {
   const parsed = checkpointSchema.parse(fields);
-  // The ledger may have set more while the checkpoint waited for its turn.
+  // The ledger may have added later marks while the checkpoint was queued.
   const marks = parsed.marks
     .filter(({ index }) => index <= parsed.index)
     .map((mark) => ({

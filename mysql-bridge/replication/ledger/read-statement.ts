@@ -15,7 +15,7 @@ import {
   readQueryEvent,
 } from '../../formats/binlog/statement-events.ts';
 
-/** A statement follows the GTID event, or the BEGIN behind that in `CREATE TABLE … SELECT`. */
+/** A statement follows the GTID event, or the BEGIN after that in `CREATE TABLE … SELECT`. */
 const eventsMax = 3;
 const transactionControl = /^(?:BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b/;
 const decoder = new TextDecoder();

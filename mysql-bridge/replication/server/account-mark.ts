@@ -6,18 +6,18 @@ import { codeOf } from '../../../base/errors.ts';
 import { writeSecret } from './data-folder.ts';
 import type { InternalAccount } from './mysql-server.ts';
 
-/** Inside the data folder, since it says something about that. mysqld reads no such file. */
+/** This file is inside the data directory that it describes. mysqld ignores it. */
 const markName = 'binraft-account';
 const saltBytes = 12;
-/** Beside the data folder, as the password of `root` is. */
+/** This file is next to the data directory, like the password of `root`. */
 const passwordsName = 'former.passwords';
-/** Secrets that are changed again before the server was started once: more are of no use. */
+/** Several passwords are kept, because the secret may change again before the server starts. */
 const passwordsMax = 4;
 
 /**
- * Notes the password that the node's own account has on this data, as a salted digest: so that a
- * changed cluster secret is told from an account that somebody changed or dropped. The password is
- * derived from a secret and long: a fast digest will do.
+ * Records a salted digest of the password that the internal account has in this data directory. It
+ * distinguishes a changed cluster secret from an account that somebody changed or dropped. The
+ * password is long and derived from a secret, so a fast digest is enough.
  */
 export async function writeAccountMark(dataDirectory: string, password: string): Promise<void> {
   if ((await readAccountMark(dataDirectory, password)) === 'same') return;
@@ -26,7 +26,7 @@ export async function writeAccountMark(dataDirectory: string, password: string):
   await replaceFile(join(dataDirectory, markName), text);
 }
 
-/** Whether this data was last used with this password; `unknown` where no version noted one. */
+/** Whether this data was last used with this password; `unknown` if no digest was recorded. */
 export async function readAccountMark(
   dataDirectory: string,
   password: string,
@@ -35,17 +35,17 @@ export async function readAccountMark(
     if (codeOf(thrown) === 'ENOENT') return '';
     throw thrown;
   });
-  const [salt = '', noted = ''] = text.trim().split(' ');
-  const expected = Buffer.from(noted, 'base64url');
+  const [salt = '', recorded = ''] = text.trim().split(' ');
+  const expected = Buffer.from(recorded, 'base64url');
   const digest = digestOf(salt, password);
-  // Cut short by a crash, it says nothing.
+  // A crash may have truncated the file.
   if (expected.length !== digest.length) return 'unknown';
   return timingSafeEqual(expected, digest) ? 'same' : 'another';
 }
 
 /**
- * As `readAccountMark`. `former`: the account has a password that it had before the cluster secret
- * was changed, and may be given the one of now.
+ * Like `readAccountMark`, but returns `former` if the account still has a password from before the
+ * cluster secret was changed. It may then be given the current one.
  */
 export async function judgeAccount(
   dataDirectory: string,
@@ -64,7 +64,7 @@ export async function judgeAccount(
   return marks.includes('same') ? 'former' : 'another';
 }
 
-/** For a server whose next process has another password for the account. */
+/** Saves the account's present password, before a change of the cluster secret replaces it. */
 export async function keepPassword(directory: string, password: string): Promise<void> {
   const kept = new Set([password, ...(await keptPasswords(directory))]);
   const lines = [...kept].slice(0, passwordsMax).map((one) => `${one}\n`);

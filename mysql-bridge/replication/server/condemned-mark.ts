@@ -8,18 +8,19 @@ import { condemnationOf } from '../role/core/role-types.ts';
 import { MySqlServerError } from './errors.ts';
 import type { CondemnedMark } from './mysql-server.ts';
 
+// The file that marks a data directory for rebuild. Stored names call such data "condemned".
+
 /**
- * Inside the data folder: whatever is done to the folder is done to its mark, in the same act.
- * mysqld reads no such file.
+ * The mark is inside the data directory, so both are always moved or deleted together. mysqld
+ * ignores it.
  */
 const markName = 'binraft-condemned.json';
 /**
- * Until it is whole. Found by a start, it says as much: it is only ever written after a
- * condemnation.
+ * The name while the mark is being written. It counts too, because the decision was already made.
  */
 const unfinishedName = unfinishedPathOf(markName);
 const markBytesMax = 1024 * 1024;
-/** More than a person reads. The mark condemns the whole folder, whatever it names. */
+/** Longer texts are truncated. The mark applies to the whole directory, whatever it names. */
 const textCharactersMax = 64 * 1024;
 
 const version = 1;
@@ -57,8 +58,8 @@ async function isThere(path: string): Promise<boolean> {
 }
 
 /**
- * What the mark of a data folder says, null without one. Whatever cannot be read condemns too:
- * somebody wrote it for a reason.
+ * Returns the rebuild mark of a data directory, or null if it has none. An unreadable mark counts
+ * too.
  */
 export async function readCondemnedMark(dataDirectory: string): Promise<CondemnedMark | null> {
   const whole = await readMark(join(dataDirectory, markName));

@@ -17,9 +17,9 @@ const defaults: Readonly<Record<string, string>> = {
 
 export const initialOptionNames: readonly string[] = Object.keys(defaults);
 
-/** The size limit of the system tablespace may change later, so mysqld judges that option. */
+/** The size limit of the system tablespace may change later, so mysqld checks that option. */
 const unchangeable: readonly string[] = ['innodb_page_size', 'lower_case_table_names'];
-const noteSchema = z.record(z.string(), z.string());
+const stateSchema = z.record(z.string(), z.string());
 
 type Options = Readonly<Record<string, string>>;
 
@@ -36,7 +36,7 @@ export async function noteInitialOptions(
   extraOptions: Options,
 ): Promise<void> {
   const text = JSON.stringify(unchangeableValues(extraOptions));
-  await replaceFile(notePath(dataDirectory), text);
+  await replaceFile(statePath(dataDirectory), text);
 }
 
 /** One sentence for each option that does not fit the data directory, if there is one. */
@@ -44,25 +44,25 @@ export async function initialOptionFaults(
   dataDirectory: string,
   extraOptions: Options,
 ): Promise<readonly string[]> {
-  const noted = await readNote(dataDirectory);
-  if (noted === null) return [];
+  const recorded = await readState(dataDirectory);
+  if (recorded === null) return [];
   return Object.entries(unchangeableValues(extraOptions))
-    .filter(([name, value]) => value !== noted[name])
+    .filter(([name, value]) => value !== recorded[name])
     .map(
       ([name, value]) =>
-        `option ${name} = ${value} cannot work: the data in ${dataDirectory} was initialized with ${noted[name]}, and MySQL cannot change that. Set the option in a new cluster before its first start, and import the data`,
+        `option ${name} = ${value} cannot work: the data in ${dataDirectory} was initialized with ${recorded[name]}, and MySQL cannot change that. Set the option in a new cluster before its first start, and import the data`,
     );
 }
 
-function notePath(dataDirectory: string): string {
+function statePath(dataDirectory: string): string {
   return join(dataDirectory, 'binraft-initial-options.json');
 }
 
-async function readNote(dataDirectory: string): Promise<Options | null> {
+async function readState(dataDirectory: string): Promise<Options | null> {
   try {
-    return noteSchema.parse(JSON.parse(await readFile(notePath(dataDirectory), 'utf8')));
+    return stateSchema.parse(JSON.parse(await readFile(statePath(dataDirectory), 'utf8')));
   } catch {
-    // Earlier releases wrote no note, and could start a server only with the defaults.
+    // Earlier releases wrote no state file, and could start a server only with the defaults.
     const hasStarted = await pathExists(join(dataDirectory, 'auto.cnf'));
     return hasStarted ? defaults : null;
   }

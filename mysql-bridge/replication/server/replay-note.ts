@@ -5,41 +5,35 @@ import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
 import { replaceFile } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 
-/**
- * Beside the data folder: it must be there before the old data is moved away, and when the new data
- * is made.
- */
-const noteName = 'replayed.json';
-const noteSchema = z.object({ version: z.literal(1), gtids: z.string(), at: z.iso.datetime() });
+/** This file is outside the data directory, because it must outlast the replacement of the data. */
+const fileName = 'replayed.json';
+const fileSchema = z.object({ version: z.literal(1), gtids: z.string(), at: z.iso.datetime() });
 
-/** What a server that was rebuilt was to apply, and when that began. */
+/** The transactions that a rebuilt server has to apply, and when the rebuild began. */
 export interface ReplayNote {
-  /** All that the log held then, as a GTID set. */
+  /** The GTID set of the log at that time. */
   readonly gtids: string;
   readonly atMs: number;
 }
 
-/**
- * Remembers, before anything is done to the data, that it is rebuilt from this log. Settles when
- * that is on disk.
- */
+/** Durably records the target of a rebuild. Call it before the data is touched. */
 export async function writeReplayNote(
   directory: string,
   { gtids, atMs }: ReplayNote,
 ): Promise<void> {
-  const fields: z.input<typeof noteSchema> = {
+  const fields: z.input<typeof fileSchema> = {
     version: 1,
     gtids,
     at: new Date(atMs).toISOString(),
   };
-  await replaceFile(join(directory, noteName), encodeChecked(fields));
+  await replaceFile(join(directory, fileName), encodeChecked(fields));
 }
 
-/** Null where no server was rebuilt. Rejects when there is a note that cannot be read. */
+/** Returns null if the server was never rebuilt. Rejects if the file is unreadable. */
 export async function readReplayNote(directory: string): Promise<ReplayNote | null> {
-  const path = join(directory, noteName);
+  const path = join(directory, fileName);
   try {
-    const { gtids, at } = noteSchema.parse(decodeChecked(await readFile(path, 'utf8')));
+    const { gtids, at } = fileSchema.parse(decodeChecked(await readFile(path, 'utf8')));
     return { gtids, atMs: Date.parse(at) };
   } catch (thrown) {
     if (codeOf(thrown) === 'ENOENT') return null;

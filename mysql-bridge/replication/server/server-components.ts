@@ -7,25 +7,29 @@ import { allowedComponents } from './server-extras.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
 
-// Components are installed by a statement that no binlog carries, and a replica refuses it to
-// everybody but its init file. That one stops at the first error, and an error it is to install
-// what is there: so it must be known what is.
+// Installs MySQL components. INSTALL COMPONENT is not replicated, and a replica accepts it only
+// from its init file. That file stops at the first error, and installing a component twice is one.
+// So a state file records which components are installed.
 
-const noteSchema = z.array(z.string());
+const stateSchema = z.array(z.string());
 const timeoutMs = scaledDeadline(5_000);
 
-/** In the data folder, as the components themselves are: new data has neither. */
-function notePath(dataDirectory: string): string {
+/**
+ * The state file is inside the data directory, so that it is replaced together with the components.
+ */
+function statePath(dataDirectory: string): string {
   return join(dataDirectory, 'binraft-components.json');
 }
 
-/** Writes what a server must run at its start to have these components; null when it has them. */
+/**
+ * Writes the init file that gives the server these components. Returns null if it has them already.
+ */
 export async function writeInitFile(options: {
   readonly path: string;
   readonly dataDirectory: string;
   readonly components: readonly string[];
 }): Promise<string | null> {
-  const installed = await readNote(options.dataDirectory);
+  const installed = await readState(options.dataDirectory);
   const surplus = installed.filter((name) => !options.components.includes(name));
   const missing = options.components.filter((name) => !installed.includes(name));
   const statements = [
@@ -38,7 +42,7 @@ export async function writeInitFile(options: {
   return options.path;
 }
 
-/** Notes what a server that has started has, for its next start; tells what of it is not there. */
+/** Records the components of a started server for its next start, and returns the missing ones. */
 export async function noteComponents(
   connection: SqlConnection,
   options: { readonly dataDirectory: string; readonly components: readonly string[] },
@@ -48,15 +52,15 @@ export async function noteComponents(
   });
   const urns = new Set(rows.map((row) => textOf(row, 'urn')));
   const installed = allowedComponents.filter((name) => urns.has(`file://${name}`));
-  await replaceFile(notePath(options.dataDirectory), JSON.stringify(installed));
+  await replaceFile(statePath(options.dataDirectory), JSON.stringify(installed));
   return options.components.filter((name) => !installed.includes(name));
 }
 
-/** Whatever cannot be read is written anew after the start. */
-async function readNote(dataDirectory: string): Promise<readonly string[]> {
+/** An unreadable file counts as empty, and is rewritten after the start. */
+async function readState(dataDirectory: string): Promise<readonly string[]> {
   try {
-    const text = await readFile(notePath(dataDirectory), 'utf8');
-    return noteSchema.parse(JSON.parse(text)).filter((name) => allowedComponents.includes(name));
+    const text = await readFile(statePath(dataDirectory), 'utf8');
+    return stateSchema.parse(JSON.parse(text)).filter((name) => allowedComponents.includes(name));
   } catch {
     return [];
   }

@@ -29,27 +29,27 @@ export interface CopyOptions {
  */
 export async function writeCopy(
   directory: string,
-  order: CopyOrder,
+  task: CopyOrder,
   { serverDirectory, mebibytesPerSecond, clock }: CopyOptions,
 ): Promise<SnapshotNote> {
-  const { head, source, confirm } = order;
+  const { head, source, confirm } = task;
   const failed = new AbortController();
-  const signal = AbortSignal.any([order.signal, failed.signal]);
-  const place = join(directory, 'data');
-  const onProgress = (bytes: number): void => order.onProgress('copying', bytes);
-  const clone = { place, mebibytesPerSecond, onProgress, signal, clock };
+  const signal = AbortSignal.any([task.signal, failed.signal]);
+  const destination = join(directory, 'data');
+  const onProgress = (bytes: number): void => task.onProgress('copying', bytes);
+  const clone = { place: destination, mebibytesPerSecond, onProgress, signal, clock };
   await (source.kind === 'own'
     ? cloneServer(source.connect, clone)
     : clonePeer(source, { ...clone, workDirectory: join(directory, recipientName) }));
 
   const throttle = new Throttle(clock, verifyRateFactor * mebibytesPerSecond, signal);
   let verifiedBytes = 0;
-  const onPiece = (bytes: number): Promise<void> => {
+  const onChunk = (bytes: number): Promise<void> => {
     verifiedBytes += bytes;
-    order.onProgress('verifying', verifiedBytes);
+    task.onProgress('verifying', verifiedBytes);
     return throttle.took(bytes);
   };
-  const tasks = [confirm(), settleFiles(place, onPiece)] as const;
+  const tasks = [confirm(), settleFiles(destination, onChunk)] as const;
   const [reachesAtMost, files] = await Promise.all(tasks).catch(async (thrown: unknown) => {
     failed.abort(thrown);
     await Promise.allSettled(tasks);
@@ -57,9 +57,9 @@ export async function writeCopy(
   });
   const rootPassword =
     source.kind === 'own' ? await readRootPassword(serverDirectory) : source.offer.rootPassword;
-  const note = { ...head, reachesAtMost, rootPassword, files };
-  await replaceFile(join(directory, noteName), encodeNote(note));
-  return note;
+  const manifest = { ...head, reachesAtMost, rootPassword, files };
+  await replaceFile(join(directory, noteName), encodeNote(manifest));
+  return manifest;
 }
 
 /** Removes a copy, whole or not, and a server that may still write into it. */

@@ -49,7 +49,7 @@ export function loggedTokens(
   return tokens;
 }
 
-/** Whether the token is one of these keywords or marks, and not quoted. */
+/** Whether the token is one of these keywords or punctuation marks, and not quoted. */
 export function isToken(token: SqlToken | undefined, ...texts: readonly string[]): boolean {
   return (token?.kind === 'word' || token?.kind === 'mark') && texts.includes(token.text);
 }
