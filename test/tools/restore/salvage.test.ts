@@ -48,7 +48,12 @@ beforeAll(async () => {
     kind: EntryKind.data,
     payload,
   }));
-  await store.write({ hardState: { term: term(1), votedFor: null }, truncateFrom: null, entries });
+  await store.write({
+    hardState: { term: term(1), votedFor: null },
+    truncateFrom: null,
+    snapshot: null,
+    entries,
+  });
 });
 
 afterAll(() => rmSync(folder, { recursive: true }));
