@@ -11,7 +11,7 @@ export class AdminListener {
   readonly #plain: Server;
   readonly #secure: ReturnType<typeof createHttpsServer> | null;
   readonly #tls: AdminTls | null;
-  /** What the secure server shows to clients. */
+  /** The certificate that the HTTPS server presents to clients. */
   #shown: AdminTls['identity'];
   readonly #sockets = new Set<Socket>();
 
@@ -56,7 +56,7 @@ export class AdminListener {
     });
   }
 
-  /** With a certificate that still holds. */
+  /** Returns the HTTPS server, updated with the current certificate. */
   #current(): Server | null {
     if (this.#tls !== null && this.#tls.identity !== this.#shown) {
       this.#shown = this.#tls.identity;
@@ -66,7 +66,7 @@ export class AdminListener {
   }
 }
 
-/** Clients are shown one certificate and nodes another. Only nodes have one to show in return. */
+/** Clients and nodes get different certificates. Only nodes present one of their own. */
 function httpsOptions(tls: AdminTls): Parameters<typeof createHttpsServer>[0] {
   const { SNICallback: forNodes, ...options } = tls.acceptOptions;
   return {

@@ -3,20 +3,20 @@ import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
 /** TLS at the admin port: for clients, and for nodes that know each other by their certificates. */
 export interface AdminTls {
   /**
-   * What clients see now, as at the ports for applications. PEM. Null: they get no TLS. Renewed
-   * while the port is open.
+   * The current certificate for clients, in PEM, as on the SQL ports. It is renewed while the port
+   * is open. Null if clients get no TLS.
    */
   readonly identity: { readonly certificate: string; readonly key: string } | null;
-  /** PEM. Whoever has a certificate of one of these is a node. */
+  /** A peer with a certificate from one of these authorities (PEM) is a node. */
   readonly authorities: readonly string[];
-  /** For `tls.createServer`, where nodes call. */
+  /** The options of `tls.createServer` for connections from nodes. */
   readonly acceptOptions: TlsOptions;
-  /** For `tls.connect`: whoever answers must be that node. */
+  /** The options of `tls.connect` that verify that the server is this node. */
   dialOptions(to: string): ConnectionOptions;
   isNode(socket: TLSSocket): boolean;
-  /** Whether nodes of releases before TLS are still spoken to. */
+  /** Whether connections without TLS are still allowed, for nodes of a release that lacks it. */
   arePlainLinksAllowed(): boolean;
 }
 
-/** The server that nodes ask for, and nobody else can have (RFC 6761 §6.4). */
+/** The server name that nodes request. No real host can have it (RFC 6761 §6.4). */
 export const nodesServerName = 'nodes.binraft.invalid';

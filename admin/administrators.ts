@@ -6,11 +6,13 @@ import { sha256 } from '../base/sha256.ts';
 import { WrongTries } from './wrong-tries.ts';
 
 export interface AdministratorsOptions {
-  /** Derived from the cluster secret: of nodes, and of people who may read it. */
+  /**
+   * The password that is derived from the cluster secret, for nodes and for users who can read it.
+   */
   readonly password: string;
-  /** In its place, while the cluster secret may change: all that hold now. */
+  /** Replaces `password` where the cluster secret can change: returns all valid passwords. */
   readonly passwords?: () => readonly string[];
-  /** Of people, as `accounts.administrator` has it now; null: there is none. */
+  /** The current `accounts.administrator`; null if there is none. */
   readonly account: () => { readonly user: string; readonly password: string } | null;
   /** Whether that account is locked or dropped in MySQL, as far as this node knows. */
   readonly isLocked?: (() => boolean) | undefined;
@@ -18,15 +20,15 @@ export interface AdministratorsOptions {
   readonly logger: Logger;
 }
 
-/** What the `Authorization` of a request is worth. */
+/** The result of checking the `Authorization` header of a request. */
 export type Credentials =
   | { readonly kind: 'cluster-secret' | 'account' | 'locked' | 'none' | 'wrong' }
-  /** Too many were wrong: it was not looked at. */
+  /** The password was not checked, because too many attempts were wrong. */
   | { readonly kind: 'too-many'; readonly waitMs: number };
 
 /**
- * Who may give orders. Only the password of the account can be guessed, and only its tries are
- * limited: whoever holds the cluster secret is never locked out.
+ * Authenticates administrators. Only the account's password can be guessed, so only its attempts
+ * are throttled. A holder of the cluster secret is never locked out.
  */
 export class Administrators {
   readonly #passwords: () => readonly string[];
@@ -44,8 +46,8 @@ export class Administrators {
     this.#logger = logger;
   }
 
-  /** Takes as long for any wrong password. */
-  judge(authorization: string | undefined, address: string): Credentials {
+  /** The check takes the same time for every wrong password. */
+  authenticate(authorization: string | undefined, address: string): Credentials {
     if (authorization === undefined) return { kind: 'none' };
     const shown = digestOf(authorization);
     const isNode = this.#passwords().map((one) =>

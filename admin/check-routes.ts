@@ -20,13 +20,13 @@ interface Watched {
   readonly onProgress: (progress: CheckProgress) => void;
 }
 
-/** What comparing nodes asks of this one. */
+/** What this node provides for consistency checks. */
 export interface CheckHost {
   /** Compares all nodes. Rejects with the signal's reason. */
   check(order: Watched & { readonly wanted: readonly WantedName[] }): Promise<CheckReport>;
   /** Compares all nodes with the primary, and reseeds those that differ from it. */
   keep(order: Watched & { readonly primary: string }): Promise<CheckReport>;
-  /** This node's part when another one compares. */
+  /** Runs one step of a comparison that another node leads. */
   compare(request: CompareRequest): Promise<CompareReply>;
 }
 
@@ -78,8 +78,7 @@ function checkLines(run: (watched: Watched) => Promise<CheckReport>, logger: Log
   const write = (line: CheckLine): void => {
     if (lines.writable) lines.write(`${JSON.stringify(line)}\n`);
   };
-  // Also when nothing is new: whoever reads knows that somebody works, and whoever writes notices
-  // that nobody reads.
+  // Progress is repeated even if unchanged, so that each side notices when the other is gone.
   const timer = setInterval(() => write({ progress }), repeatMs);
   lines.once('close', () => stop.abort(new Error('nobody waits for the comparison any more')));
   run({
@@ -110,7 +109,7 @@ function wantedOf(body: unknown): readonly WantedName[] | null {
   return names.some((name) => name === null) ? null : names.filter((name) => name !== null);
 }
 
-/** Its sender has the password, and is a node: the rest is taken at its word. */
+/** Only the outline is validated, because the sender is an authenticated node. */
 export function isCompareRequest(body: unknown): body is CompareRequest {
   if (typeof body !== 'object' || body === null) return false;
   const { name, session, with: details } = body as Partial<Record<string, unknown>>;

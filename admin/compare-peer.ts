@@ -11,9 +11,9 @@ import type {
 import { CompareError } from '../mysql-bridge/replication/repair/compare-error.ts';
 import { type PeerAccess, type PeerAnswer, requestPeer } from './client/peer-request.ts';
 
-/** For questions whose work does not grow with the data. */
+/** The timeout of requests whose work does not grow with the data. */
 const answerTimeoutMs = scaledDeadline(60_000);
-/** For questions that a node answers without its server. */
+/** The timeout of requests that a node answers without MySQL. */
 const quickTimeoutMs = scaledDeadline(2_000);
 /** These change nothing, and come several times for each table: they use a kept connection. */
 const repeatable: readonly CompareName[] = [
@@ -25,7 +25,7 @@ const repeatable: readonly CompareName[] = [
   'rows',
 ];
 
-/** Another node, asked over its admin port. What it answers is taken at its word. */
+/** Another node in a comparison, reached through its admin port. Its responses are trusted. */
 export function comparedPeer(
   peer: AdminPeer,
   options: { readonly session: string; readonly access: PeerAccess; readonly signal: AbortSignal },
@@ -41,11 +41,11 @@ export function comparedPeer(
       let answer: PeerAnswer;
       try {
         const body = { name, session, with: details };
-        const isUrgentNews = repeatable.includes(name);
+        const isRepeatable = repeatable.includes(name);
         const request = {
           path: '/compare',
           body,
-          isUrgentNews,
+          isRepeatable,
           signal: signalOf(name, signal, stop),
         };
         answer = await requestPeer(peer, request, access);
@@ -67,7 +67,7 @@ export function comparedPeer(
   };
 }
 
-/** That a comparison is over is told also when it was given up. */
+/** The request that ends a comparison is sent even after the comparison was aborted. */
 function signalOf(name: CompareName, signal: AbortSignal, stop?: AbortSignal): AbortSignal {
   if (name === 'end') return AbortSignal.timeout(quickTimeoutMs);
   const timeoutMs = name === 'progress' || name === 'record' ? quickTimeoutMs : answerTimeoutMs;

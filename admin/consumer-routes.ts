@@ -64,7 +64,7 @@ export async function requestAccess(
   access: PeerAccess,
 ): Promise<AccessReport> {
   const signal = AbortSignal.timeout(timeoutMs);
-  const request = { path: '/access', body: { identities }, isUrgentNews: true, signal };
+  const request = { path: '/access', body: { identities }, isRepeatable: true, signal };
   const { isOk, status, body } = await requestPeer(peer, request, access);
   if (isOk) return body as AccessReport;
   const why =

@@ -6,16 +6,12 @@ type Exposed = Awaited<ReturnType<Gauge['get']>>;
 type Value = Exposed['values'][number] & { readonly metricName: string };
 type Labels = Readonly<Record<string, string>>;
 
-/**
- * 64 µs to 67 s, twice as long each; the histograms behind them have a bucket that ends at each of
- * these.
- */
+/** Bucket bounds that double from 64 µs to 67 s. Each is also a bound of the source histograms. */
 const boundsUs: readonly number[] = Array.from({ length: 21 }, (_, power) => 64 * 2 ** power);
 
 /**
- * A Prometheus histogram that counts nothing itself: it shows what was counted elsewhere, at each
- * scrape. `Histogram` of the library can only be given one duration after the other, so this is its
- * simplest metric with other lines.
+ * A Prometheus histogram that exports existing counts at each scrape. The library's `Histogram`
+ * accepts only single observations, so this class overrides the output of a `Gauge`.
  */
 class ShownHistogram extends Gauge {
   readonly #about: { readonly name: string; readonly help: string };

@@ -6,12 +6,12 @@ import { logIndex } from '../raft/core/types.ts';
 import { badRequest, type Handler, refused } from './route.ts';
 import type { SnapshotLender } from './snapshot-transfer.ts';
 
-/** Each reads from the disk that commits wait for. */
+/** Streams are limited because each reads from the disk that commits wait for. */
 const streamsMax = 4;
 
 /**
- * `GET /log?first=N`: what is committed now, from log index N on; with `&follow`, and all that
- * comes later. It is all data of the cluster, so only administrators get it.
+ * `GET /log?first=N`: streams the committed entries from index N, and with `&follow` also later
+ * ones. The log holds all data of the cluster, so only administrators may read it.
  */
 export function logRoute(log: FedLog, clock: Clock): Handler {
   let streams = 0;
@@ -53,7 +53,7 @@ function orderOf(
 }
 
 const placeSchema = z.strictObject({
-  // People are shown it on their terminals.
+  // The name is printed on terminals.
   name: z.string().regex(/^[ -~]{1,200}$/),
   index: z.int().nonnegative(),
   snapshotIndex: z.int().positive().optional(),

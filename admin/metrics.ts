@@ -187,9 +187,7 @@ function secondsOf(time: string | undefined): number {
   return time === undefined ? 0 : Date.parse(time) / 1000;
 }
 
-/**
- * Registers ours and Node's own (event-loop delay since the scrape before, memory, open handles).
- */
+/** Registers the metrics of binraft and of Node.js (event-loop delay, memory, open handles). */
 export function registerMetrics(registry: Registry, status: () => NodeStatus): void {
   collectDefaultMetrics({ register: registry });
   // Part of Node's external memory; entries, packets and messages on the wire are in it.

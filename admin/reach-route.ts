@@ -10,7 +10,7 @@ export interface DialledPeer extends AdminPeer {
   readonly forwardReadOnlyPort: number;
 }
 
-/** What `GET /reach` answers: how a node reaches the others, as no other one can tell. */
+/** The response of `GET /reach`: which ports of the other members this node can connect to. */
 export interface ReachReport {
   readonly node: string;
   /** Its wall clock when it answered, in milliseconds since 1970. */
@@ -20,7 +20,7 @@ export interface ReachReport {
 
 const dialTimeoutMs = scaledDeadline(1500);
 
-/** Who asks while the ports are dialled gets the same answer: no request has them dialled more. */
+/** Concurrent requests share one round of connection attempts. */
 export function reachRoute({
   self,
   members,
@@ -44,13 +44,13 @@ function reachAll(members: readonly (AdminPeer | DialledPeer)[]): Promise<ReachR
   );
 }
 
-/** Each port that nodes use among themselves. Never rejects. */
+/** Tries each port that nodes use among themselves. Never rejects. */
 export function dialPeer(member: AdminPeer | DialledPeer): Promise<readonly PortAnswer[]> {
   const { host } = member;
   return Promise.all(peerPorts(member).map((port) => dialPort({ host, port }, dialTimeoutMs)));
 }
 
-/** Where other nodes call a member, as far as it is known. */
+/** The known ports at which other nodes connect to a member. */
 export function peerPorts(member: AdminPeer | DialledPeer): readonly number[] {
   if (!('raftPort' in member)) return [member.adminPort];
   const { raftPort, adminPort, forwardReadWritePort, forwardReadOnlyPort } = member;

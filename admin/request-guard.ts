@@ -14,11 +14,11 @@ import {
   type RequestOrigin,
 } from './request-origin.ts';
 
-/** Whom the admin port answers. */
+/** The access rules of the admin port. */
 export interface AdminAccess
   extends PeerAccess,
     Pick<AdministratorsOptions, 'account' | 'isLocked' | 'passwords'> {
-  /** Who may read without a password: everybody, or who is on this machine. */
+  /** Whether reads without a password are allowed from everywhere, or only from this host. */
   readonly openReads: 'everywhere' | 'loopback';
   /**
    * Whether a transfer needs an administrator. It does not in clusters created by version 0.1.0a:
@@ -43,7 +43,7 @@ export class RequestGuard {
   readonly #pending: PendingLogins;
   readonly #clock: Clock;
 
-  /** `names`: what other nodes know this port by. */
+  /** `names` are the host names under which other nodes reach this port. */
   constructor(
     access: AdminAccess,
     options: Pick<AdministratorsOptions, 'logger'> & {
@@ -66,7 +66,7 @@ export class RequestGuard {
         this.#serveWithoutLogin(request, reply);
         return pass();
       }
-      const credentials = this.#judge(request);
+      const credentials = this.#authenticate(request);
       const isAccount = credentials.kind === 'account' && purpose !== 'node';
       if (!isAccount && credentials.kind !== 'cluster-secret')
         return refuse(reply, purpose, credentials);
@@ -100,22 +100,22 @@ export class RequestGuard {
   }
 
   isNode(request: FastifyRequest): boolean {
-    return this.#judge(request).kind === 'cluster-secret';
+    return this.#authenticate(request).kind === 'cluster-secret';
   }
 
   /** Who sent a request that was admitted, in words for the history. */
   senderOf(request: FastifyRequest): string {
-    const { kind } = this.#judge(request);
+    const { kind } = this.#authenticate(request);
     const address = plainAddress(request.socket.remoteAddress ?? '');
     if (kind === 'account') return `${this.#access.account()?.user} from ${address}`;
     return `${kind === 'cluster-secret' ? 'a holder of the cluster secret' : 'an anonymous client'} from ${address}`;
   }
 
-  #judge(request: FastifyRequest): Credentials {
+  #authenticate(request: FastifyRequest): Credentials {
     const { socket } = request;
     if (this.#hasNodeCertificate(socket)) return { kind: 'cluster-secret' };
     const address = socket.remoteAddress ?? '';
-    return this.#administrators.judge(request.headers.authorization, address);
+    return this.#administrators.authenticate(request.headers.authorization, address);
   }
 
   /** Pages of other sites are never let in without a password. */

@@ -7,13 +7,13 @@ export interface RequestOrigin {
   readonly localAddress: string | undefined;
   /** The header `Host`: the name that the client knows this port by. */
   readonly host: string | undefined;
-  /** The header `Origin`: set by browsers, and by no page. */
+  /** The header `Origin`. Browsers set it, and a page cannot. */
   readonly origin: string | undefined;
 }
 
 /**
- * From this machine: over loopback, or from one of its addresses to the same one, as no packet from
- * outside may come (RFC 1812 §5.3.7).
+ * Whether the request came over loopback, or has equal source and destination addresses, which no
+ * packet from another host may have (RFC 1812 §5.3.7).
  */
 export function isFromThisMachine({ remoteAddress, localAddress }: RequestOrigin): boolean {
   if (remoteAddress === undefined) return false;
@@ -21,8 +21,8 @@ export function isFromThisMachine({ remoteAddress, localAddress }: RequestOrigin
 }
 
 /**
- * A page can have its own name lead to this port (DNS rebinding), and is no foreign page to its
- * browser then. So only names that are known here are this port's own.
+ * Only known host names are accepted. With DNS rebinding, another site can point its own name at
+ * this port, and the browser then treats its requests as same-origin.
  */
 export function isOwnName(host: string | undefined, known: readonly string[]): boolean {
   if (host === undefined) return true;

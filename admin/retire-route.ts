@@ -9,11 +9,11 @@ const orderSchema = z.object({ recovered: clusterId, into: clusterId });
 export type RetireOrder = z.infer<typeof orderSchema>;
 
 export interface RetireOptions {
-  /** Has this node end, and never start again. Rejects unless that is durable. */
+  /** Stops this node permanently. Rejects if that could not be stored. */
   readonly onRetire?: ((order: RetireOrder) => Promise<void>) | undefined;
 }
 
-/** For a recovered cluster, which speaks as the node that it was made from. */
+/** `POST /retire`: the recovered cluster sends it, authenticated as the node that survived. */
 export function retireRoute(
   local: Pick<LocalMember, 'status'>,
   onRetire: (order: RetireOrder) => Promise<void>,

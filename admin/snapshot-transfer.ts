@@ -19,12 +19,12 @@ import { Throttle } from '../mysql-bridge/replication/snapshot/throttle.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../raft/errors.ts';
 import { badRequest, type Handler, refused } from './route.ts';
 
-// The files of a snapshot on their way to another node or a backup: both ends.
+// The server and the client for sending the files of a snapshot to another node or a backup.
 
 const path = '/snapshot';
-/** Each reads from the disk that commits wait for. */
+/** Streams are limited because each reads from the disk that commits wait for. */
 const streamsMax = 4;
-/** A transfer of which nothing comes for so long is cut, and taken up again. */
+/** A transfer that receives nothing for this long is aborted and resumed. */
 const silenceMs = scaledDeadline(15_000);
 /** A backup may pause while it uploads what it has. */
 const unreadMsMax = 300_000;
@@ -46,9 +46,9 @@ export interface SnapshotLender extends Pick<SnapshotKeeper, 'lend' | 'holdFor'>
 }
 
 /**
- * `GET /snapshot?index=N&takenAt=TIME`: the note of a snapshot; with `&file=K&from=BYTE`, one of
- * its files; with `&lastFile=L`, followed by the files up to L. It is all data of the cluster, so
- * only administrators get it.
+ * `GET /snapshot?index=N&takenAt=TIME`: the manifest of a snapshot; with `&file=K&from=BYTE`, one
+ * of its files; with `&lastFile=L`, followed by the files up to L. A snapshot holds all data of the
+ * cluster, so only administrators may read it.
  */
 export function snapshotFilesRoute(lender: SnapshotLender, clock: Clock): Handler {
   let streams = 0;
@@ -100,7 +100,7 @@ async function* throttled(
   }
 }
 
-/** A snapshot at another node. `get` answers with the body of a path there, or rejects. */
+/** Opens a snapshot on another node. `get` returns the body of a path there, or rejects. */
 export async function openRemoteCopy(
   { index, takenAt }: SnapshotLabel,
   get: (path: string, signal: AbortSignal) => Promise<AsyncIterable<Uint8Array>>,
@@ -182,7 +182,7 @@ class PackReader {
 
   /** Null unless several small files begin at this one. */
   #request(from: number): PackRequest | null {
-    // A request must begin with a file, not with a folder.
+    // A request must begin with a file, not with a directory.
     const first = this.#note.files.findIndex((one, at) => at >= from && !isFolder(one));
     const sizes = first === -1 ? [] : packFrom(this.#note, first);
     if (sizes.length < 2) return null;

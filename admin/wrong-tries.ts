@@ -1,26 +1,23 @@
 import type { Clock } from '../base/clock.ts';
 import { networkOf } from '../base/ip-address.ts';
 
-/** So many wrong passwords at once are typing errors. */
+/** This many wrong passwords in a row may be typing errors. */
 const triesMax = 10;
-/** Then one more may be tried each time this has passed. */
+/** After those, one more attempt is allowed in each such interval. */
 const forgottenMs = 6000;
 const networksMax = 10_000;
 
-/**
- * Counts wrong passwords per client address. One that guesses has to wait, and no other address has
- * to wait with it.
- */
+/** Throttles wrong passwords for each client address, without affecting other addresses. */
 export class WrongTries {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  /** When all its tries will be forgotten, by network, the longest unchanged first. */
+  /** For each network, when all its attempts expire. The least recently changed comes first. */
   readonly #forgottenAtMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
   }
 
-  /** How long this address has to wait before its next try is looked at; 0: it is looked at now. */
+  /** How long this address must wait before its next attempt is checked; 0 if it need not wait. */
   waitMs(address: string): number {
     const leftMs = (this.#forgottenAtMs.get(networkOf(address)) ?? 0) - this.#clock.monotonicMs();
     return Math.max(0, leftMs - (triesMax - 1) * forgottenMs);

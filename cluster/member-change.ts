@@ -17,7 +17,7 @@ export interface MemberRequest {
   readonly address?: MemberAddress;
   /** Whether the new node reports that it is a witness. */
   readonly isWitness?: boolean;
-  /** The new node is a read replica: a learner that is never promoted. */
+  /** The new node is a read replica: a learner that the leader does not promote by itself. */
   readonly isReplica?: boolean;
   /**
    * The `raft.membershipIndex` at which the caller assessed the change. If the members have changed

@@ -21,7 +21,7 @@ export async function awaitMoves(
   { clock, peers }: { readonly clock: Clock; readonly peers: { status(): Promise<ClusterStatus> } },
 ): Promise<MovedSessions> {
   const untilMs = clock.monotonicMs() + reportWaitMs;
-  // One look could miss a session that is between two nodes.
+  // A single poll could miss a session that is between two nodes.
   let wasStill = reachedOf({ nodes: before }).every(
     ({ proxy }) => proxy.moves === undefined || proxy.readWriteSessions === 0,
   );

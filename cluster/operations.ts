@@ -160,7 +160,7 @@ export class Operations {
       : { outcome: 'refused', reason: `it answered with ${reply.reason}`, node };
   }
 
-  /** Applies the news on this node, and on all others unless one of them sent it. */
+  /** Applies the report on this node, and sends it to the others unless one of them sent it. */
   applyStatementNews(news: StatementRequest, { isForwarded }: RequestSource): void {
     this.#options.local.applyStatementNews(news);
     if (!isForwarded) this.#peers.tellStatements(news);

@@ -47,7 +47,7 @@ const queryTimeoutMs = scaledDeadline(1500);
 const relayTimeoutMs = scaledDeadline(1000);
 const newsTimeoutMs = scaledDeadline(60_000);
 
-/** The members as this node reaches them: queries to all, news for all, and their snapshots. */
+/** This node's access to all members: queries, broadcasts and their snapshots. */
 export class Peers {
   readonly donors: MemberDonors;
   readonly #options: ClusterOptions;
@@ -103,7 +103,7 @@ export class Peers {
     return memberStatusOf(await this.#query(peer, 'status'));
   }
 
-  /** Sends the news to every other member. A member that is down runs no statements to refuse. */
+  /** Sends the report to every other member. A member that is down runs no statements to refuse. */
   tellStatements(news: StatementRequest): void {
     const { link, members, self } = this.#options;
     const options = { timeoutMs: newsTimeoutMs, forwardedBy: self };

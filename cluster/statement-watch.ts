@@ -8,11 +8,13 @@ import { DeadlyStatements } from './deadly-statements.ts';
 import type { Peers } from './peers.ts';
 import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
 
-/** What sessions lost so shortly before a server was seen to end, they lost by it. */
+/**
+ * A statement that was cut off this shortly before MySQL's exit was noticed counts for the crash.
+ */
 const beforeMs = 5000;
-/** So long the last of them may take to say so. */
+/** Sessions may report their statements for this long after the crash. */
 const afterMs = 1000;
-/** Those that say so together are told together. */
+/** Reports that arrive within this time are broadcast together. */
 const gatherMs = 5;
 const cutsMax = 10_000;
 const expiryMs = 10_000;
@@ -21,20 +23,20 @@ export interface StatementWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly server: Pick<MySqlServer, 'onCrash'>;
-  /** Its sessions watch and refuse statements. */
+  /** The proxy's sessions report and refuse statements. */
   readonly proxy: Pick<NodeProxy, 'setSuspects' | 'awaitWorkers'>;
-  /** Tells all other nodes: the statement may come to any of them next. */
+  /** Suspects go to all other nodes, because a client may retry on any of them. */
   readonly peers: Pick<Peers, 'tellStatements' | 'suspectsOf'>;
   /** Whether this node has given up its server, and waits for the process to end. */
   readonly isFencing: () => boolean;
 }
 
 /**
- * Finds which statements ran when this node's server died, and keeps those that did so twice in the
- * cluster from the next server.
+ * Finds the statements that were running when this node's MySQL crashed, and refuses those that
+ * were running at two crashes in the cluster.
  *
- * A leader whose server dies hands over at once, before it knows what ran there, so its news may
- * reach the successor too late. The successor therefore asks it, and serves only after the answer.
+ * A leader whose MySQL crashes hands over before it knows what was running, so its report may reach
+ * the successor too late. The successor therefore asks for it before it serves.
  */
 export class StatementWatch {
   readonly #options: StatementWatchOptions;
@@ -51,14 +53,14 @@ export class StatementWatch {
     this.#options = options;
     this.#stops = [
       options.server.onCrash(() => void this.#serverDied()),
-      // A refusal ends without anybody saying so.
+      // Refusals expire without any event.
       options.clock.every(expiryMs, () => {
         if (this.#deadly.all.length > 0) this.#merge([]);
       }),
     ];
   }
 
-  /** Those that do not pass now. */
+  /** The statements that are refused now. */
   get refused(): readonly SuspectStatement[] {
     return this.#deadly.refused(this.#options.clock.wallMs());
   }
@@ -97,7 +99,7 @@ export class StatementWatch {
     return this.#deadly.all;
   }
 
-  /** What a session of this node tells. */
+  /** Receives a report from a session of this node. */
   hear({ kind, digest }: StatementNews): void {
     if (kind === 'ended') {
       this.#clear(digest);
@@ -109,8 +111,8 @@ export class StatementWatch {
   }
 
   /**
-   * The next leader may serve within a fraction of a second: what is known is told at once, and the
-   * rest as it comes.
+   * Broadcasts the known suspects at once and the rest as they arrive, because the next leader may
+   * serve within a fraction of a second.
    */
   async #serverDied(): Promise<void> {
     const { clock } = this.#options;
@@ -124,10 +126,7 @@ export class StatementWatch {
     this.#openDeaths -= 1;
   }
 
-  /**
-   * Counts one death for each statement that was cut by it, but for those that it was counted for
-   * already.
-   */
+  /** Counts the crash for each statement that it cut off, except those in `already`. */
   #blame(diedMs: number, already: ReadonlySet<string>): ReadonlySet<string> {
     const { clock, logger, peers } = this.#options;
     const near = this.#cuts.filter(({ atMs }) => atMs >= diedMs - beforeMs);
@@ -142,7 +141,7 @@ export class StatementWatch {
     return digests;
   }
 
-  /** What another node, or an operator, says. */
+  /** Applies a report from another node or an operator. */
   take(request: StatementRequest): void {
     if (request.kind === 'allow') this.#clear(request.digest);
     else this.#merge(request.suspects);

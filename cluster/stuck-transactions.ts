@@ -33,7 +33,7 @@ export interface StuckTransaction {
 export interface ReplayReport {
   readonly outcome: DecisionOutcome['outcome'] | 'listed';
   readonly reason: string;
-  /** As they were before any decision of this request. */
+  /** The stuck transactions before this request's decision. */
   readonly transactions: readonly StuckTransaction[];
 }
 
@@ -66,7 +66,7 @@ export async function answerReplay(
   return { ...(await leader.decide(decision)), transactions };
 }
 
-/** A decision changes every later restore, so it is no cure for a fault of one node. */
+/** A decision changes every later restore, so it is refused for a fault of a single node. */
 export function decisionRefusal(gtid: string, nodes: readonly NodeStatus[]): string | null {
   const stuck = nodes.filter((node) => stuckGtidOf(node) === gtid);
   if (stuck.length === 0) return `no node has stopped at ${gtid}`;

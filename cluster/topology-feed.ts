@@ -6,7 +6,7 @@ import type { Peers } from './peers.ts';
 import { isSameTopology, type Topology, topologyOf } from './topology.ts';
 
 const pauseMs = 1000;
-/** Whoever watches wants the end of a failover at once. */
+/** Subscribers need to learn at once that a failover has ended. */
 const pauseWithoutWritesMs = 100;
 /** After this long without writes it is an outage, and the usual pause applies again. */
 const failoverMsMax = 10_000;
@@ -22,7 +22,7 @@ export interface TopologyFeedOptions {
 /** Tells its subscribers when the topology changes. It polls the members only while it has any. */
 export class TopologyFeed {
   readonly #options: TopologyFeedOptions;
-  /** Each listener, with what it was told last. */
+  /** Each listener, with the last topology that it received. */
   readonly #listeners = new Map<(topology: Topology) => void, Topology | null>();
   #latest: Topology | null = null;
   #pause = new AbortController();
@@ -72,8 +72,8 @@ export class TopologyFeed {
 
   #publish(topology: Topology): void {
     this.#latest = topology;
-    for (const [listener, told] of this.#listeners) {
-      if (told !== null && isSameTopology(told, topology)) continue;
+    for (const [listener, last] of this.#listeners) {
+      if (last !== null && isSameTopology(last, topology)) continue;
       this.#listeners.set(listener, topology);
       listener(topology);
     }

@@ -58,7 +58,7 @@ export function topologyOf(
   return { term, primary, areWritesPossible, reason, members };
 }
 
-/** Another reason alone is no news, and neither is each failed election. */
+/** A different reason alone does not count as a change, and neither does a failed election. */
 export function isSameTopology(left: Topology, right: Topology): boolean {
   const keyOf = ({ term, primary, areWritesPossible, members }: Topology): string =>
     JSON.stringify([primary && term, primary, areWritesPossible, members]);

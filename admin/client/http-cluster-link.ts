@@ -61,7 +61,7 @@ export class HttpClusterLink implements ClusterLink {
 }
 
 /** Nodes of earlier versions read these paths and bodies too. */
-function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUrgentNews'> {
+function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isRepeatable'> {
   switch (request.kind) {
     case 'status':
       return { path: '/status' };
@@ -94,11 +94,11 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isUr
     case 'log-start':
       return { path: `/log/start?index=${request.index}` };
     case 'clone':
-      return { path: '/clone', body: request.request, isUrgentNews: true };
+      return { path: '/clone', body: request.request, isRepeatable: true };
     case 'statements': {
       const { news } = request;
       const body = news.kind === 'allow' ? { allow: news.digest } : { suspects: news.suspects };
-      return { path: '/statements', body, isUrgentNews: true };
+      return { path: '/statements', body, isRepeatable: true };
     }
     case 'exit-reason':
       return { path: '/last-words', body: { node: request.node, ...request.reason } };

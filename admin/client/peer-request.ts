@@ -23,7 +23,7 @@ export interface PeerRequest {
   /** Makes the request a `POST`. */
   readonly body?: object;
   /** The `POST` is harmless if repeated, and must not wait for a new connection. */
-  readonly isUrgentNews?: boolean;
+  readonly isRepeatable?: boolean;
   /** See `HttpRequest.upload`. */
   readonly upload?: Readable;
   readonly headers?: Readonly<Record<string, string>>;
@@ -73,7 +73,7 @@ async function requestSecure(
   tls: AdminTls,
 ): Promise<PeerAnswer> {
   // A kept connection may have been closed, so only requests that can be repeated use one.
-  if (request.body === undefined || request.isUrgentNews === true) {
+  if (request.body === undefined || request.isRepeatable === true) {
     try {
       return await answerOf(await send(peer, request, keptConnection(tls, peer)));
     } catch (thrown) {

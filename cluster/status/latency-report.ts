@@ -34,7 +34,7 @@ export interface LatencyReport {
   readonly logWrite: HistogramSnapshot;
 }
 
-/** What `GET /cluster/latency` answers: every member, asked by the node that was asked. */
+/** The response of `GET /cluster/latency`: the reports of all members. */
 export interface ClusterLatency {
   readonly askedNode: string;
   readonly nodes: readonly MemberLatency[];

@@ -98,7 +98,10 @@ export interface NodeStatus {
    * a `fault`, they are those of its last valid version.
    */
   readonly declared?: { readonly members: readonly string[]; readonly fault?: string };
-  /** The move of a live database. Null except on the primary; absent without MySQL and up to 0.2.0. */
+  /**
+   * The move of a live database; null except on the primary. Absent without MySQL, and up to
+   * version 0.2.0.
+   */
   readonly move?: DatabaseMove | null;
   readonly drain?: DrainState;
   /** Present while this primary has been asked to stop, and waits for a successor. */
@@ -218,8 +221,8 @@ export interface MySqlStatus {
   /** What is wrong when health is not `ok`; empty otherwise. */
   readonly complaints: readonly string[];
   /**
-   * The transaction that this server cannot apply; null while everything passes. Its data is kept,
-   * and can be read.
+   * The transaction at which replication has stopped; null if it has not. The server's data is
+   * kept, and can be read.
    */
   readonly standstill: {
     readonly gtid: string;
@@ -248,8 +251,8 @@ export interface MySqlStatus {
   readonly activity?: ServerActivity;
   readonly gtidExecuted: string;
   /**
-   * Newest log entry in effect on this server. Behind `raft.appliedIndex`, which never goes back,
-   * on a server that was rebuilt or lost its newest transactions in a crash.
+   * The newest log entry that this server has applied. After a rebuild or a crash it can be lower
+   * than `raft.appliedIndex`, which never decreases.
    */
   readonly appliedIndex: number;
   /** Log entries committed and not yet applied here. */
@@ -284,7 +287,7 @@ export interface MySqlStatus {
   readonly lastCrash?: { readonly at: string; readonly reason: string; readonly count: number };
 }
 
-/** Every member, asked by the node that was asked. `GET /cluster` answers this with a `summary`. */
+/** The status of all members, as one node collected it. `GET /cluster` adds a `summary`. */
 export interface ClusterStatus {
   readonly askedNode: string;
   readonly nodes: readonly MemberStatus[];

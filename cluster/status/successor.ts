@@ -16,38 +16,37 @@ export type Successor =
   | { readonly kind: 'none'; readonly reason: string };
 
 /**
- * Whom this leader may hand on to, by what the others say of their servers: one that has to apply
- * much first, or is held up by a reader, could not serve soon. Of the others, the best rank wins. A
- * node that does not answer here is left to Raft.
+ * Chooses the follower with the best rank among those that can serve soon. A large backlog or a
+ * reader that blocks the applier rules a follower out. Raft decides about unreachable nodes.
  */
 export function chooseSuccessor(
   nodes: readonly MemberStatus[],
   options: {
     readonly self: string;
     readonly target: string | null;
-    /** What a server may need until it can be the primary. */
+    /** The most time that a server may need before it can be the primary. */
     readonly takeOverMsMax: number;
   },
 ): Successor {
   const { self, target } = options;
-  const judged = nodes
+  const assessed = nodes
     .filter(({ id }) => id !== self && (target === null || id === target))
     .map((node) => ({
       id: node.id,
-      ...judge(node, options.takeOverMsMax),
+      ...assess(node, options.takeOverMsMax),
       ...mustNotLead(nodes, { self, id: node.id }),
       ...awaitsReseed(nodes, { self, id: node.id }),
       ...tooNew(nodes, node.id),
     }));
-  const ready = judged.filter(({ obstacle }) => obstacle === null);
-  if (ready.length === 0 && judged.length > 0) {
-    const reason = judged.map(({ id, obstacle }) => `${id} cannot take over now: ${obstacle}`);
+  const ready = assessed.filter(({ obstacle }) => obstacle === null);
+  if (ready.length === 0 && assessed.length > 0) {
+    const reason = assessed.map(({ id, obstacle }) => `${id} cannot take over now: ${obstacle}`);
     return { kind: 'none', reason: reason.join('; ') };
   }
   const ranked = ready.filter(({ id }) => !ready.some((other) => outranks(nodes, other.id, id)));
   const fewest = Math.min(...ranked.map(({ id }) => unverifiedOn(nodes, id)));
   const best = ranked.filter(({ id }) => unverifiedOn(nodes, id) === fewest);
-  if (target !== null || best.length === judged.length) return { kind: 'ready', target };
+  if (target !== null || best.length === assessed.length) return { kind: 'ready', target };
   const [soonest] = best.sort((one, other) => one.takeOverMs - other.takeOverMs);
   return { kind: 'ready', target: soonest?.id ?? null };
 }
@@ -59,7 +58,7 @@ export function takeOverObstacle(status: NodeStatus): string | null {
   if (standstill) return `its replication has stopped at ${standstill.gtid}`;
   const lagMs = 1000 * (lagSeconds ?? 0);
   if (lagMs > readyMsMax) return `it is ${Math.ceil(lagMs / 1000)} s behind`;
-  return judge({ kind: 'reached', id: status.node, status }, readyMsMax).obstacle;
+  return assess({ kind: 'reached', id: status.node, status }, readyMsMax).obstacle;
 }
 
 /** The replica that a planned stop waits for. */
@@ -88,7 +87,7 @@ export function awaitedSuccessor(
     .map((status) => {
       const { node: id, mysql } = status;
       const reseed = awaitsReseed(nodes, { self, id });
-      const own = judge({ kind: 'reached', id, status }, takeOverMsMax);
+      const own = assess({ kind: 'reached', id, status }, takeOverMsMax);
       const isOnlyBehind = own.obstacle === backlogText(takeOverMsOf(mysql)) && reseed === null;
       const takeOverMs = isOnlyBehind ? own.takeOverMs : Number.MAX_VALUE;
       const obstacle = reseed?.obstacle ?? own.obstacle;
@@ -104,7 +103,7 @@ export function awaitedSuccessor(
   return { reason, takeOverMs: soonest.takeOverMs };
 }
 
-interface Judgement {
+interface Assessment {
   readonly takeOverMs: number;
   readonly obstacle: string | null;
 }
@@ -131,7 +130,7 @@ function outranks(nodes: readonly MemberStatus[], better: string, worse: string)
 function mustNotLead(
   nodes: readonly MemberStatus[],
   { self, id }: { readonly self: string; readonly id: string },
-): Pick<Judgement, 'obstacle'> | null {
+): Pick<Assessment, 'obstacle'> | null {
   const all = reachedOf({ nodes });
   const status = all.find(({ node }) => node === id);
   const member = all.find(({ node }) => node === self)?.raft.peers.find((peer) => peer.id === id);
@@ -145,7 +144,7 @@ function mustNotLead(
 function awaitsReseed(
   nodes: readonly MemberStatus[],
   { self, id }: { readonly self: string; readonly id: string },
-): Pick<Judgement, 'obstacle'> | null {
+): Pick<Assessment, 'obstacle'> | null {
   const disputes =
     reachedOf({ nodes }).find(({ node }) => node === self)?.verification?.disputes ?? [];
   const own = disputes.find(({ odd }) => odd.includes(id));
@@ -153,7 +152,7 @@ function awaitsReseed(
   return { obstacle: `it differs from the primary in ${own.name}, and will be reseeded` };
 }
 
-function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'obstacle'> | null {
+function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Assessment, 'obstacle'> | null {
   const older = olderThan({ nodes }, id);
   return (
     older && {
@@ -162,7 +161,7 @@ function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Judgement, 'ob
   );
 }
 
-function judge(node: MemberStatus, takeOverMsMax: number): Judgement {
+function assess(node: MemberStatus, takeOverMsMax: number): Assessment {
   if (node.kind === 'unreachable') return { takeOverMs: takeOverMsMax, obstacle: null };
   const { mysql, verification } = node.status;
   const takeOverMs = takeOverMsOf(mysql);
@@ -184,7 +183,7 @@ function backlogText(takeOverMs: number): string {
   return `it has to apply the log for about ${Math.ceil(takeOverMs / 1000)} s first`;
 }
 
-/** Nodes of an earlier version do not say. */
+/** Nodes of an earlier version report no estimate. */
 function takeOverMsOf({ takeOverSeconds }: MySqlStatus): number {
   return 1000 * (takeOverSeconds ?? 0);
 }

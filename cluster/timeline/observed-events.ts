@@ -27,7 +27,7 @@ export class ChangeObserver {
   #seen = new Map<string, { readonly state: string; readonly sinceMs: number | null }>();
   /** Subjects of the problems that were recorded and are not resolved. */
   readonly #open: Set<string>;
-  /** The first start of a cluster is no outage. */
+  /** The first start of a cluster is not an outage. */
   #hasHadWrites: boolean;
 
   constructor(timeline: EventTimeline, self: string) {

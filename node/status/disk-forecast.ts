@@ -1,10 +1,10 @@
 const minuteMs = 60_000;
 /** The least time observed before a forecast, because a short burst says nothing about days. */
-const lookedForMsMin = 30 * minuteMs;
+const observedMsMin = 30 * minuteMs;
 const windowMs = 24 * 60 * minuteMs;
 const betweenMs = 10 * minuteMs;
 
-interface Look {
+interface DiskSample {
   readonly atMs: number;
   readonly freeBytes: number;
   /** The space of snapshots. They come and go, so they do not count as growth. */
@@ -13,20 +13,20 @@ interface Look {
 
 /** Predicts when a disk will be full, from its growth in the last day. Pure. */
 export class DiskForecast {
-  #looks: readonly Look[] = [];
+  #samples: readonly DiskSample[] = [];
 
-  saw(look: Look): void {
-    const kept = this.#looks.filter(({ atMs }) => look.atMs - atMs <= windowMs);
-    const isClose = look.atMs - (kept.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY) < betweenMs;
-    this.#looks = isClose ? kept : [...kept, look];
+  record(sample: DiskSample): void {
+    const kept = this.#samples.filter(({ atMs }) => sample.atMs - atMs <= windowMs);
+    const isClose = sample.atMs - (kept.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY) < betweenMs;
+    this.#samples = isClose ? kept : [...kept, sample];
   }
 
   /**
    * Milliseconds from this sample until the disk is full; null if unknown, or if it is not filling.
    */
-  fullInMs({ atMs, freeBytes, snapshotBytes }: Look): number | null {
-    const [oldest] = this.#looks;
-    if (oldest === undefined || atMs - oldest.atMs < lookedForMsMin) return null;
+  fullInMs({ atMs, freeBytes, snapshotBytes }: DiskSample): number | null {
+    const [oldest] = this.#samples;
+    if (oldest === undefined || atMs - oldest.atMs < observedMsMin) return null;
     const before = oldest.freeBytes + oldest.snapshotBytes;
     const takenBytes = before - freeBytes - snapshotBytes;
     return takenBytes <= 0 ? null : (freeBytes / takenBytes) * (atMs - oldest.atMs);

@@ -52,9 +52,9 @@ export class DiskSpaceWatch {
     const { clock, logger } = this.#options;
     try {
       const use = await read();
-      const look = { ...use, atMs: clock.monotonicMs() };
-      this.#forecast.saw(look);
-      const fullInMs = this.#forecast.fullInMs(look);
+      const sample = { ...use, atMs: clock.monotonicMs() };
+      this.#forecast.record(sample);
+      const fullInMs = this.#forecast.fullInMs(sample);
       const fullInHours = fullInMs === null ? null : Math.round(fullInMs / 3_600_000);
       this.#status = { ...use, fullInHours };
     } catch (thrown) {

@@ -80,7 +80,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         isSeeding: raft.status.installingIndex !== null,
         waitsFor: raft.status.waitsFor,
         disk: facts.disk,
-        // One voice is enough, and the leader carries out the command.
+        // Only the leader reports this, so that the problem appears once.
         isTlsMissing: !facts.isTlsRequired && raft.status.role === 'leader',
       },
       facts.nowMs,
@@ -182,8 +182,8 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
 }
 
 /**
- * `starting` ends by itself; a server that is down on a node that was removed never starts, since
- * nobody tells that node what is committed.
+ * `starting` is a state that ends by itself. A removed node is `down` instead, because it never
+ * learns the commit index that its MySQL needs to start.
  */
 export function healthOf(
   { state, isAppAccountReady }: Pick<BridgeStatus, 'isAppAccountReady' | 'state'>,

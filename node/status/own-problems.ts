@@ -8,9 +8,9 @@ import { overdueMsMax } from '../../mysql-bridge/replication/role/freshness.ts';
 import { isFull } from '../../mysql-bridge/replication/server/data-disk.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 
-/** A server that is back sooner is no matter for a person. */
+/** A MySQL that is back within this time needs no operator. */
 const passingMsMax = 5000;
-/** Time enough to get a larger disk. */
+/** The warning leaves this much time to get a larger disk. */
 const fullInHoursMax = 7 * 24;
 /** With less free space than this, a burst of writes can fill the disk. */
 const freeBytesLow = 128 * 1024 * 1024;
@@ -26,7 +26,7 @@ const codes: Readonly<Record<string, ProblemCode>> = {
 
 type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'standstill' | 'state'> & {
   readonly repair?: BridgeStatus['repair'];
-  /** Why the account for applications is not there; null when it is, or is not wanted. */
+  /** Why the account for applications is missing; null if it exists or is not configured. */
   readonly missingAccount: string | null;
   /** See `AccountWatch.problem`. */
   readonly lostAccounts: string | null;
@@ -34,27 +34,27 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
   readonly overdueMs?: number;
   /** See `BridgeStatus.heldBy`. */
   readonly heldBy?: string | null;
-  /** Why a changed cluster secret is not taken. */
+  /** Why a changed cluster secret was not accepted. */
   readonly secretProblem: string | null;
   /** See `AccountFiles.faults`. */
   readonly passwordFaults: readonly string[];
   /** See `MemberView.waitsFor`. */
   readonly waitsFor: readonly string[] | null;
-  /** See `RoomWatch.status`. */
+  /** See `DiskSpaceWatch.status`. */
   readonly disk: DiskStatus | null;
   readonly snapshots?: SnapshotStatus | undefined;
   readonly verification?: VerificationStatus | undefined;
-  /** It lacks entries that the leader's log no longer has. */
+  /** The node lacks entries that the leader's log no longer has. */
   readonly isSeeding?: boolean;
-  /** Nodes may still speak without TLS. */
+  /** Nodes may still connect without TLS. */
   readonly isTlsMissing: boolean;
 };
 
-/** What a node has to say against itself, each thing once. Pure. */
+/** The problems that a node detects in itself, without duplicates. Pure. */
 export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
   const facts = withoutRebuildNotices(all);
   const { diskFault, complaints, missingAccount, standstill } = facts;
-  // Only the other kinds need somebody who does something about them.
+  // A transient error needs no operator.
   const isWaiting = standstill === null || standstill.kind === 'passing';
   const problems: OwnProblem[] = [...admissionProblem(facts), ...failureProblem(facts, nowMs)];
   if (diskFault !== null && problems.every(({ code }) => code !== 'disk-full')) {

@@ -41,7 +41,7 @@ afterEach(async () => {
 class FakeHost implements LocalMember {
   counted: Partial<LatencyReport> = {};
   readonly asked: (string | null)[] = [];
-  /** Serves as soon as this one has handed over. */
+  /** The node that serves as soon as this one has handed over. */
   successor: FakeHost | null = null;
   current: NodeStatus;
 
@@ -191,12 +191,12 @@ test('a rollout can wait until a ready node has caught up, and votes', async () 
   expect((await get(ports.n2, '/ready?caughtUp=yes')).status).toBe(400);
 });
 
-test('status is what the node says of itself', async () => {
+test('GET /status returns the status of the node', async () => {
   const { n2, ports } = await pair();
   expect(await (await get(ports.n2, '/status')).json()).toEqual(n2.current);
 });
 
-test('the cluster is every member, asked by the node that was asked', async () => {
+test('GET /cluster returns the status of every member', async () => {
   const { n1, n2, ports } = await pair();
   expect(await fetchCluster({ host, port: ports.n2 })).toEqual({
     summary: expect.objectContaining({ areWritesPossible: false }),
@@ -219,7 +219,7 @@ test('a member that does not answer is shown as unreachable, with its address an
   });
 });
 
-test('metrics are Prometheus text with the values of the moment', async () => {
+test('metrics are Prometheus text with the current values', async () => {
   const { n2, ports } = await pair();
   n2.current = nodeStatus({ mysql: { unackedTransactions: 42 } });
   const response = await get(ports.n2, '/metrics');
@@ -243,7 +243,7 @@ test('a transfer asked of any node is carried out by the leader', async () => {
   expect(n2.asked).toEqual([]);
 });
 
-test('a transfer that names nobody is left to the leader', async () => {
+test('the leader chooses the target of a transfer that names none', async () => {
   const { n1, ports } = await pair();
   await requestTransfer({ host, port: ports.n1 }, null);
   expect(n1.asked).toEqual([null]);
@@ -285,7 +285,7 @@ test.each([
   expect([...n1.asked, ...n2.asked]).toEqual([]);
 });
 
-test('a refusal names the nodes there are', async () => {
+test('the refusal of an unknown node lists the members', async () => {
   const { ports } = await pair();
   const refused = requestTransfer({ host, port: ports.n2 }, 'n9');
   await expect(refused).rejects.toMatchObject({
@@ -294,7 +294,7 @@ test('a refusal names the nodes there are', async () => {
   });
 });
 
-test('an unknown route is refused with the routes there are', async () => {
+test('the refusal of an unknown route lists the routes', async () => {
   const { ports } = await pair();
   const response = await get(ports.n2, '/statsu');
   expect(response.status).toBe(404);
@@ -327,7 +327,7 @@ test('two nodes that each take the other for the leader do not pass a transfer b
   expect([n1.asked, n2.asked]).toEqual([[null], []]);
 });
 
-test('latency is what the node has counted, and that of the cluster what every member has, each reached or not', async () => {
+test('the latency routes return the counts of one node, and of every member that answers', async () => {
   const { n1, n2, ports } = await pair();
   n1.counted = { logWrite: { count: 1, sumUs: 90, buckets: [[96, 1]] } };
   expect(await (await get(ports.n2, '/latency')).json()).toEqual(n2.latency());
@@ -426,7 +426,7 @@ test.for([
   expect(n1.changes).toEqual([]);
 });
 
-test('why a node ended is in the status of the others, until it answers again', async () => {
+test('the exit reason of a node is in the status of the others until it answers again', async () => {
   const { n1, ports } = await pair({ isLeaderUp: false });
   const others = [{ id: 'n2', host, adminPort: ports.n2 }];
   const words = { code: 'PORT_TAKEN', message: 'port 7101 is taken' };

@@ -97,7 +97,7 @@ async function serve(
 
 const order = { path: '/transfer', body: { target: null }, signal: new AbortController().signal };
 
-test('a node gives orders to another one by its certificate, and shows no password', async () => {
+test('a node authenticates to another with its certificate, and sends no password', async () => {
   const { adminPort, transfers } = await serve(await accessOf('n2'));
   const n1 = { ...(await accessOf('n1')), password: 'never sent' };
   const answer = await requestPeer({ id: 'n2', host, adminPort }, order, n1);
@@ -117,7 +117,7 @@ test('the certificate of a node stops counting when the node is removed', async 
   expect(transfers).toEqual([null]);
 });
 
-test('nobody speaks to a node that is another one, or is of another cluster', async () => {
+test('no request is sent to a node with the wrong name, or from another cluster', async () => {
   const { adminPort, transfers } = await serve(await accessOf('n2'));
   const n1 = await accessOf('n1');
   const asOther = requestPeer({ id: 'n3', host, adminPort }, order, n1);
@@ -127,7 +127,7 @@ test('nobody speaks to a node that is another one, or is of another cluster', as
   expect(transfers).toEqual([]);
 });
 
-test('news take a connection that is there, and a new one if it has just been closed', async () => {
+test('an urgent report reuses a connection, and opens a new one if that has just been closed', async () => {
   const credentials = await makeNodeCredentials({ secret, clusterId, node: 'n2' });
   const seen: string[] = [];
   let connections = 0;
@@ -146,7 +146,7 @@ test('news take a connection that is there, and a new one if it has just been cl
   await once(server.listen(adminPort, host), 'listening');
   const n1 = await accessOf('n1');
   const ask = (path: string): Promise<unknown> =>
-    requestPeer({ id: 'n2', host, adminPort }, { ...order, path, isUrgentNews: true }, n1);
+    requestPeer({ id: 'n2', host, adminPort }, { ...order, path, isRepeatable: true }, n1);
   for (const path of ['/one', '/two', '/three'])
     expect(await ask(path)).toMatchObject({ isOk: true });
   expect(seen).toEqual(['/one 1', '/two 1', '/three 1', '/three 2']);
@@ -154,7 +154,7 @@ test('news take a connection that is there, and a new one if it has just been cl
   server.close();
 });
 
-test('a node of a release before TLS is asked without it, as long as there may be any', async () => {
+test('a node without TLS is reached over plain HTTP only while plain links are allowed', async () => {
   const n1 = await accessOf('n1');
   const { adminPort, transfers } = await serve({ ...n1, tls: null });
   const peer = { id: 'n2', host, adminPort };
@@ -178,7 +178,7 @@ test('clients verify the port with ca.pem, and need no certificate; HTTP is answ
   expect(await plain.json()).toMatchObject({ node: 'n2' });
 });
 
-test('a client with a certificate for clients is no node', async () => {
+test('a client certificate does not authenticate a node', async () => {
   const { adminPort, transfers } = await serve(await accessOf('n2'));
   const { certificate: cert, key } = tlsIdentity({ node: 'n1', tls: null, members }, authority);
   const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
@@ -200,7 +200,7 @@ test('a client with a certificate for clients is no node', async () => {
   expect(transfers).toEqual([]);
 });
 
-test('the port closes at once, whoever is connected and silent', async () => {
+test('the port closes at once, even with idle connections', async () => {
   const { adminPort } = await serve(await accessOf('n2'));
   const silent = connect({ host, port: adminPort });
   const halfway = connect({ host, port: adminPort }, () => halfway.write(Buffer.from([0x16, 3])));
@@ -229,7 +229,7 @@ test('the command finds the secret on the machine of a node, and shows it to no 
   expect(pretender.transfers).toEqual([]);
 });
 
-test('a password for another host goes out over TLS, and to a node of the authority alone', async () => {
+test('a password for another host is sent only over TLS, to a node that the authority has signed', async () => {
   const { adminPort: port, transfers } = await serve(await accessOf('n2'));
   const authorization = basicAuthorization('administrator', 'chosen by hand');
   const asked = { path: '/transfer', headers: { authorization }, body: { target: null } };

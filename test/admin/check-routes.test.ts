@@ -21,7 +21,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map((server) => server.close()));
 });
 
-/** The port of a node that takes part in comparisons as told; null: of an earlier version. */
+/** Opens an admin port with this part in comparisons; null stands for an earlier version. */
 async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
   const port = await lowPort();
   const node: Partial<LocalMember> = { status: () => nodeStatus() };
@@ -78,7 +78,7 @@ async function printed(port: number, ...tables: readonly string[]): Promise<[num
   return [status, lines.join('\n')];
 }
 
-test('a question gets its answer, a fault stays one with its kind', async () => {
+test('a comparison request returns its result, or an error of the same kind', async () => {
   const port = await serve({
     compare: ({ name }) =>
       Promise.resolve(
@@ -95,7 +95,7 @@ test('a question gets its answer, a fault stays one with its kind', async () => 
   });
 });
 
-test('a node that does not know the question, or is not there, is named', async () => {
+test('the error names a node that does not know the request, or is unreachable', async () => {
   const old = await serve(null);
   await expect(peerAt(old).ask('hold', {})).rejects.toMatchObject({
     kind: 'unreachable',
@@ -108,7 +108,7 @@ test('a node that does not know the question, or is not there, is named', async 
   await expect(printed(old)).rejects.toThrow('runs an older version');
 });
 
-test('questions to a server need the password', async () => {
+test('comparison requests need the password', async () => {
   const port = await serve({ compare: () => Promise.reject(new Error('never asked')) });
   await expect(peerAt(port, 'another').ask('hold', {})).rejects.toThrow('HTTP status 401');
 });
@@ -139,7 +139,7 @@ test('a comparison is shown as a table, with what was asked for', async () => {
   await expect(printed(port, 'a.b.c')).rejects.toThrow('schema.table');
 });
 
-test('a comparison that nobody waits for any more ends', async () => {
+test('a comparison ends when its client disconnects', async () => {
   let isOver = false;
   const port = await serve({
     check: ({ signal }) =>

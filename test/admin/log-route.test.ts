@@ -40,7 +40,7 @@ async function serve(): Promise<string> {
   return `http://${host}:${port}/log`;
 }
 
-test('the log is for administrators alone', async () => {
+test('only administrators can read the log', async () => {
   const url = await serve();
   expect((await fetch(`${url}?first=1`)).status).toBe(401);
   const wrong = { authorization: 'Bearer another' };
@@ -52,14 +52,14 @@ test('the log is for administrators alone', async () => {
 });
 
 test.each(['', '?first=0', '?first=x', '?first=-1'])(
-  'a log is not asked for with "%s"',
+  'a request for the log with the query "%s" is refused',
   async (query) => {
     const url = await serve();
     expect((await fetch(`${url}${query}`, { headers })).status).toBe(400);
   },
 );
 
-test('four may follow at a time, and who leaves makes room', async () => {
+test('four clients may follow the log at a time, and another one after a disconnect', async () => {
   const url = `${await serve()}?first=1&follow`;
   const stops = Array.from({ length: 4 }, () => new AbortController());
   const answers = await Promise.all(stops.map(({ signal }) => fetch(url, { headers, signal })));

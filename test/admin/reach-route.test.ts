@@ -24,7 +24,7 @@ async function listen(port: number): Promise<{ readonly calls: () => number }> {
   return { calls: () => calls };
 }
 
-test('a node says which ports of the others answer it; who asks meanwhile gets the same', async () => {
+test('a node reports which ports of the others it reaches, and concurrent requests share the result', async () => {
   const [own = 0, raft = 0, admin = 0, readWrite = 0, readOnly = 0] = await lowPorts(5);
   const listeners = [await listen(raft), await listen(admin), await listen(readWrite)];
   const ports = { forwardReadWritePort: readWrite, forwardReadOnlyPort: readOnly };

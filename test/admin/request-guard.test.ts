@@ -27,11 +27,11 @@ afterEach(async () => {
 
 interface Served {
   readonly port: number;
-  /** What came of the orders that were let in. */
+  /** The targets of the transfers that were admitted. */
   readonly transfers: (string | null)[];
 }
 
-/** A node of a new cluster, unless told otherwise. */
+/** Serves as a node of a new cluster, with these changes to its access rules. */
 async function serve(change: Partial<AdminAccess> = {}): Promise<Served> {
   const port = await lowPort();
   const transfers: (string | null)[] = [];
@@ -76,7 +76,7 @@ interface Answer {
   readonly headers: NodeJS.Dict<string | string[]>;
 }
 
-/** With the headers as given, also those that `fetch` keeps for itself. */
+/** Sends exactly these headers, including those that `fetch` forbids. */
 function ask(
   port: number,
   path: string,
@@ -105,7 +105,7 @@ const json = { 'content-type': 'application/json' };
 const anyOrder = { headers: json, body: '{"target":null}' };
 
 test.each(['/transfer', '/members', '/statements'])(
-  'an order needs an administrator, and says so with a code: %s',
+  'a request to %s without an administrator is refused with an error code',
   async (path) => {
     const { port, transfers } = await serve();
     for (const authorization of [
@@ -122,7 +122,7 @@ test.each(['/transfer', '/members', '/statements'])(
   },
 );
 
-test('who is connected is told to administrators alone, wherever reads are open', async () => {
+test('only administrators can list sessions, even where reads are open', async () => {
   const { port } = await serve({ openReads: 'everywhere' });
   for (const path of ['/sessions', '/cluster/sessions']) {
     expect(await ask(port, path)).toMatchObject({ status: 401, code: 'ADMIN_UNAUTHORIZED' });
@@ -132,14 +132,14 @@ test('who is connected is told to administrators alone, wherever reads are open'
 test.each([
   ['the account of people', ofPeople],
   ['the cluster secret', ofNodes],
-])('%s gives orders', async (_who, authorization) => {
+])('%s can request changes', async (_who, authorization) => {
   const { port, transfers } = await serve();
   const answer = await ask(port, '/transfer', { ...anyOrder, headers: { ...json, authorization } });
   expect(answer.status).toBe(200);
   expect(transfers).toEqual([null]);
 });
 
-test('what nodes tell each other is taken from nobody else, an administrator included', async () => {
+test('the routes between nodes refuse everybody else, including administrators', async () => {
   const { port } = await serve();
   const suspects = '{"suspects":[{"digest":"a","deaths":2,"diedMs":1}]}';
   const headers = { ...json, authorization: ofPeople };
@@ -151,7 +151,7 @@ test('what nodes tell each other is taken from nobody else, an administrator inc
     expect(await ask(port, path, { headers, body })).toMatchObject({ status: 401 });
 });
 
-test('whoever guesses has to wait; the cluster secret is taken meanwhile', async () => {
+test('wrong passwords are throttled, and the cluster secret still works meanwhile', async () => {
   const { port } = await serve();
   const statusOf = async (authorization: string): Promise<Answer> =>
     await ask(port, '/transfer', { ...anyOrder, headers: { ...json, authorization } });
@@ -165,7 +165,7 @@ test('whoever guesses has to wait; the cluster secret is taken meanwhile', async
   expect((await statusOf(ofNodes)).status).toBe(200);
 });
 
-test('wrong tries are forgotten one by one, and count for one address alone', () => {
+test('wrong attempts expire one at a time, and count only for their address', () => {
   let nowMs = 5;
   const tries = new WrongTries({ monotonicMs: () => nowMs });
   const add = (address: string, count: number): void => {
@@ -176,7 +176,7 @@ test('wrong tries are forgotten one by one, and count for one address alone', ()
   expect(tries.waitMs('10.0.0.1')).toBe(6000);
   expect(tries.waitMs('::ffff:10.0.0.1')).toBe(6000);
   expect(tries.waitMs('10.0.0.2')).toBe(0);
-  // One host may have all addresses that begin alike.
+  // One host may have all addresses of an IPv6 prefix.
   expect(tries.waitMs('2001:db8:0:1:ffff::9')).toBe(6000);
   expect(tries.waitMs('2001:db8::1')).toBe(0);
   nowMs += 6000;
@@ -185,7 +185,7 @@ test('wrong tries are forgotten one by one, and count for one address alone', ()
   expect(tries.waitMs('10.0.0.1')).toBe(6000);
 });
 
-test('of ten thousand addresses the one that tried longest ago is forgotten', () => {
+test('beyond ten thousand addresses, the one with the oldest attempt is forgotten', () => {
   const tries = new WrongTries({ monotonicMs: () => 0 });
   const addresses = ['10.0.0.1', '10.0.0.2'];
   for (let each = 0; each < 20; each += 1) tries.add(addresses[each % 2] ?? '');
@@ -193,7 +193,7 @@ test('of ten thousand addresses the one that tried longest ago is forgotten', ()
   expect(addresses.map((address) => tries.waitMs(address))).toEqual([0, 6000]);
 });
 
-test('on this machine everybody reads', async () => {
+test('reads from the same host need no password', async () => {
   const { port } = await serve();
   for (const path of reads) {
     expect((await ask(port, path)).status).not.toBe(401);
@@ -208,7 +208,7 @@ test.each(['/health', '/ready', '/metrics'])('%s never asks for a password', asy
   expect(answer.status).toBe(200);
 });
 
-test('a page that has its own name lead here reads nothing, and moves nobody', async () => {
+test('a page that uses DNS rebinding can neither read nor start a switchover', async () => {
   const { port, transfers } = await serve({ areTransfersGuarded: () => false });
   const name = `pages.example:${port}`;
   for (const path of reads)
@@ -219,12 +219,12 @@ test('a page that has its own name lead here reads nothing, and moves nobody', a
 });
 
 test.each(['text/plain', 'application/x-www-form-urlencoded', 'multipart/form-data; boundary=a'])(
-  'an order has a type that no page may send to another site unasked: not %s',
+  'the content type %s, which browsers send across sites without a preflight, is refused',
   async (type) => {
     const { port, transfers } = await serve({ areTransfersGuarded: () => false });
     const headers = { 'content-type': type };
     expect((await ask(port, '/transfer', { ...anyOrder, headers })).status).toBe(415);
-    // What a browser asks before it sends JSON.
+    // This is the preflight that a browser sends before JSON.
     const asked = await fetch(`http://${host}:${port}/transfer`, { method: 'OPTIONS' });
     expect([asked.status, asked.headers.get('access-control-allow-origin')]).toEqual([404, null]);
     expect(transfers).toEqual([]);
@@ -244,7 +244,7 @@ test.each([
   expect(transfers).toHaveLength(status === 200 ? 1 : 0);
 });
 
-test('programs of a cluster of the first release move the leadership as before', async () => {
+test('in a cluster of the first release, a switchover still needs no password', async () => {
   const { port, transfers } = await serve({
     account: () => null,
     openReads: 'everywhere',
@@ -264,7 +264,7 @@ test.each([
   ['10.0.0.2', '10.0.0.1', false],
   ['::ffff:10.0.0.2', '::ffff:10.0.0.1', false],
   [undefined, undefined, false],
-])('a request from %s to %s is of this machine: %s', (remoteAddress, localAddress, is) => {
+])('a request from %s to %s comes from this host: %s', (remoteAddress, localAddress, is) => {
   const origin = { remoteAddress, localAddress, host: undefined, origin: undefined };
   expect(isFromThisMachine(origin)).toBe(is);
 });
@@ -277,11 +277,11 @@ test.each([
   ['db1.example', false],
   ['127.0.0.1.example', false],
   [undefined, true],
-])('the name %s leads here by right: %s', (name, is) => {
+])('the Host header %s is accepted: %s', (name, is) => {
   expect(isOwnName(name, ['db1'])).toBe(is);
 });
 
-test('the command says in one line what to give when it finds nothing, or the wrong thing', async () => {
+test('the command explains in one line that a password is missing or wrong', async () => {
   const { port, transfers } = await serve();
   for (const authorization of [undefined, basicAuthorization('administrator', 'no')]) {
     const address = { host, port, ...(authorization !== undefined && { authorization }) };

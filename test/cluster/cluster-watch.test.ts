@@ -23,7 +23,7 @@ async function pass(clock: FakeClock, ms: number): Promise<void> {
   await new Promise(setImmediate);
 }
 
-test('it asks more often without writes, at once when the leader is another, and not after its end', async () => {
+test('the watch polls more often without writes, at once for a new leader, and not after it is closed', async () => {
   const clock = new FakeClock();
   let isServing = false;
   const looks: (string | null)[] = [];

@@ -4,7 +4,7 @@ import { DeadlyStatements, refusedMs } from '../../cluster/deadly-statements.ts'
 const refusedOf = (deadly: DeadlyStatements, nowMs: number): string[] =>
   deadly.refused(nowMs).map(({ digest }) => digest);
 
-test('what ran when two servers died is refused for a while; what ran at one of them is not', () => {
+test('a statement is refused for a while after two crashes, but not after one', () => {
   const deadly = new DeadlyStatements();
   deadly.died(['a', 'b'], 0);
   expect(refusedOf(deadly, 1)).toEqual([]);
@@ -13,7 +13,7 @@ test('what ran when two servers died is refused for a while; what ran at one of 
   expect(refusedOf(deadly, 10 + refusedMs)).toEqual([]);
 });
 
-test('a statement that a server has lived through begins anew', () => {
+test('the crash count of a statement is reset when it completes', () => {
   const deadly = new DeadlyStatements();
   deadly.died(['a'], 0);
   expect(deadly.clear('a')).toBe(true);
@@ -22,7 +22,7 @@ test('a statement that a server has lived through begins anew', () => {
   expect(refusedOf(deadly, 11)).toEqual([]);
 });
 
-test('the deaths of all nodes count, and what two nodes tell of one death counts once', () => {
+test('crashes on all nodes count, and a crash that two nodes report counts once', () => {
   const deadly = new DeadlyStatements();
   const told = [{ digest: 'a', deaths: 1, diedMs: 5 }];
   deadly.merge(told, 6);

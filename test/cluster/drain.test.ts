@@ -5,7 +5,7 @@ import { drainRefusal } from '../../cluster/status/drain-refusal.ts';
 import { clusterWith } from '../support/cluster-status.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
-/** An open drain that notes what it does. `obstacles` are the answers of its handovers. */
+/** An open drain that records its steps. `obstacles` are the results of its handovers. */
 function drainOf(node: {
   sessions: number;
   forwarded?: number;

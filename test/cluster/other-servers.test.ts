@@ -16,7 +16,7 @@ function reached(id: string, mysql: Parameters<typeof nodeStatus>[0] = {}): Memb
   return { kind: 'reached', id, status: nodeStatus({ node: id, ...mysql }) };
 }
 
-test('members that have a server are told of, also one that does not answer, or is of an older version', () => {
+test('all members with MySQL are listed, including unreachable ones and older versions', () => {
   const { raft } = nodeStatus();
   const peers = ['n2', 'n3', 'n4'].map((id) => ({ ...peer, id: nodeId(id) }));
   const witness = { ...peer, id: nodeId('n5'), kind: 'witness' } as const;

@@ -14,7 +14,7 @@ const digest = 'select deadly ( ? )';
 function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
   const local = { isFencing: false, workersAnswer: Promise.resolve() };
   const clock = new FakeClock();
-  const told: StatementRequest[] = [];
+  const reported: StatementRequest[] = [];
   const published: (readonly Suspect[])[] = [];
   let crashed: () => void = () => undefined;
   const watch = new StatementWatch({
@@ -31,7 +31,7 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
       awaitWorkers: () => local.workersAnswer,
     },
     isFencing: () => local.isFencing,
-    peers: { tellStatements: (news) => void told.push(news), suspectsOf },
+    peers: { tellStatements: (news) => void reported.push(news), suspectsOf },
   });
   const die = async (): Promise<void> => {
     watch.hear({ kind: 'cut', digest });
@@ -39,10 +39,10 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
     clock.advance(1000);
     await settle();
   };
-  return { watch, die, told, published, clock, local, exit: () => crashed() };
+  return { watch, die, told: reported, published, clock, local, exit: () => crashed() };
 }
 
-test('what ran when two servers died is refused here, and the other nodes are told each time', async () => {
+test('a statement that ran at two crashes is refused, and each crash is reported to the other nodes', async () => {
   const { die, told, published, watch } = node();
   await die();
   expect(published.at(-1)).toEqual([{ digest, isRefused: false }]);
@@ -52,7 +52,7 @@ test('what ran when two servers died is refused here, and the other nodes are to
   expect(told).toMatchObject([{ suspects: [{ deaths: 1 }] }, { suspects: [{ deaths: 2 }] }]);
 });
 
-test('a suspect that any server has lived through is cleared on all nodes', async () => {
+test('a suspect that completes on any server is cleared on all nodes', async () => {
   const { die, told, published, watch } = node();
   await die();
   watch.hear({ kind: 'ended', digest });
@@ -60,7 +60,7 @@ test('a suspect that any server has lived through is cleared on all nodes', asyn
   expect(told.at(-1)).toEqual({ kind: 'allow', digest });
 });
 
-test('a session that tells only after the death is passed on before another node can serve', async () => {
+test('a statement that is reported after the crash is broadcast before another node can serve', async () => {
   const { clock, exit, told, watch } = node();
   exit();
   for (const _ of ['one session', 'another']) {

@@ -22,8 +22,8 @@ const pollMs = 500;
 const arrivalMs = 10_000;
 
 /**
- * `binraft add NODE`: the node gets all that it lacks, and votes from then on, unless it is a
- * read replica. Until then nothing waits for it.
+ * `binraft add NODE`: the node catches up and then votes, unless it is a read replica. No commit
+ * waits for it before that.
  */
 export async function runAdd(
   admin: AdminAddress,

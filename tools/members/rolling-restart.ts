@@ -32,8 +32,8 @@ const pauseMs = 500;
 const reportEveryMs = 10_000;
 
 /**
- * `binraft restart`: restarts the nodes that have a MySQL server one after the other, the primary
- * last. Rejects with ADMIN_NOT_RESTARTED at the first node that does not come back.
+ * `binraft restart`: restarts the nodes that have a MySQL server one at a time, the primary last.
+ * Rejects with ADMIN_NOT_RESTARTED at the first node that does not come back.
  */
 export async function rollingRestart(options: RestartOptions): Promise<void> {
   const { address, terminal, clock } = options;
@@ -118,7 +118,7 @@ async function restartNode(before: NodeStatus, options: RestartOptions): Promise
 
 /** Follows one node through its restart, and pushes the deadline back while it makes progress. */
 class RestartWatch {
-  /** What the node is waited for. */
+  /** Why the restart is not complete yet. */
   pending = 'it has not stopped';
   readonly #before: NodeStatus;
   readonly #deadline: ProgressDeadline;
@@ -167,7 +167,7 @@ function checkNotExited({ nodes }: ClusterStatus, node: string): void {
   throw notRestarted(`${node} exited with ${member.lastWords.code}: ${member.lastWords.message}`);
 }
 
-/** The node that is asked takes its turn too. */
+/** Returns null while the node that the command asks is itself restarting. */
 async function clusterUnlessDown(address: AdminAddress): Promise<ClusterStatus | null> {
   try {
     return await fetchCluster(address);

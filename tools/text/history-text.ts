@@ -7,19 +7,19 @@ import { timeText } from './time-text.ts';
 
 const styles = { warn: 'yellow', error: 'red' } as const;
 
-export interface HistoryLook {
+export interface HistoryStyle {
   readonly colours: boolean;
   /** The width of the terminal; lines are not wrapped without one. */
   readonly columns: number | null;
 }
 
 /** The first line of `binraft history`. It names the time zone of this host. */
-export function historyHeader(nowMs: number, { colours }: HistoryLook): string {
+export function historyHeader(nowMs: number, { colours }: HistoryStyle): string {
   const line = prefixOf(`time (${timeText(nowMs).slice(-6)})`, 'term', 'kind').concat('event');
   return paintOf(colours)('bold', line);
 }
 
-export function eventLine(event: TimelineEvent, { colours, columns }: HistoryLook): string {
+export function eventLine(event: TimelineEvent, { colours, columns }: HistoryStyle): string {
   const { at, term, kind, level, text, by } = event;
   const prefix = prefixOf(timeText(at).slice(0, 19), term === 0 ? '-' : String(term), kind);
   const sentence = visibleLine(`${text}${by === undefined ? '' : ` (by ${by})`}`);

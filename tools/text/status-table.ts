@@ -61,8 +61,8 @@ const widthMax = 80;
 const dropRankMax = 5;
 
 /**
- * The cluster as one table, newest knowledge of each node. What does not fit into a terminal is
- * left out, the least needed first.
+ * Renders one row for each node. Columns that do not fit into a terminal are left out, the least
+ * important first.
  */
 export function renderStatus(
   cluster: ClusterStatus,

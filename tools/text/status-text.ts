@@ -17,15 +17,15 @@ interface RenderOptions {
 /**
  * The first line of `status`: whether writes are possible, since when, and how many nodes may fail.
  */
-export function renderHeadline(summary: ClusterSummary, look: RenderOptions): string {
+export function renderHeadline(summary: ClusterSummary, options: RenderOptions): string {
   const isWell = summary.areWritesPossible && summary.leaders.length < 2;
-  const text = wrap(headline(summary, look.nowMs)).join('\n');
-  return paintOf(look.colours)(isWell ? 'green' : 'red', text);
+  const text = wrap(headline(summary, options.nowMs)).join('\n');
+  return paintOf(options.colours)(isWell ? 'green' : 'red', text);
 }
 
 /** Each problem with what to do about it. Empty when there is none. */
-export function renderProblems(problems: readonly Problem[], look: RenderOptions): string {
-  return problems.map((problem) => renderProblem(problem, look)).join('\n\n');
+export function renderProblems(problems: readonly Problem[], options: RenderOptions): string {
+  return problems.map((problem) => renderProblem(problem, options)).join('\n\n');
 }
 
 export function renderNotices(notices: readonly NodeNotice[]): string {
@@ -76,11 +76,11 @@ function sinceText(since: string | null, nowMs: number): string {
   return ` since ${at} (${duration(agoMs)})`;
 }
 
-function renderProblem({ nodes, text, advice, command }: Problem, look: RenderOptions): string {
+function renderProblem({ nodes, text, advice, command }: Problem, options: RenderOptions): string {
   const who = nodes.join(', ');
   const [first = '', ...others] = wrap(`${who}: ${oneLine(text)}.`, '  ');
   const painted =
-    paintOf(look.colours)('yellow', first.slice(0, who.length)) + first.slice(who.length);
+    paintOf(options.colours)('yellow', first.slice(0, who.length)) + first.slice(who.length);
   const steps = wrap(`  ${advice}`, '  ');
   return [painted, ...others, ...steps, ...wrapCommand(asTyped(command))].join('\n');
 }

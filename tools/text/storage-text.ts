@@ -14,23 +14,23 @@ import { renderTable } from './table.ts';
 /** The disk usage of each node, and who retains and reads the log. Empty if no node reports it. */
 export function renderStorage(
   cluster: ClusterStatus,
-  look: { readonly colours: boolean; readonly nowMs: number },
+  options: { readonly colours: boolean; readonly nowMs: number },
 ): string {
   const statuses = reachedOf(cluster);
-  const rows = statuses.flatMap((status) => rowOf(status, look.nowMs));
+  const rows = statuses.flatMap((status) => rowOf(status, options.nowMs));
   if (rows.length === 0) return '';
   const headers = ['node', 'data', 'log', 'log from', 'snapshots', 'newest', 'free', 'full in'];
   const readers = joinReaders(
     statuses.flatMap(({ snapshots }) => snapshots?.readers ?? []),
-    look.nowMs,
+    options.nowMs,
   );
   const lines = [
     ...holdLines(statuses),
-    ...statuses.flatMap((status) => copyLines(status, look.nowMs)),
+    ...statuses.flatMap((status) => copyLines(status, options.nowMs)),
     ...runningBackupLines(statuses),
-    ...readers.map((reader) => readerLine(reader, look.nowMs)),
+    ...readers.map((reader) => readerLine(reader, options.nowMs)),
   ];
-  return [renderTable(headers, rows, look), ...lines.flatMap((line) => wrap(line, '  '))].join(
+  return [renderTable(headers, rows, options), ...lines.flatMap((line) => wrap(line, '  '))].join(
     '\n',
   );
 }

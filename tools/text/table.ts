@@ -7,8 +7,8 @@ export type Cell = string | { readonly text: string; readonly style: Style };
 const gap = '  ';
 
 /**
- * Columns that line up; numbers to the right. Colours only when asked for, so that files and pipes
- * stay plain.
+ * Renders aligned columns, with numbers aligned to the right. Colours are optional, so that files
+ * and pipes get plain text.
  */
 export function renderTable(
   headers: readonly string[],

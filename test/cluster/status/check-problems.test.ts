@@ -31,7 +31,7 @@ function after(minute: number, change: Partial<CheckSummary>): NodeStatus {
   return { ...nodeStatus(), check: { isRunning: false, last } };
 }
 
-test('a primary that differs is a matter for a person, until a later comparison finds nothing', () => {
+test('a diverged primary is a problem until a later comparison finds no difference', () => {
   const odd = after(1, { differences: [{ ...orders, verdict: 'primary-odd', odd: ['n1'] }] });
   expect(checkProblems([odd])).toMatchObject([
     {
@@ -44,7 +44,7 @@ test('a primary that differs is a matter for a person, until a later comparison 
   expect(checkProblems([odd, after(2, {}), nodeStatus()])).toEqual([]);
 });
 
-test('a follower that differs is none while it is rebuilt, and one when it refused', () => {
+test('a diverged follower is a problem only if it refuses to be rebuilt', () => {
   const differences = [{ ...orders, verdict: 'followers-odd', odd: ['n2'] }] as const;
   const told = (refusal: string | null): unknown =>
     checkProblems([after(1, { differences, rebuilds: [{ node: 'n2', refusal }] })]);
@@ -52,7 +52,7 @@ test('a follower that differs is none while it is rebuilt, and one when it refus
   expect(told('it was rebuilt for shop.orders before')).toMatchObject([{ nodes: ['n2'] }]);
 });
 
-test('a table that was not compared is named; a node that was away is told of otherwise', () => {
+test('a table that was not compared is a problem, unless the cause is an unreachable node', () => {
   const notCompared = [
     { name: 'shop.orders', node: null, reason: 'it is locked' },
     { name: null, node: 'n3', reason: 'n3 does not answer' },

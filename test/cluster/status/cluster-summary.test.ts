@@ -19,7 +19,7 @@ interface Change extends Partial<Omit<NodeStatus, 'raft' | 'mysql' | 'proxy'>> {
   readonly isGateOpen?: boolean;
 }
 
-/** A node of three, as it is after a change. */
+/** One node of three, with these changes to its status. */
 function node(id: string, { raft, mysql, isGateOpen = false, ...others }: Change = {}): NodeStatus {
   const membership = membershipOfVoters(ids);
   const status = nodeStatus({
@@ -30,7 +30,7 @@ function node(id: string, { raft, mysql, isGateOpen = false, ...others }: Change
   return { ...status, proxy: { ...status.proxy, isGateOpen }, ...others };
 }
 
-/** Leads, and is connected to these. */
+/** A leader that is connected to these nodes. */
 function leader(id: string, connected: readonly string[], change: Change = {}): NodeStatus {
   const peers = ids
     .filter((peer) => peer !== id)
@@ -295,7 +295,7 @@ test.each<{
   expect(summary.problems.map(({ code, nodes }) => [code, ...nodes].join(' '))).toEqual(problems);
 });
 
-test('since when is told by the primary, or by who first missed one', () => {
+test('the time of the last change comes from the primary, or from the first node that missed one', () => {
   const since = new Date(7000).toISOString();
   const serving = clusterOf(leader('n1', ['n2'], { mysql: { since } }), node('n2'), down('n3'));
   expect(summarize(serving, nowMs).since).toBe(since);

@@ -135,7 +135,7 @@ test.each<[readonly (string | null)[], readonly string[] | undefined]>([
   expect(summaryOf(...zones.map((zone) => ({ zone }))).criticalZones).toEqual(critical);
 });
 
-test('a read replica is no spare server', () => {
+test('a read replica does not count as a spare server', () => {
   const { incoming } = membershipOfVoters(['n1', 'n2', 'n3', 'n4'].map(nodeId));
   const kinds = ['voter', 'witness', 'witness', 'learner'] as const;
   const members = incoming.map((member, at) => ({ ...member, kind: kinds[at] ?? 'voter' }));

@@ -22,13 +22,13 @@ test('with every follower ready, the choice is left to Raft', () => {
   });
 });
 
-test('who is held up by a reader, or has much to apply, is passed over', () => {
+test('a follower that a reader blocks, or that has a large backlog, is not chosen', () => {
   expect(choose([member('n2', held), member('n3')])).toEqual({ kind: 'ready', target: 'n3' });
   const late = member('n3', { takeOverSeconds: 12 });
   expect(choose([member('n2'), late])).toEqual({ kind: 'ready', target: 'n2' });
 });
 
-test('a node that was asked for by name is refused with what is in its way', () => {
+test('a named target that is not ready is refused with the reason', () => {
   expect(choose([member('n2', held), member('n3')], 'n2')).toEqual({
     kind: 'none',
     reason: `n2 cannot take over now: ${held.heldBy}`,

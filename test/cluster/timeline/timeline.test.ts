@@ -55,7 +55,7 @@ test('a cursor gives only later events, and all events after a restart', () => {
   expect(texts(timeline.after('b.1'))).toEqual(['earlier, learnt later', 'first']);
 });
 
-test('a node is asked only if it has news, and passes on the events of a third node', async () => {
+test('a node is asked only if it has new events, and passes on those of a third node', async () => {
   const [own, second, third] = [timelineOf('n1'), timelineOf('n2'), timelineOf('n3')];
   third.record({ ...plain, text: 'of n3' });
   for (const event of third.events) second.add(event);

@@ -28,7 +28,7 @@ test('the redundant spellings of a host that installers add are not reported', (
   expect(lost('web.example', 'localhost')).toContain('web.example');
 });
 
-test('accounts that require a certificate are reported while the node asks clients for none', () => {
+test('accounts that require a certificate are reported if the proxy accepts none', () => {
   const certified = account('%', { needsTls: true, needsCertificate: true });
   expect(lostAccounts([certified], options)).toContain('clientAuthorityFile');
   expect(lostAccounts([certified], { ...options, takesCertificates: true })).toBeNull();

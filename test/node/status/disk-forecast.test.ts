@@ -7,11 +7,11 @@ const none = { atMs: 0, freeBytes: 0, snapshotBytes: 0 };
 function after(...free: readonly number[]): number | null {
   const forecast = new DiskForecast();
   const samples = free.map((freeBytes, hour) => ({ ...none, atMs: hour * hourMs, freeBytes }));
-  for (const look of samples) forecast.saw(look);
+  for (const sample of samples) forecast.record(sample);
   return forecast.fullInMs(samples.at(-1) ?? none);
 }
 
-test('the time until the disk is full is its free space divided by the growth rate of the last day', () => {
+test('the forecast is the free space divided by the growth rate of the last day', () => {
   expect(after(100, 90, 80)).toBe(8 * hourMs);
   expect(after(100, 100, 80, 60)).toBe(4.5 * hourMs);
 });
@@ -31,13 +31,13 @@ test.each([
 
 test('a few minutes of load give no forecast', () => {
   const forecast = new DiskForecast();
-  forecast.saw({ ...none, freeBytes: 100 });
+  forecast.record({ ...none, freeBytes: 100 });
   expect(forecast.fullInMs({ ...none, atMs: hourMs / 6, freeBytes: 50 })).toBeNull();
 });
 
-test('a snapshot does not count as steady growth', () => {
+test('the space of a snapshot does not count as growth', () => {
   const forecast = new DiskForecast();
-  forecast.saw({ ...none, freeBytes: 100 });
+  forecast.record({ ...none, freeBytes: 100 });
   const taken = { atMs: hourMs, freeBytes: 60, snapshotBytes: 40 };
   expect(forecast.fullInMs(taken)).toBeNull();
   expect(forecast.fullInMs({ ...taken, freeBytes: 50 })).toBe(5 * hourMs);

@@ -9,7 +9,7 @@ const removed = { leaderId: null, isRemoved: true };
 const replica: RoleState = { kind: 'replica' };
 const undecided: RoleState = { kind: 'undecided' };
 
-test('a replica is healthy while it has a leader and no problem', () => {
+test('a replica is healthy while it has a leader and no complaints', () => {
   expect(healthOf({ state: replica, isAppAccountReady: false }, [], following)).toBe('ok');
   expect(healthOf({ state: replica, isAppAccountReady: false }, [], alone)).toBe('degraded');
   expect(
@@ -17,7 +17,7 @@ test('a replica is healthy while it has a leader and no problem', () => {
   ).toBe('degraded');
 });
 
-test('a server that waits for the log to decide is starting, and down where nobody will tell its node', () => {
+test('a server that waits for the commit index is starting, or down if its node was removed', () => {
   expect(healthOf({ state: undecided, isAppAccountReady: false }, [], alone)).toBe('starting');
   expect(healthOf({ state: undecided, isAppAccountReady: false }, ['removed'], removed)).toBe(
     'down',

@@ -18,7 +18,7 @@ const members = [1, 2, 3].map((number) => ({
   forwardReadOnlyPort: 7009 + number * 100,
 }));
 
-/** The proxy's view on n2. */
+/** The routes of n2. */
 function view(role: RoleState, raft: Partial<RaftStatus> = {}): ProxyView {
   const peers = [peer('n1', true), peer('n3', true)];
   return proxyView({
@@ -98,7 +98,7 @@ test('neither port leads to a witness: it has no server', () => {
   });
 });
 
-test('a removed node forwards no clients to its last known leader, and says why', () => {
+test('a removed node refuses clients instead of forwarding them to its last known leader', () => {
   const removed = { isRemoved: true, leaderId: nodeId('n1') };
   const follower = view({ kind: 'replica' }, removed);
   const nobody = { kind: 'removed' };

@@ -23,10 +23,10 @@ const settled: readonly RoleState[] = [
   { kind: 'fencing' },
 ];
 
-test.each(waiting)('the state $kind has a progress message', (state) => {
+test.each(waiting)('the state $kind has a progress text', (state) => {
   expect(stageText(state)).toMatch(/^[a-z]/);
 });
 
-test.each(settled)('the state $kind has no progress message', (state) => {
+test.each(settled)('the state $kind has no progress text', (state) => {
   expect(stageText(state)).toBeNull();
 });

@@ -70,7 +70,7 @@ test('each node shows its release, also the two that both report 0.1.0', () => {
   ]);
 });
 
-test('a follower that is no voter is called by what it is', () => {
+test('a follower that does not vote is shown with its kind of membership', () => {
   const words = [
     { memberKind: 'learner' as const },
     { memberKind: null, isRemoved: true },
@@ -84,7 +84,7 @@ test('a follower that is no voter is called by what it is', () => {
   expect(words).toEqual(['learner', 'removed', 'candidate']);
 });
 
-test('colours change no letter, and are there only when asked for', () => {
+test('colours are optional, and do not change the text', () => {
   const plain = renderStatus(cluster, { colours: false, nowMs });
   const coloured = withColours(renderStatus(cluster, { colours: true, nowMs }));
   expect(plain).not.toContain('\u001b');
