@@ -2,7 +2,7 @@ import { ByteReader, BytesError } from '../base/bytes.ts';
 import { EventType } from '../mysql-bridge/formats/binlog/event-types.ts';
 import { BinlogType, type MappedColumn } from '../mysql-bridge/formats/rows/column-types.ts';
 import { isBitSet } from '../mysql-bridge/formats/rows/rows-event.ts';
-import { parseTableMap, readTableName } from '../mysql-bridge/formats/rows/table-map.ts';
+import { mappedName, parseTableMap } from '../mysql-bridge/formats/rows/table-map.ts';
 
 // Counts the rows of row events, for listings of a backup. Unlike `EventRows`, it also accepts
 // rows that lack columns and partial updates of JSON, because it skips the values.
@@ -29,7 +29,7 @@ export function mappedTableOf(body: Buffer): MappedTable {
     return parseTableMap(body);
   } catch (thrown) {
     if (!(thrown instanceof BytesError)) throw thrown;
-    return { ...readTableName(new ByteReader(body)), columns: null };
+    return { ...mappedName(body), columns: null };
   }
 }
 

@@ -66,8 +66,8 @@ const pointType = 1;
 
 /** `body` is the event without its header and checksum. The result keeps views on it. */
 export function parseTableMap(body: Buffer): TableMap {
-  const reader = new ByteReader(body);
-  const { schema, name } = readTableName(reader);
+  const reader = new ByteReader(body, 8);
+  const { schema, name } = readName(reader);
   const types = reader.lengthEncodedBytes();
   const sizes = new ByteReader(reader.lengthEncodedBytes());
   const nullable = Buffer.from(reader.bytes(Math.ceil(types.length / 8)));
@@ -91,16 +91,6 @@ export function mappedName(body: Buffer): Pick<TableMap, 'schema' | 'name'> {
 }
 
 function readName(reader: ByteReader): Pick<TableMap, 'schema' | 'name'> {
-  const schema = bytesOf(reader).toString();
-  reader.u8();
-  const name = bytesOf(reader).toString();
-  reader.u8();
-  return { schema, name };
-}
-
-/** Reads a table map from its start up to the end of the table's name. */
-export function readTableName(reader: ByteReader): Pick<TableMap, 'schema' | 'name'> {
-  reader.bytes(8);
   const schema = bytesOf(reader).toString();
   reader.u8();
   const name = bytesOf(reader).toString();
