@@ -2,6 +2,7 @@ import { type Connection, createConnection, type RowDataPacket } from 'mysql2/pr
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
+import type { SqlAddress } from '../scratch/sql-target.ts';
 import { neutralSchema } from './core/planner.ts';
 import { ImportError } from './errors.ts';
 
@@ -13,6 +14,8 @@ export interface ImportTarget {
   readonly password: string;
   /** The CA certificate, as PEM, that verifies the node. Null: the node is not verified. */
   readonly authority: string | null;
+  /** The read-write ports of the other nodes, for when this one is down. */
+  readonly others?: readonly SqlAddress[];
 }
 
 export interface ServerWarning {
@@ -21,10 +24,14 @@ export interface ServerWarning {
 }
 
 const connectTimeoutMs = scaledDeadline(30_000);
+/** A node whose host is gone is noticed even while a long statement runs. */
+const keepAliveMs = 10_000;
 const unknownSchema = 1049;
 const serverShutdown = 1053;
 /** The warning that a BLOB in a dump is not valid text says nothing about the stored value. */
 const invalidLiteral = 1300;
+/** The node that has answered last is tried first, so a dead one costs only one timeout. */
+const lastReached = new WeakMap<ImportTarget, SqlAddress>();
 
 /**
  * Opens a session that behaves like one of the `mysql` client. With `bytes`, its statements have
@@ -34,11 +41,36 @@ export async function connectToCluster(
   target: ImportTarget,
   statements: 'bytes' | 'text' = 'bytes',
 ): Promise<Connection> {
-  const { authority, ...login } = target;
-  const isLoopback = login.host.startsWith('127.') || login.host === '::1';
+  let failure: unknown;
+  for (const node of new Set([
+    lastReached.get(target) ?? target,
+    target,
+    ...(target.others ?? []),
+  ])) {
+    try {
+      const connection = await connectToNode({ ...target, ...node }, statements);
+      lastReached.set(target, node);
+      return connection;
+    } catch (thrown) {
+      if (!hasLostConnection(thrown)) throw thrown;
+      failure ??= thrown;
+    }
+  }
+  throw failure;
+}
+
+async function connectToNode(
+  { host, port, user, password, authority }: ImportTarget,
+  statements: 'bytes' | 'text',
+): Promise<Connection> {
+  const isLoopback = host.startsWith('127.') || host === '::1';
   const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
   const connection = await createConnection({
-    ...login,
+    host,
+    port,
+    user,
+    password,
+    keepAliveInitialDelay: keepAliveMs,
     connectTimeout: connectTimeoutMs,
     charset: statements === 'bytes' ? 'LATIN1_SWEDISH_CI' : 'UTF8MB4_GENERAL_CI',
     // Otherwise the driver searches each megabyte for placeholders.

@@ -63,7 +63,7 @@ export async function applyDdlOnce(ddl: FollowedDdl, context: DdlContext): Promi
     const reason = `the cluster refused a change of ${ddl.what} with ${thrown.message}. The statement begins: ${shown}`;
     throw new FollowStop(
       reason,
-      'Remove the cause, or make this change in the cluster yourself',
+      'Make this change in the cluster yourself: the statement is tried again only if its objects are unchanged',
       'resume',
     );
   }

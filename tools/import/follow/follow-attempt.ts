@@ -80,7 +80,7 @@ export class FollowAttempt {
     connections: DisposableStack,
   ): Promise<FollowAttempt> {
     const { target, clock, plannerOptions, claimSchema } = options;
-    const { forms, hints, findings } = memory;
+    const { forms, hints, findings, systemZones } = memory;
     const writer = connections.use(new ClusterLink(target, 'bytes'));
     const reader = connections.use(new ClusterLink(target, 'text'));
     const { batches, state } = await takeOver(writer, options);
@@ -89,9 +89,9 @@ export class FollowAttempt {
     const applierVersion = versionNumber(String(row?.['version']));
     return await askSource(options, async (server) => {
       const { facts, progress } = await resumeAt(server, state, options);
-      const systemZone =
-        memory.systemZones.get(facts.uuid) ?? (await findSystemZone(server, reader));
-      memory.systemZones.set(facts.uuid, systemZone);
+      if (!systemZones.has(facts.uuid))
+        systemZones.set(facts.uuid, await findSystemZone(server, reader));
+      const systemZone = systemZones.get(facts.uuid) ?? null;
       if (hints.all.length === 0)
         hints.note(0, facts.zone === 'SYSTEM' ? (systemZone ?? '') : facts.zone);
       const rows = new RowApplier({

@@ -175,12 +175,15 @@ export class Follower implements AsyncDisposable {
   async #follow(): Promise<void> {
     if (this.#hasSourceMoved) this.#disconnect();
     do {
+      const connections = this.#connections;
       try {
-        this.#attempt ??= await FollowAttempt.open(this.#options, this.#memory, this.#connections);
+        this.#attempt ??= await FollowAttempt.open(this.#options, this.#memory, connections);
         await this.#attempt.applyUntil((position) => this.#goal(position));
         this.#noteRecovery();
         return;
       } catch (thrown) {
+        // The follower was closed while a transaction went on in the background.
+        if (connections.disposed) return;
         this.#disconnect();
         await this.#prepareRetry(thrown);
       }
