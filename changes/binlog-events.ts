@@ -17,7 +17,7 @@ import { ChangesError } from './errors.ts';
  * for the largest value that MySQL accepts by default.
  */
 export const binlogEventBytesMax: number = 65 * 1024 * 1024;
-/** What is kept of a larger event: enough to say what it is. */
+/** This much of a larger event is kept, which is enough to identify it. */
 const headBytes = 128 * 1024;
 /** The socket is not read while this much waits to be decoded. */
 const queuedBytesMax = 1024 * 1024;
@@ -45,7 +45,7 @@ export class BinlogEvents {
   readonly #sender: DumpSender;
   #queue: PacketPiece[] = [];
   #queuedBytes = 0;
-  #hasHeard = false;
+  #hasReceived = false;
   #end: Error | null = null;
   #wake: () => void = () => undefined;
   /** Holds a packet that came in pieces. It is reused, so that large events leave no garbage. */
@@ -89,7 +89,7 @@ export class BinlogEvents {
     const pieces = this.#queue;
     if (pieces.length === 0)
       throw this.#end ?? new ChangesError('CHANGES_UNAVAILABLE', 'the node has fallen silent');
-    this.#hasHeard = true;
+    this.#hasReceived = true;
     this.#queue = [];
     this.#queuedBytes = 0;
     if (this.#client.isPaused) this.#client.resume();
@@ -100,7 +100,7 @@ export class BinlogEvents {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#wake = resolve;
     const { silenceMsMax } = this.#sender;
-    const stop = after(this.#clock, silenceMsMax[this.#hasHeard ? 'later' : 'first'], resolve);
+    const stop = after(this.#clock, silenceMsMax[this.#hasReceived ? 'later' : 'first'], resolve);
     await promise;
     stop();
   }

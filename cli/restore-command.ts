@@ -83,7 +83,7 @@ export function addRestore(
       const request = {
         use: await useOf(options, command),
         store: await openStore(target, options),
-        moment: restorePointOf(options),
+        point: restorePointOf(options),
         mysqlOptions: options.mysqlOption ?? {},
         decisions: decisionsOf(options, command),
         port: options.port,

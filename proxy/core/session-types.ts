@@ -203,7 +203,7 @@ export interface SessionMachineOptions {
   /** The user name that MySQL makes of a login name. It is read as UTF-8 if this is left out. */
   readonly userOf?: (name: LoginName) => string;
   /** Verifies the current login at the local server. */
-  readonly loginJudge?: () => LoginJudge | null;
+  readonly loginVerifier?: () => LoginJudge | null;
   /** When the transactions of this account are confirmed; `each` when this is left out. */
   readonly confirming?: (user: string) => Confirming;
   /**
@@ -217,7 +217,7 @@ export interface SessionMachineOptions {
    */
   readonly inquirer?: () => 'this-node' | 'other-node' | 'nobody';
   /** Whether this user may log in although the port is full. All may when this is left out. */
-  readonly hasRoomFor?: ((user: string) => boolean) | undefined;
+  readonly hasCapacityFor?: ((user: string) => boolean) | undefined;
   /** Every command passes when this is left out. */
   readonly admission?: Admission;
   /** See `KillContext`. KILL passes as it is when this is left out. */

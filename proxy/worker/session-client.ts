@@ -19,7 +19,7 @@ export interface Arrival extends Pick<SessionClient, 'origin'> {
   /** The peer is another node, which expects the frames of `link-frames.ts`. */
   readonly readsFrames?: boolean;
   /** Only for a client beyond `sessionsMax`: see `SessionMachineOptions`. */
-  readonly hasRoomFor?: (user: string) => boolean;
+  readonly hasCapacityFor?: (user: string) => boolean;
 }
 
 /** The address and port of the client, or of the forwarding node if it did not send them. */

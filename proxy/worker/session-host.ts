@@ -107,7 +107,7 @@ export function machineSettings(
     confirming,
     userOf,
     isLocal: () => server()?.isLocal === true,
-    loginJudge: () => server()?.socket.login ?? null,
+    loginVerifier: () => server()?.socket.login ?? null,
     movedIdsOf: (id) => (server()?.isLocal ? host.movedIds.find(id) : []),
   };
 }

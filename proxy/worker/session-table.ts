@@ -192,7 +192,7 @@ export class SessionTable implements SessionHost {
       onClosed?.();
     });
     this.#sessions.add(session);
-    if (arrival.hasRoomFor === undefined) this.#unfinished.add(session, arrival, this.#nowMs);
+    if (arrival.hasCapacityFor === undefined) this.#unfinished.add(session, arrival, this.#nowMs);
     this.#sinceMs.set(session, this.#nowMs);
     if (arrival.port === 'readOnly') this.#replicas.countSession();
     session.attach();
@@ -215,7 +215,7 @@ export class SessionTable implements SessionHost {
       waitMs: this.limits.loginTimeoutMs,
       start: (arrival) => {
         this.gate.admitSession(port, Number.POSITIVE_INFINITY);
-        this.#start({ ...arrival, hasRoomFor: hasCapacityFor }, () => reserve.ended());
+        this.#start({ ...arrival, hasCapacityFor }, () => reserve.ended());
       },
       refuse: (arrival) => this.#refuse(arrival),
     });

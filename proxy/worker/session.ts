@@ -223,12 +223,12 @@ export class Session {
     return this.#server?.isLocalPrimary === true;
   }
 
-  #newMachine({ hasRoomFor }: Arrival): SessionMachine {
+  #newMachine({ hasCapacityFor }: Arrival): SessionMachine {
     return new SessionMachine({
       ...machineSettings(this.port, this.#host, () => this.#server),
       inquirer: () => this.leaderChange.inquirer,
       admission: this.#admission,
-      hasRoomFor,
+      hasCapacityFor,
       tellsTls: () => toldTls(this.binding, this.#tls),
     });
   }

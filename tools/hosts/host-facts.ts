@@ -74,15 +74,15 @@ function nearestExisting(directory: string): string {
   return existsSync(directory) ? directory : nearestExisting(dirname(directory));
 }
 
-function readDisk(directory: string, clock: Clock): DiskFact {
-  const folder = nearestExisting(directory);
-  const { bavail, bsize, type } = statfsSync(folder);
-  return { folder, freeBytes: bavail * bsize, type, syncsMs: timeSyncs(folder, clock) };
+function readDisk(dataDirectory: string, clock: Clock): DiskFact {
+  const directory = nearestExisting(dataDirectory);
+  const { bavail, bsize, type } = statfsSync(directory);
+  return { directory, freeBytes: bavail * bsize, type, syncsMs: timeSyncs(directory, clock) };
 }
 
 /** Times synced appends to a growing file, which is how the log writes. */
-function timeSyncs(folder: string, clock: Clock): readonly number[] | string {
-  const path = join(folder, `.binraft-doctor-${process.pid}`);
+function timeSyncs(directory: string, clock: Clock): readonly number[] | string {
+  const path = join(directory, `.binraft-doctor-${process.pid}`);
   try {
     const file = openSync(path, 'wx', 0o600);
     try {

@@ -25,7 +25,7 @@ export type MySqlFact =
   | { readonly kind: 'missing'; readonly reason: string };
 
 export interface DiskFact {
-  readonly folder: string;
+  readonly directory: string;
   readonly freeBytes: number;
   /** The file system type of statfs(2). */
   readonly type: number;
@@ -144,16 +144,19 @@ function checkOpenFiles(openFilesMax: number | null, { sessionsMax }: HostNeeds)
   return { check, verdict: 'warning', found, advice };
 }
 
-function checkSpace({ folder, freeBytes, type }: DiskFact, { freeBytesMin }: HostNeeds): Finding {
+function checkSpace(
+  { directory, freeBytes, type }: DiskFact,
+  { freeBytesMin }: HostNeeds,
+): Finding {
   const check = 'disk space';
-  const found = `${sizeText(freeBytes)} free in ${folder}`;
+  const found = `${sizeText(freeBytes)} free in ${directory}`;
   if (freeBytes < freeBytesMin) {
     const advice = `a node does not start with less than ${sizeText(freeBytesMin)}. Free some space`;
     return { check, verdict: 'failed', found, advice };
   }
   const volatility = volatileFileSystems[type];
   if (volatility !== undefined) {
-    const advice = `${folder} ${volatility}. Keep the data of a node on a disk or a volume`;
+    const advice = `${directory} ${volatility}. Keep the data of a node on a disk or a volume`;
     return { check, verdict: 'warning', found, advice };
   }
   if (freeBytes >= freeBytesAdvised) return ok(check, found);

@@ -154,7 +154,7 @@ export class PackageFetch {
   async #plan(source: string | null, alternatives: readonly (readonly string[])[]): Promise<Plan> {
     await this.#writeAptDirectories(source);
     const partial = aptFolders(this.#work).partialLists;
-    const update = await this.#watching('index', { folders: [partial], total: null }, () =>
+    const update = await this.#watching('index', { directories: [partial], total: null }, () =>
       this.#apt(['update', '-q', '--error-on=any']),
     );
     requireSuccess(update, 'apt-get update');
@@ -202,7 +202,7 @@ export class PackageFetch {
 
   async #download(packages: readonly string[], plan: readonly PlannedPackage[]): Promise<void> {
     const { archives, partialArchives } = aptFolders(this.#work);
-    const watched = { folders: [archives, partialArchives], total: totalBytes(plan) };
+    const watched = { directories: [archives, partialArchives], total: totalBytes(plan) };
     const result = await this.#watching('download', watched, () =>
       this.#apt(['install', '--download-only', '-y', '-q', ...packages]),
     );
@@ -246,11 +246,11 @@ export class PackageFetch {
   /** Reports progress by the growth of directories, because apt's own output is not stable. */
   async #watching<Result>(
     phase: FetchProgress['phase'],
-    watched: { readonly folders: readonly string[]; readonly total: number | null },
+    watched: { readonly directories: readonly string[]; readonly total: number | null },
     work: () => Promise<Result>,
   ): Promise<Result> {
     const measure = async (): Promise<void> => {
-      const bytes = await Promise.all(watched.folders.map((directory) => bytesIn(directory)));
+      const bytes = await Promise.all(watched.directories.map((directory) => bytesIn(directory)));
       this.#report({
         phase,
         done: bytes.reduce((sum, size) => sum + size, 0),

@@ -31,7 +31,7 @@ export type RestoreUse =
 
 export interface RestoreOptions {
   readonly store: ObjectStore;
-  readonly moment: WantedMoment;
+  readonly point: WantedMoment;
   readonly use: RestoreUse;
   /** From `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
@@ -42,14 +42,14 @@ export interface RestoreOptions {
 
 /** `binraft restore`: builds a standalone server with the cluster's data at a point in time. */
 export async function runRestore(
-  { store, moment, use, mysqlOptions, decisions, port }: RestoreOptions,
+  { store, point, use, mysqlOptions, decisions, port }: RestoreOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
   const { terminal } = shell;
-  const plan = await planRestore(await openArchive(store), moment, mysqlOptions);
+  const plan = await planRestore(await openArchive(store), point, mysqlOptions);
   const source = withDecisions(plan.source, decisions);
-  terminal.line(planText(plan, moment));
+  terminal.line(planText(plan, point));
   if (use.kind === 'dry-run') {
     terminal.line(`MySQL series: ${source.mysqlSeries ?? 'not recorded'}`);
     terminal.line(optionSourcesText(source.options));

@@ -141,8 +141,8 @@ export class LoginMachine {
   scriptAfter(loginEnd: Uint8Array): Script | null {
     if (!this.#isScriptDue) return null;
     this.#isScriptDue = false;
-    const { administrator, loginJudge } = this.#options;
-    const verifier = loginJudge?.() ?? null;
+    const { administrator, loginVerifier } = this.#options;
+    const verifier = loginVerifier?.() ?? null;
     if (verifier === null && this.user !== administrator) return null;
     const admits = (user: string): boolean => this.#refusalOf(user) === null;
     return loginScript(loginEnd, { login: this, verifier, admits, administrator });
@@ -175,6 +175,6 @@ export class LoginMachine {
 
   #refusalOf(user: string): ClientErrorCode | null {
     if (this.#options.reservedUsers.includes(user)) return 'PROXY_ACCESS_DENIED';
-    return this.#options.hasRoomFor?.(user) === false ? 'PROXY_TOO_MANY_SESSIONS' : null;
+    return this.#options.hasCapacityFor?.(user) === false ? 'PROXY_TOO_MANY_SESSIONS' : null;
   }
 }

@@ -11,7 +11,12 @@ const needs: HostNeeds = {
   diskTimeoutMs: 5000,
   freeBytesMin: gibibyte / 4,
 };
-const disk = { folder: '/srv/data', freeBytes: 50 * gibibyte, type: 0xef53, syncsMs: [1, 2, 30] };
+const disk = {
+  directory: '/srv/data',
+  freeBytes: 50 * gibibyte,
+  type: 0xef53,
+  syncsMs: [1, 2, 30],
+};
 const good: HostFacts = {
   programVersion: '1.2.3',
   nodeVersion: 'v24.12.0',

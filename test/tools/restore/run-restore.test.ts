@@ -32,10 +32,10 @@ test('a dry run prints the time that was understood and both neighbours, and sta
   const names = readdirSync(folder.path);
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
   const findMySql = vi.fn();
-  const moment = { kind: 'to-time', ms: 75_000 } as const;
+  const point = { kind: 'to-time', ms: 75_000 } as const;
 
   await runRestore(
-    { store, moment, use: { kind: 'dry-run' }, mysqlOptions: {}, decisions: [], port: 0 },
+    { store, point, use: { kind: 'dry-run' }, mysqlOptions: {}, decisions: [], port: 0 },
     { terminal, clock: new SystemClock(), findMySql },
     new AbortController().signal,
   );
