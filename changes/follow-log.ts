@@ -103,7 +103,10 @@ function* batchesOf(
 }
 
 /** A name gives the same identity at every start, by which a node knows the consumer again. */
-function openDump(endpoint: NodeEndpoint, { binlog, name, clock }: LogAccess): Promise<DumpClient> {
+export function openDump(
+  endpoint: NodeEndpoint,
+  { binlog, name, clock }: LogAccess,
+): Promise<DumpClient> {
   const digest = hash('sha256', `binraft consumer ${name || randomUUID()}`, 'buffer');
   return DumpClient.open({
     endpoint,

@@ -16,10 +16,10 @@ const groups: Readonly<Record<string, readonly string[]>> = {
     'report',
   ],
   'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'restart', 'upgrade', 'require-tls'],
-  'Add and remove nodes:': ['invite', 'add', 'remove', 'replace'],
-  'Back up, restore and import:': ['backup', 'restore', 'import'],
+  'Add and remove nodes:': ['invite', 'add', 'remove', 'replace', 'promote', 'demote'],
+  'Back up, restore and import:': ['backup', 'restore', 'import', 'cutover'],
   'Develop applications:': ['changes', 'install-once'],
-  'Recover from a disaster:': ['repair', 'replay', 'recover', 'rescue'],
+  'Recover from a disaster:': ['repair', 'replay', 'recover', 'rescue', 'salvage'],
   'Test:': ['fault-test', 'bench', 'check-history'],
 };
 
@@ -56,11 +56,15 @@ const pages: Readonly<Record<string, string>> = {
   'backup log': 'docs/operating/point-in-time-recovery.md',
   restore: 'docs/operating/point-in-time-recovery.md',
   import: 'docs/operating/import.md',
+  cutover: 'docs/operating/move.md',
   changes: 'docs/developing/changes.md',
   'install-once': 'docs/developing/exactly-once.md',
   replay: 'docs/operating/stuck-transaction.md',
   recover: 'docs/operating/disaster-recovery.md',
   rescue: 'docs/operating/disaster-recovery.md',
+  salvage: 'docs/operating/sites.md',
+  promote: 'docs/operating/members.md',
+  demote: 'docs/operating/members.md',
   bench: 'docs/operating/bench.md',
   'fault-test': 'docs/operating/fault-test.md',
   'check-history': 'docs/reference/check-history.md',
@@ -134,6 +138,7 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
     ['transfer --dry-run', 'See which sessions a switchover would close'],
     ['transfer', 'Switch over to the best follower'],
     ['transfer n2', 'Make n2 the primary'],
+    ['transfer --zone west', 'Move the votes and the primary to another site'],
   ],
   drain: [
     ['drain n2 --dry-run', 'Show what draining n2 would do'],
@@ -152,7 +157,7 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   'require-tls': [['require-tls', 'Run this once, when no node runs version 0.1.0a any more']],
   invite: [
     ['invite n4 --host 10.0.0.4', 'Add a new node on that host'],
-    ['invite n5 --host 10.0.0.5 --replica', 'Add a read replica, which never votes'],
+    ['invite n5 --host 10.0.0.5 --replica', 'Add a read replica, which does not vote'],
     ['invite n3', 'Send the files of n3 to the machine that replaces it'],
   ],
   add: [
@@ -219,7 +224,21 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
       'Copy a running server, and follow it until the cutover',
     ],
   ],
+  cutover: [
+    ['cutover --dry-run', 'Compare both sides, and check that the cutover can begin'],
+    ['cutover', 'Stop writes at the source, and open the cluster'],
+    ['cutover --back', 'Return to the source, or undo an interrupted cutover'],
+    ['cutover --finish', 'End the move'],
+  ],
   rescue: [['rescue', 'Start the MySQL of this stopped node, and print how to import from it']],
+  salvage: [
+    [
+      'salvage old/data --except 35e5a552-014d-11f2-ac63-662fb2a0dc64:1-24 --into lost.binlog',
+      'Save what this old node has beyond these transactions',
+    ],
+  ],
+  promote: [['promote n4', 'Give the read replica n4 a vote']],
+  demote: [['demote n1', 'Make n1 a read replica']],
   bench: [
     ['bench', 'Measure three temporary nodes on this machine, in about a minute'],
     [

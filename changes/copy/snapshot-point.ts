@@ -21,11 +21,14 @@ const attemptsMsMax = scaledDeadline(15_000);
  * Begins a transaction, and returns exactly the transactions that it sees. It takes no lock, so it
  * repeats until a snapshot falls between two groups of commits.
  */
-export async function beginSnapshot(session: CopySession, clock: Clock): Promise<GtidSet> {
+export async function beginSnapshot(
+  session: Pick<CopySession, 'query'>,
+  clock: Clock,
+): Promise<GtidSet> {
   const deadlineMs = clock.monotonicMs() + attemptsMsMax;
   while (clock.monotonicMs() < deadlineMs) {
     const [before, isBetweenGroups, afterwards] = (await session.query(attemptSql)).flat();
     if (before === afterwards && isBetweenGroups === '1') return GtidSet.parse(before ?? '');
   }
-  throw new ChangesError('CHANGES_UNAVAILABLE', 'the server is too busy to begin an initial copy');
+  throw new ChangesError('CHANGES_UNAVAILABLE', 'the server is too busy to begin a snapshot');
 }

@@ -1,5 +1,6 @@
 import { ownAddress } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
+import { WayBackFeed } from '../../changes/move/way-back-feed.ts';
 import type { FeedValve } from '../../mysql-bridge/consistency/compare/feed-valve.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
@@ -57,6 +58,7 @@ export function buildSource(
       appliers: appliersOf(config),
       open: wiring.replay?.openFeed,
     },
+    wayBackFeed: (schemas) => (output) => new WayBackFeed(output, schemas),
     formatDescription: () => intake.current?.formatDescription ?? null,
     // The same on every node: a stock replica that reconnects elsewhere finds the same source.
     serverUuid: deriveUuid(config.clusterId, 'source'),

@@ -18,7 +18,6 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { generatedScript } from '../support/generated-script.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
-import { testInstallation } from '../support/mysql-server.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import '../support/property-seed.ts';
 
@@ -73,7 +72,7 @@ async function importFiles(
   const defaults = { isCheck: false, isForced: false, isFollowing: false, characterSet: null };
   await runImport(
     { from: { paths }, schemas: [], ...defaults, ...choices },
-    { terminal, clock: new SystemClock(), target, findMySql: testInstallation },
+    { terminal, clock: new SystemClock(), target, findPorts: () => expect.unreachable() },
   ).catch((thrown: unknown) => lines.push(`${codeOf(thrown)}: ${messageOf(thrown)}`));
   return visibleText(lines.join('\n'));
 }

@@ -1,6 +1,5 @@
 import type { SchemaObject } from './cluster-schemas.ts';
 import type { ClusterSession, RowsNote } from './cluster-session.ts';
-import type { OldPlace } from './core/change-reader.ts';
 import type { ImportFinding } from './core/findings.ts';
 import type { CopyPiece, RecordedPiece } from './core/resumption.ts';
 
@@ -16,8 +15,8 @@ const tables = {
 /** The result of copying a server that is then followed. */
 export interface FinishedCopy {
   readonly missing: readonly ImportFinding[];
-  /** The binlog position from which to follow; null while a definition is being applied. */
-  readonly from: OldPlace | null;
+  /** The `server_uuid` of the server that was copied. */
+  readonly uuid: string;
 }
 
 /** A schema that an import writes to, with what is needed to undo that. */
@@ -36,7 +35,11 @@ interface StoredRecord {
   /** `spoilt`: the next import cannot resume this one, and starts over. */
   readonly stage:
     | { readonly kind: 'spoilt' | 'copying' }
-    | { readonly kind: 'following'; readonly source: string; readonly copy: FinishedCopy };
+    | {
+        readonly kind: 'following';
+        readonly source: string;
+        readonly copy: Omit<FinishedCopy, 'uuid'>;
+      };
 }
 
 /**
@@ -44,11 +47,10 @@ interface StoredRecord {
  * created from what existed before, and where an interrupted import resumes.
  */
 export class ImportRecord {
-  readonly #session: ClusterSession;
+  readonly #session: Pick<ClusterSession, 'run'>;
   #stored: StoredRecord = { schemas: [], accounts: [], stage: { kind: 'spoilt' } };
-  #batches = 0;
 
-  constructor(session: ClusterSession) {
+  constructor(session: Pick<ClusterSession, 'run'>) {
     this.#session = session;
   }
 
@@ -82,14 +84,12 @@ export class ImportRecord {
     }));
   }
 
-  /** The copy after which this source was followed, with the position that was reached. */
-  async followedCopy(source: string): Promise<FinishedCopy | null> {
+  /** The copy of these schemas, if an import has begun to follow it. */
+  followedCopy(named: readonly string[]): FinishedCopy | null {
     const { stage } = this.#stored;
-    if (stage.kind !== 'following' || stage.source !== source) return null;
-    const [row] = await this.#rowsOf('followed');
-    if (row === undefined) return null;
-    this.#batches = Number(row['batches']);
-    return { ...stage.copy, from: JSON.parse(String(row['place'])) };
+    if (stage.kind !== 'following') return null;
+    const [uuid] = JSON.parse(stage.source);
+    return stage.source === JSON.stringify([uuid, named]) ? { ...stage.copy, uuid } : null;
   }
 
   /** Records what an import is about to write to, and forgets any earlier progress. */
@@ -123,23 +123,16 @@ export class ImportRecord {
     };
   }
 
-  async beginFollowing(source: string, copy: FinishedCopy): Promise<void> {
-    await this.notePlace(copy.from);
+  async beginFollowing(named: readonly string[], { uuid, ...copy }: FinishedCopy): Promise<void> {
+    const source = JSON.stringify([uuid, named]);
     await this.#write({ ...this.#stored, stage: { kind: 'following', source, copy } });
   }
 
-  /** The position is null while a definition runs, because no record can share its transaction. */
-  async notePlace(place: OldPlace | null): Promise<void> {
-    const values = `1, ${this.#batches}, ${blobOf(place)}`;
-    await this.#session.run(`REPLACE INTO ${recordSchema}.followed VALUES (${values})`);
-  }
-
-  /** The record of the next batch of changes, which ends at `place`. */
-  noteOfChanges(place: OldPlace): RowsNote {
-    const before = this.#batches;
-    this.#batches += 1;
-    const values = `batches = ${this.#batches}, place = ${blobOf(place)}`;
-    return { claim: `UPDATE ${recordSchema}.followed SET ${values} WHERE batches = ${before}` };
+  /** Records a schema that following is about to create. */
+  async claimSchema(name: string): Promise<void> {
+    if (this.schemas.some((one) => one.name === name)) return;
+    const schemas = [...this.schemas, { name, before: null, fingerprint: null }];
+    await this.#write({ ...this.#stored, schemas });
   }
 
   /** Records the fingerprints with which an import ended that had errors. */

@@ -9,7 +9,7 @@ import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import type { OldAccount } from './core/accounts.ts';
-import type { OldPlace } from './core/change-reader.ts';
+import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';
 
 /** The address of the source server, and the account that reads it. */
@@ -41,7 +41,7 @@ export function parseSource(text: string): Omit<OldServerAddress, 'password'> | 
   return name === undefined || host === undefined ? null : { user: name, host, port: Number(port) };
 }
 
-/** A running MySQL or MariaDB that data comes from. The import never writes to it. */
+/** A running MySQL or MariaDB that data comes from. Only a cutover writes to it. */
 export class OldServer implements Disposable {
   readonly address: OldServerAddress;
   readonly version: string;
@@ -130,49 +130,13 @@ export class OldServer implements Disposable {
     return rows.map(({ name }) => String(name));
   }
 
-  /** Refuses a server whose binlog does not hold rows, or is not that of MySQL. */
-  async checkBinlog(): Promise<void> {
-    const [row] = await this.query(
-      'SELECT @@GLOBAL.log_bin AS log, @@GLOBAL.binlog_format AS format',
-    );
-    const isRight = Number(row?.['log']) === 1 && row?.['format'] === 'ROW' && !this.isMariaDb;
-    if (isRight) return;
-    const message = `${this.name} cannot be followed: that needs MySQL with log_bin and binlog_format=ROW`;
-    throw new ImportError('IMPORT_SOURCE_FAILED', message);
-  }
-
   /** The current end of the binlog. */
-  async binlogPlace(): Promise<OldPlace> {
+  async binlogPlace(): Promise<SourcePosition> {
     const [row] = await this.query(this.binlogStatusSql);
     if (row === undefined) {
       throw new ImportError('IMPORT_SOURCE_FAILED', `${this.name} writes no binlog to follow`);
     }
     return { file: String(row['File']), position: Number(row['Position']) };
-  }
-
-  /** True if the binlog has not been purged beyond this position. */
-  async hasPlace({ file, position }: OldPlace): Promise<boolean> {
-    const files = await this.query('SHOW BINARY LOGS');
-    return files.some((row) => row['Log_name'] === file && Number(row['File_size']) >= position);
-  }
-
-  /** How many bytes the binlog has after this position. */
-  async bytesBehind({ file, position }: OldPlace): Promise<number> {
-    const files = await this.query('SHOW BINARY LOGS');
-    const later = files.filter((row) => String(row['Log_name']) >= file);
-    return later.reduce((sum, row) => sum + Number(row['File_size']), -position);
-  }
-
-  /** Tells this server from a later one at the same address. */
-  async uuid(): Promise<string> {
-    const [row] = await this.query('SELECT @@GLOBAL.server_uuid AS uuid');
-    return String(row?.['uuid']);
-  }
-
-  /** True if the server accepts no writes, not even from accounts with all privileges. */
-  async isReadOnly(): Promise<boolean> {
-    const [row] = await this.query('SELECT @@GLOBAL.super_read_only AS is_read_only');
-    return Number(row?.['is_read_only']) === 1;
   }
 
   get binlogStatusSql(): string {

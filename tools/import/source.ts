@@ -1,5 +1,4 @@
 import { quoteName } from '../../base/quote-name.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { OpenedInputs } from './input/open-inputs.ts';
 import { type PartBatch, readFiles } from './input/read-statements.ts';
@@ -21,7 +20,7 @@ export interface ImportSource {
   /** Reads files whole. Of a server it reads only the definitions: its rows need a snapshot. */
   read(): AsyncIterable<PartBatch>;
   /** Null for files. */
-  readonly live: { readonly server: OldServer; readonly installation: MySqlInstallation } | null;
+  readonly live: { readonly server: OldServer } | null;
 }
 
 const filesListedMax = 20;
@@ -55,7 +54,6 @@ function shortened(lines: readonly string[]): readonly string[] {
 export async function serverSource(
   server: OldServer,
   named: readonly string[],
-  installation: MySqlInstallation,
 ): Promise<ImportSource> {
   const schemas = named.length > 0 ? named : await server.schemas();
   // This fails for a schema that does not exist.
@@ -71,6 +69,6 @@ export async function serverSource(
       using snapshot = await openPlainSnapshot(server, named);
       yield* dumpSnapshot(snapshot, 'definitions');
     },
-    live: { server, installation },
+    live: { server },
   };
 }

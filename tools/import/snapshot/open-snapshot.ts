@@ -1,4 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
+import { beginSnapshot } from '../../../changes/copy/snapshot-point.ts';
+import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { ImportTarget } from '../cluster-connection.ts';
 import type { SourcePosition } from '../core/source-position.ts';
 import {
@@ -55,6 +57,16 @@ export async function openClusterSnapshot(
 ): Promise<Snapshot> {
   const session = await SnapshotSession.inCluster(target);
   return await openSnapshot(session, schemas, () => session.ask(beginSnapshotSql));
+}
+
+/** `place` has exactly the transactions that the snapshot sees. */
+export async function openClusterSnapshotAtGtids(
+  target: ImportTarget,
+  schemas: readonly string[],
+  clock: Clock,
+): Promise<Snapshot & { readonly place: GtidSet }> {
+  const session = await SnapshotSession.inCluster(target);
+  return await openSnapshot(session, schemas, () => beginSnapshot(session, clock));
 }
 
 /** Definitions are not part of InnoDB's snapshot, so they are read before and after it begins. */

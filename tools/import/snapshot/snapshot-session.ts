@@ -91,6 +91,12 @@ export class SnapshotSession implements Disposable {
     }
   }
 
+  /** Runs several statements in one round trip, and returns the rows of all of them. */
+  async query(sql: string): Promise<readonly (readonly string[])[]> {
+    const results = await Array.fromAsync(this.stream(sql));
+    return results.filter((row) => Array.isArray(row)).map((row) => row.map(String));
+  }
+
   /** Reads the rows only as fast as they are taken. */
   async *stream(sql: string): AsyncGenerator<(Buffer | null)[]> {
     const { connection } = this.#connection as unknown as { connection: StreamingConnection };

@@ -1,0 +1,77 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { runCutover } from '../tools/import/move/run-cutover.ts';
+import { type AskingArguments, asking } from './asking.ts';
+import type { CommandShell } from './command-shell.ts';
+import { askedTarget, withPassword } from './import-logins.ts';
+import { wholeNumber } from './numbers.ts';
+
+interface CutoverArguments extends AskingArguments {
+  readonly dryRun?: true;
+  readonly timeout: number;
+  readonly sourceIsStopped?: true;
+  readonly wayBack: boolean;
+  readonly reuseComparison?: true;
+  readonly back?: true;
+  readonly finish?: true;
+  readonly force?: true;
+  readonly fromPasswordFile?: string;
+}
+
+const timeoutSecondsMax = 3600;
+const forwardOnly = ['sourceIsStopped', 'wayBack', 'reuseComparison'];
+
+export function addCutover(program: Command, { terminal, clock }: CommandShell): void {
+  asking(
+    program
+      .command('cutover')
+      .description('move the writes from a server that import --follow follows to the cluster'),
+  )
+    .option('--dry-run', 'check and compare; nothing is changed')
+    .option(
+      '--timeout <seconds>',
+      'undo the steps if they take longer than this',
+      timeoutSeconds,
+      30,
+    )
+    .option('--source-is-stopped', 'you have stopped the writers of a source that cannot be fenced')
+    .option('--no-way-back', 'do not make the source a replica of the cluster')
+    .option('--reuse-comparison', 'rely on the last comparison instead of comparing again')
+    .addOption(new Option('--back', 'return the writes to the source').conflicts(forwardOnly))
+    .addOption(
+      new Option('--finish', 'end the move, and with it the way back').conflicts([
+        ...forwardOnly,
+        'back',
+        'dryRun',
+      ]),
+    )
+    .option('--force', 'with --back, do not compare; with --finish, do not connect to the source')
+    .option('--from-password-file <file>', 'read the password of the source from this file')
+    .action(async (options: CutoverArguments, command: Command) => {
+      const goal = (['back', 'finish'] as const).find((name) => options[name]) ?? 'cluster';
+      if (options.force && goal === 'cluster')
+        command.error("error: option '--force' needs '--back' or '--finish'");
+      await runCutover(
+        {
+          goal,
+          isDryRun: options.dryRun === true,
+          isForced: options.force === true,
+          isSourceStopped: options.sourceIsStopped === true,
+          reusesComparison: options.reuseComparison === true,
+          wantsWayBack: options.wayBack,
+          timeoutSeconds: options.timeout,
+        },
+        {
+          terminal,
+          clock,
+          target: await askedTarget(options),
+          withPassword: (source) => withPassword(source, options.fromPasswordFile),
+        },
+      );
+    });
+}
+
+function timeoutSeconds(text: string): number {
+  const seconds = wholeNumber(text);
+  if (seconds >= 1 && seconds <= timeoutSecondsMax) return seconds;
+  throw new InvalidArgumentError(`a number from 1 to ${timeoutSecondsMax} is needed`);
+}

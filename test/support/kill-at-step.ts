@@ -1,0 +1,10 @@
+// With `node --import 'kill-at-step.ts?TEXT'`, the process is killed when it has announced a step
+// of a cutover with this text. The step before it has then been taken, and this one has not.
+
+const text = decodeURIComponent(new URL(import.meta.url).search.slice(1));
+const write = process.stdout.write.bind(process.stdout);
+
+process.stdout.write = (chunk: string): boolean => {
+  if (chunk.includes(` s  ${text}`)) process.kill(process.pid, 'SIGKILL');
+  return write(chunk);
+};

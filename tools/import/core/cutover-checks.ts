@@ -1,0 +1,65 @@
+// Decides from what the source reports how it can be fenced, and whether it can follow the cluster.
+
+export interface SourceState {
+  readonly uuid: string;
+  /** As MySQL counts: 80026 is 8.0.26. */
+  readonly version: number;
+  /** The global privileges of the importing account. */
+  readonly privileges: ReadonlySet<string>;
+  /** `replica`: it has a replication channel. `group`: it is in Group Replication or Galera. */
+  readonly role: 'lone' | 'primary' | 'replica' | 'group';
+  readonly hasGtids: boolean;
+  readonly isReadOnly: boolean;
+  readonly isSuperReadOnly: boolean;
+  readonly runsEvents: boolean;
+}
+
+/** What the way back needs to know about the nodes. */
+export interface WayBackNodes {
+  /** The nodes whose release cannot serve an old server. */
+  readonly outdated: readonly string[];
+  /** The nodes have only loopback addresses, and the source is on another machine. */
+  readonly areOutOfReach: boolean;
+}
+
+/** From this version on, a replica changes its source by itself, and has today's statements. */
+const wayBackSince = 80_026;
+
+/** Why the cutover cannot stop writes at the source; null if it can. */
+export function fenceObstacle(source: SourceState): string | null {
+  if (source.role === 'replica')
+    return 'the source is a replica, so its writes come from another server';
+  if (source.role === 'group')
+    return 'the source is a member of a group, whose other members can take writes';
+  if (source.isSuperReadOnly)
+    return 'the source is already read-only, so another server may have taken its place';
+  return lacks(source, 'SYSTEM_VARIABLES_ADMIN');
+}
+
+/** Why the source cannot replicate from the cluster after the cutover; null if it can. */
+export function wayBackObstacle(source: SourceState, nodes: WayBackNodes): string | null {
+  if (source.version < wayBackSince) return 'only MySQL 8.0.26 or newer can follow the cluster';
+  const obstacle = fenceObstacle(source) ?? lacks(source, 'REPLICATION_SLAVE_ADMIN');
+  if (obstacle !== null) return obstacle;
+  const missing = ['RELOAD', 'CREATE USER'].filter((name) => !has(source, name));
+  if (missing.length > 0) return `the account needs ${missing.join(' and ')} at the source`;
+  if (!source.hasGtids) return 'the source needs gtid_mode=ON, which can be set without a restart';
+  if (nodes.outdated.length > 0)
+    return `binraft must first be upgraded on ${nodes.outdated.join(', ')}`;
+  return nodes.areOutOfReach
+    ? 'the source cannot reach nodes that have only loopback addresses'
+    : null;
+}
+
+export function canPersist({ version }: SourceState): boolean {
+  return version >= 80_000;
+}
+
+function lacks(source: SourceState, privilege: string): string | null {
+  if (has(source, 'SUPER') || has(source, privilege)) return null;
+  return `the account needs ${canPersist(source) ? `${privilege} or ` : ''}SUPER at the source`;
+}
+
+function has({ privileges }: SourceState, name: string): boolean {
+  return privileges.has(name) || privileges.has('ALL PRIVILEGES');
+}

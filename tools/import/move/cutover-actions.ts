@@ -1,0 +1,87 @@
+import { assert } from '../../../base/assert.ts';
+import type { Clock } from '../../../base/clock.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { WayBack } from '../../../mysql-bridge/replication/consumers/way-back.ts';
+import type { SourcePosition } from '../core/source-position.ts';
+import type { Follower } from '../follow/follower.ts';
+import type { OldServer } from '../old-server.ts';
+import { raiseCounters } from './counters.ts';
+import type { CutoverOutlook } from './cutover-outlook.ts';
+import type { MoveDetails } from './move-record.ts';
+import type { OtherWriters } from './other-writers.ts';
+import type { MoveActions } from './recorded-actions.ts';
+import { checkFenced, fenceSource } from './source-fence.ts';
+import { checkReplicaIsCurrent } from './source-state.ts';
+import { executedGtids } from './sql.ts';
+import { prepareWayBack, startWayBack } from './way-back-channel.ts';
+
+export interface CutoverParts extends Pick<MoveDetails, 'sourceFence' | 'wayBack'> {
+  readonly server: OldServer;
+  readonly outlook: CutoverOutlook;
+  readonly follower: Follower;
+  readonly writers: OtherWriters;
+  readonly clock: Clock;
+  /** Applies the source's binlog up to this position, or rejects. */
+  readonly applyUntil: (end: SourcePosition, signal: AbortSignal) => Promise<void>;
+}
+
+/** A source without a fence counts as stopped if its binlog does not grow for this long. */
+const quietMs = 2000;
+
+/** The actions of a cutover before its decision. */
+export function cutoverActions(parts: CutoverParts): MoveActions {
+  const { server, outlook, follower, sourceFence, wayBack, clock } = parts;
+  let end: SourcePosition | undefined;
+  let quietUntilMs = 0;
+  let monitor: WayBack['monitor'] | undefined;
+  let clusterGtids = new GtidSet();
+  const checkQuiet = async (): Promise<void> => {
+    const { file, position } = await server.binlogPlace();
+    if (file !== end?.file || position !== end.position)
+      throw new Error('the source still takes writes');
+  };
+  const common: MoveActions = {
+    ...(sourceFence !== null && {
+      'fence-source': ({ source }) => fenceSource(source, sourceFence),
+    }),
+    'catch-up': async (_, signal) => {
+      end = await server.binlogPlace();
+      quietUntilMs = clock.monotonicMs() + quietMs;
+      await parts.applyUntil(end, signal);
+    },
+    'raise-counters': ({ source, cluster }) => raiseCounters(source, cluster, follower.schemas),
+    'check-other-writers': async ({ cluster }, signal) => {
+      clusterGtids = await executedGtids(cluster);
+      await parts.writers.check(clusterGtids, signal);
+    },
+  };
+  if (wayBack === null)
+    return {
+      ...common,
+      'confirm-fence': async ({ source }, signal) => {
+        if (sourceFence === null)
+          await clock.delay(Math.max(0, quietUntilMs - clock.monotonicMs()), { signal });
+        else await checkFenced(source);
+        await checkReplicaIsCurrent(source, outlook.source);
+        await checkQuiet();
+      },
+    };
+  return {
+    ...common,
+    'prepare-way-back': async (sides) => {
+      monitor = await prepareWayBack(sides, server.address, outlook.binlogPorts);
+    },
+    // This also confirms the fence, by GTIDs, because the way back makes the source's binlog grow.
+    'start-way-back': async (sides) => {
+      assert(monitor !== undefined, 'the way back is prepared before it is started');
+      const sourceGtids = String(await executedGtids(sides.source));
+      await checkQuiet();
+      await startWayBack(sides, {
+        schemas: wayBack,
+        sourceGtids,
+        clusterGtids: String(clusterGtids),
+        monitor,
+      });
+    },
+  };
+}
