@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { RowDataPacket } from 'mysql2/promise';
+import { createConnection, type RowDataPacket } from 'mysql2';
+import { messageOf } from '../../base/errors.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { fileAt } from '../../mysql-bridge/replication/source/log-place.ts';
@@ -23,7 +25,8 @@ const { mysqlbinlogCommand } = await testInstallation();
 const mysqlbinlog = (mysqlbinlogCommand ?? ['mysqlbinlog']).map(quoteForShell).join(' ');
 const acknowledged: number[] = [];
 const onlyInEast = [1_000_001, 1_000_002, 1_000_003];
-let oldBinlogFile = '';
+/** Where consumers of the old cluster may have stopped. */
+const old = { binlogFile: '', gtidsOfWest: '', gtidsOfEast: '' };
 
 await using hosts = await SiteHosts.create([...east, ...west]);
 await hosts.separate([east, west], 30);
@@ -80,8 +83,10 @@ await step('the west is cut off, and lacks what the east commits', async () => {
     (status) => reachedOf(status).length === 3,
   );
   assert.equal(lagOfWest(idle), 0);
+  old.gtidsOfWest = await executedOn('east1');
   for (const id of onlyInEast) await query('east1', `INSERT INTO shop.orders VALUES (${id})`);
-  oldBinlogFile = fileAt(reachedOf(idle)[0]?.raft.commitIndex ?? 0);
+  old.gtidsOfEast = await executedOn('east1');
+  old.binlogFile = fileAt(reachedOf(idle)[0]?.raft.commitIndex ?? 0);
   await hosts.run('east1', 'binraft backup ../backup');
   await hosts.run('east1', 'binraft transfer');
   await hosts.untilStatus(
@@ -115,13 +120,14 @@ await step('the east is lost, and the west recovers', async () => {
   await underLoad(() => type('west1', 'binraft status'));
 });
 
-await step('the backup and the binlog positions of the old cluster are refused', async () => {
+await step('a backup and consumers that are ahead of the west are refused', async () => {
   assert.match(await hosts.run('west1', 'binraft backup ../backup', 1), /BACKUP_FOREIGN/);
   const source = `--host=${hosts.address('west1')} --port=7103 --user=binlog --password="$(cat binlog.password)"`;
-  const read = `${mysqlbinlog} --read-from-remote-server ${source} ${oldBinlogFile} > /dev/null`;
-  const refusal = await hosts.run('west1', read, 1);
-  process.stdout.write(refusal);
-  assert.match(refusal, /Got error reading packet from server/);
+  const readAfter = (gtids: string): string =>
+    `${mysqlbinlog} --read-from-remote-source=BINLOG-DUMP-GTIDS ${source} --exclude-gtids='${gtids}' binlog > /dev/null`;
+  await hosts.run('west1', readAfter(old.gtidsOfWest));
+  assert.match(await hosts.run('west1', readAfter(old.gtidsOfEast), 1), /Got error reading packet/);
+  assert.match(await refusalOfPosition('west1', old.binlogFile), /has purged transactions/);
 });
 
 await step('the east returns, is shut down, and its last transactions are saved', async () => {
@@ -131,9 +137,8 @@ await step('the east returns, is shut down, and its last transactions are saved'
     await node.ended;
   }
   for (const host of east) await moveAside(host);
-  const [row] = await query('west1', 'SELECT @@gtid_executed AS executed');
   await type('east1', "binraft salvage old/data --except 'GTIDS' --into lost.binlog", 0, {
-    GTIDS: String(row?.['executed']),
+    GTIDS: await executedOn('west1'),
   });
   const read = fromPage('mysqlbinlog --verbose --base64-output=decode-rows lost.binlog');
   const rows = await hosts.run('east1', read.replace('mysqlbinlog', mysqlbinlog));
@@ -210,6 +215,33 @@ async function query(host: string, sql: string): Promise<readonly RowDataPacket[
   const connection = await hosts.connect(host);
   const [rows] = await connection.query<RowDataPacket[]>(sql).finally(() => connection.destroy());
   return rows;
+}
+
+async function executedOn(host: string): Promise<string> {
+  const [row] = await query(host, 'SELECT @@gtid_executed AS executed');
+  return String(row?.['executed']);
+}
+
+/** Asks the binlog port for a file, as a consumer without GTIDs does, and returns the error. */
+async function refusalOfPosition(host: string, filename: string): Promise<string> {
+  const password = readFileSync(hosts.path(host, 'binlog.password'), 'utf8').trim();
+  const client = createConnection({
+    host: hosts.address(host),
+    port: 7103,
+    user: 'binlog',
+    password,
+  });
+  client.on('error', () => undefined);
+  await client.promise().query('SET @master_binlog_checksum = @@global.binlog_checksum');
+  // The public `createBinlogStream` does not pass errors on.
+  const dump = Reflect.get(client, '_binlogDump').call(client, {
+    filename,
+    binlogPos: 4,
+    serverId: 77,
+  });
+  return await once(dump, 'event')
+    .then(() => 'it was served', messageOf)
+    .finally(() => client.destroy());
 }
 
 /** One session inserts during `work`. No insert may fail, and the table must have exactly them. */

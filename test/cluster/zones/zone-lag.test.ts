@@ -50,8 +50,9 @@ async function lagAfter({
   }));
   const position = { peers, commitIndex: logIndex(commit), firstIndex: logIndex(first) };
   const raft: ZoneLagOptions['raft'] = {
-    status: nodeStatus({ raft: { ...position, role: 'leader', leaderReadyIndex: logIndex(1) } })
-      .raft,
+    status: nodeStatus({
+      raft: { ...position, id: nodeId('n1'), role: 'leader', leaderReadyIndex: logIndex(1) },
+    }).raft,
     read: (range) => Promise.resolve(log.slice(range.first - 1, range.last)),
   };
   const file = stateFile(join(folder, 'zones.json'));

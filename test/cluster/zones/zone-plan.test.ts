@@ -12,7 +12,7 @@ type Changes = Readonly<Record<string, NodeChange | string>>;
 const kinds: Readonly<Record<string, MemberKind>> = { '-': 'learner', '!': 'witness' };
 const twoSites = 'e e e w- w- w-';
 
-/** Plans a transfer to zone w. A word is a node's zone, with - for a read replica or ! for a witness. */
+/** Plans a move to zone w. Each word is a node's zone; - marks a read replica, and ! a witness. */
 function planFor(layout: string, changes: Changes = {}, primary = 'n1'): ZonePlan {
   const members = layout.split(' ').map(([zone = '', sign = ''], at) => ({
     ...voterMember(nodeId(`n${at + 1}`)),
