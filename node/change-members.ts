@@ -49,8 +49,8 @@ function changeOf(settings: Settings, request: MemberRequest): MemberChange {
   const { kind, node } = request;
   const id = nodeId(node);
   if (kind === 'remove') return { kind, id };
-  const place = settings.members.find((member) => member.id === node);
-  const address = request.address ?? (place ? { host: place.host, port: place.raftPort } : null);
+  const listed = settings.members.find((member) => member.id === node);
+  const address = request.address ?? (listed ? { host: listed.host, port: listed.raftPort } : null);
   const promotion = request.isReplica === true ? null : votingKindOf(settings, request);
   return { kind: 'add', member: { id, kind: 'learner', address, promotion } };
 }

@@ -46,7 +46,7 @@ import { buildVerification, type RepairNotes, repairNotes } from './wiring/verif
 import { noSnapshots } from './without-server.ts';
 import type { NodeSource } from './world.ts';
 
-/** What exists before the other parts of a node are built. */
+/** The components that exist before the other parts of a node are built. */
 export interface NodeFoundation extends Pick<NodeOptions, 'observer' | 'world'> {
   readonly shell: NodeShell;
   readonly storage: NodeStorage;
@@ -77,7 +77,7 @@ export class NodeParts {
   /** The account with which this process logs in to its own MySQL. */
   readonly #account: InternalAccount;
   readonly #intake: IntakeHolder = { current: null };
-  readonly #notes: RepairNotes | null;
+  readonly #repairFiles: RepairNotes | null;
   readonly #replay: NodeReplay;
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
@@ -126,11 +126,11 @@ export class NodeParts {
         killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),
         refresh: () => this.freshness.refresh(),
       },
-      onStatement: (news) => this.#statements.hear(news),
+      onStatement: (event) => this.#statements.hear(event),
     });
     raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
     this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
-    this.#notes = repairNotes(world, config.dataDirectory);
+    this.#repairFiles = repairNotes(world, config.dataDirectory);
     this.flow = this.#buildFlow();
     this.bridge = this.#buildBridge();
     this.freshness = lifetime.own(this.#buildFreshness());
@@ -145,7 +145,7 @@ export class NodeParts {
       access,
       connect: () => this.#connect(),
       copies: storage.snapshots?.forRepairs,
-      rebuilds: this.#notes?.rebuilds,
+      rebuilds: this.#repairFiles?.rebuilds,
       verification: () => this.verification,
       cluster: () => peers.status(),
     });
@@ -168,7 +168,7 @@ export class NodeParts {
     return { accounts, consumers, logins: this.logins };
   }
 
-  /** For the admin port. */
+  /** Builds the admin port's operations on binlog and gRPC consumers. */
   buildConsumerHost(): ConsumerHost {
     const { shell, storage } = this.#foundation;
     const connection = shell.lifetime.own(this.#connect());
@@ -269,27 +269,27 @@ export class NodeParts {
   /** Applies the cluster-wide settings to MySQL until the node closes. */
   keepSettings(): void {
     const { shell, world } = this.#foundation;
-    const keeper = world.createSettingsKeeper?.({
+    const manager = world.createSettingsKeeper?.({
       server: this.server,
       account: this.#account,
       isServerUp: () => isServerUp(this.bridge.state.kind),
       clock: shell.clock,
       logger: shell.logger,
     });
-    if (keeper !== undefined) shell.lifetime.own(keeper);
+    if (manager !== undefined) shell.lifetime.own(manager);
   }
 
   #buildVerification(): Verification | null {
     const { shell, storage, installation } = this.#foundation;
     const { raft, ledger, snapshots } = storage;
-    if (this.#notes === null || snapshots === undefined) return null;
+    if (this.#repairFiles === null || snapshots === undefined) return null;
     return buildVerification({
       raft,
       ledger,
       copies: snapshots.forRepairs,
       bridge: this.bridge,
       mysqlVersion: installation.version,
-      note: this.#notes.note,
+      note: this.#repairFiles.note,
       connect: () => this.#connect(),
       cluster: () => this.control.peers.status(),
       nodes: (signal) => this.comparison.nodes(signal),
@@ -332,8 +332,8 @@ export class NodeParts {
       otherServers: async () =>
         otherServers(await this.control.peers.status(), raft.status, installation.version),
       copies: storage.snapshots?.forRepairs,
-      records: this.#notes && {
-        ...this.#notes,
+      records: this.#repairFiles && {
+        ...this.#repairFiles,
         firstUnverified: () => this.verification?.firstUnverified ?? null,
       },
       onRefusal: () => this.verification?.askPrimaryToFlush(),
@@ -382,7 +382,7 @@ export class NodeParts {
       formats: storage.formats,
       takeSnapshot: () => snapshots?.keeper.order() ?? noSnapshots,
       suspects: () => this.#statements.suspects(),
-      applyStatementNews: (news) => this.#statements.take(news),
+      applyStatementNews: (event) => this.#statements.take(event),
     };
   }
 

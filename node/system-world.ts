@@ -40,7 +40,7 @@ import {
 import { FileSyncProbe } from './status/file-sync-probe.ts';
 import type { ShellWorld, World } from './world.ts';
 
-/** Disks, sockets, threads and a mysqld of this machine. */
+/** The real `World`: the disks, sockets, threads and mysqld of this machine. */
 export function systemWorld(clock: Clock): World {
   return {
     ...shellWorld(clock, writeAuthority),
@@ -76,9 +76,9 @@ export function systemWorld(clock: Clock): World {
     stateFile,
     openZonesFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'zones')),
     openShelf: async (options) => {
-      const folder = await SnapshotFolder.open(options);
-      await folder.sweep();
-      return folder;
+      const store = await SnapshotFolder.open(options);
+      await store.sweep();
+      return store;
     },
     openSession: openMysql2Session,
     openDump: (options) => DumpClient.open(options),

@@ -66,17 +66,16 @@ export type NodeSource = { open(): Promise<unknown> } & Pick<SourceServer, 'clos
 export type NodeAdmin = Pick<AdminServer, 'open' | 'close'>;
 
 /**
- * Everything outside of a node. `Node` builds the same parts in every world and wires them in the
- * same way; whatever waits, writes, listens or calls comes from here. `systemWorld` is the real
- * one, and the simulation has another.
+ * A node's environment: clock, disk, network and mysqld. All its I/O goes through this interface,
+ * so the simulation can run the same parts with the same wiring. `systemWorld` is the real one.
  */
 export interface World {
   readonly clock: Clock;
-  /** A stream of luck for each purpose: dials must not change when this node would campaign. */
+  /** Each purpose has its own random source, so that reconnections do not shift elections. */
   random(purpose: 'dials' | 'elections'): Random;
-  /** From the file of the cluster secret, which may change while the node runs. */
+  /** Reads the file of the cluster secret, which may change while the node runs. */
   readSecrets(path: string): ClusterSecrets;
-  /** Of the account that the server was made or last started with, before another one counts. */
+  /** Stores the current password of the internal MySQL account, before the secret changes. */
   keepServerPassword?(config: NodeConfig, password: string): Promise<void>;
   readAccount(account: AccountConfig): AppAccount;
   /** See `deriveSecretCheck`: slow on purpose. */
@@ -87,7 +86,7 @@ export interface World {
     read(dataDirectory: string): number;
     raise(dataDirectory: string, format: number): Promise<void>;
   };
-  /** How much room a node takes, and how much there is. */
+  /** Measures the node's disk usage and the free space. */
   diskUse?(dataDirectory: string): Promise<DiskUse>;
   /** Without it the backups that run as commands are forgotten at a restart. */
   openBackupsFile?(dataDirectory: string): StateFile;
@@ -103,7 +102,7 @@ export interface World {
   openLogStore(options: LevelLogStoreOptions, config: NodeConfig): Promise<NodeLogStore>;
   /** Reads `node.yaml` again, for `membership: declared`. Throws if the file is not valid. */
   readDeclaration(path: string): Pick<NodeConfig, 'clusterId' | 'members'>;
-  /** For the next start, and for commands on this host. */
+  /** Stores the current members for the next start, and for commands on this host. */
   keepMembers?(config: NodeConfig, current: Pick<NodeConfig, 'members' | 'witnesses'>): void;
   createTransport(options: TcpTransportOptions): NodeTransport;
   createRaft(options: Parameters<typeof createRaftNode>[0]): NodeRaft;
@@ -112,13 +111,13 @@ export interface World {
   openZonesFile?(dataDirectory: string): StateFile;
   /** Without it a node has no snapshots, and keeps its whole log. */
   openShelf?(options: SnapshotFolderOptions): Promise<SnapshotShelf>;
-  /** For the notes of verification and repair. Without it, statements are not verified. */
+  /** Opens a state file of verification or repair. Without it, statements are not verified. */
   readonly stateFile?: (path: string) => StateFile;
   /** Replaces the comparison of real servers over HTTP. */
   readonly comparedNode?: (id: string) => ComparedNode;
   /** Replaces the SQL with which a repair changes rows. */
   readonly openRowTransaction?: () => RowTransaction;
-  /** Statements on the node's own server. */
+  /** Opens an SQL session on the node's own MySQL. */
   readonly openSession: OpenSqlSession;
   /** Without it a new primary does not resume scheduled events. */
   readonly createEventKeeper?: (parts: EventKeeperParts) => ScheduledEvents;
@@ -126,24 +125,24 @@ export interface World {
   readonly createSettingsKeeper?: (options: SettingsKeeperOptions) => { close(): void };
   /** Without it a server gets the events of the log as they are. */
   readonly createReplay?: (options: ReplayOptions) => Replay;
-  /** The dump of its binlog. */
+  /** Opens a binlog dump from the node's own MySQL. */
   readonly openDump: NonNullable<BinlogIntakeOptions['openDump']>;
   /** The binlog port. */
   createSource(options: SourceServerOptions): NodeSource;
   readonly proxyPlatform: ProxyPlatform;
-  /** What the ports for applications show to clients with TLS; without it they offer none. */
+  /** The certificate of the client ports. Without it they offer no TLS. */
   tlsIdentity?(config: NodeConfig, secrets: ClusterSecrets): Promise<TlsIdentity>;
-  /** Whether the files that the settings name for that have another certificate or key now. */
+  /** Whether the configured files now hold another certificate or key. */
   isIdentityReplaced?(config: NodeConfig, identity: TlsIdentity | null): boolean;
-  /** What this node shows to the others; without it they are spoken to without TLS. */
+  /** The certificate for links between nodes. Without it they use no TLS. */
   nodeCredentials?(config: NodeConfig, secrets: ClusterSecrets): Promise<NodeCredentials>;
   /** The admin port. */
   createAdmin(options: AdminServerOptions): NodeAdmin;
   /** Requests to the admin ports of other nodes. */
   createClusterLink(access: PeerAccess): ClusterLink;
-  /** In place of the file system. What a cut takes away is then kept nowhere. */
+  /** Replaces the file system. Transactions that are cut from the binlog are then not saved. */
   readonly files?: { readonly checkpoint: CheckpointFiles; readonly binlog: BinlogFiles };
-  /** Sizes that decide how often something rare happens. */
+  /** Overrides sizes, so that rare events happen often in the simulation. */
   readonly sizes?: {
     readonly ledger: Partial<LedgerLimits>;
     readonly snapshots?: Partial<SnapshotLimits>;

@@ -142,7 +142,7 @@ export function formatOf(directory: string): number {
   return isKnownFormat(format) ? format : directoryFormats.first;
 }
 
-/** Makes older versions refuse the directory. The mark is durable when the promise resolves. */
+/** Makes older versions refuse the directory. This is durable when the promise resolves. */
 export async function raiseFormat(directory: string, formatVersion: number): Promise<void> {
   const found = readIdentity(directory);
   if (found === null) throw new Error(`${dataPath(directory, 'identity')} is missing`);
@@ -151,7 +151,7 @@ export async function raiseFormat(directory: string, formatVersion: number): Pro
   await syncFolder(directory);
 }
 
-/** Disables the directory permanently. The mark is durable when the promise resolves. */
+/** Disables the directory permanently. This is durable when the promise resolves. */
 export async function retireFolder(
   directory: string,
   { clusterId, node }: Pick<DataIdentity, 'clusterId' | 'node'>,

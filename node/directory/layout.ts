@@ -14,7 +14,7 @@ export const dataLayout = {
   logDurableMark: 'log/durable-mark',
   /** A checkpoint of which transactions the Raft log holds. */
   ledger: 'ledger.json',
-  /** What the Raft log held before its first entry. */
+  /** Describes the compacted part of the Raft log. */
   logStarts: 'log-start.json',
   /** The files of MySQL. A witness has none. */
   mysql: 'mysql',
@@ -27,7 +27,7 @@ export const dataLayout = {
   rebuildNote: 'built-anew-for.json',
   /** How far DDL and account statements are verified, and whether a reseed is pending. */
   verification: 'verification.json',
-  /** How far the background check is. */
+  /** The progress of the background consistency check. */
   check: 'check.json',
   /** The rows that the last repair has deleted. */
   replacedRows: 'replaced-rows.sql',

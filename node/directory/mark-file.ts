@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { replaceFile, syncFolder } from '../../base/durable-files.ts';
 import { dataPath } from './layout.ts';
 
-/** What each file says to a person who finds it. */
+/** The content of each file, for a person who finds it. */
 const texts = {
   drained: 'This node is drained: see `binraft undrain`.\n',
   discarding: 'The data in this directory is incomplete. The next start of the node deletes it.\n',

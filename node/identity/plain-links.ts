@@ -14,7 +14,7 @@ export class PlainLinks implements PlainLinkPolicy {
   readonly #path: string;
   readonly #logger: Logger;
   #rule: PlainLinkRule;
-  #isKept: boolean;
+  #isStored: boolean;
 
   /** `isOld`: version 0.1.0a wrote the directory. A stored rule takes precedence. */
   constructor(options: {
@@ -22,12 +22,12 @@ export class PlainLinks implements PlainLinkPolicy {
     readonly isOld: boolean;
     readonly logger: Logger;
   }) {
-    const kept = readRule(options.directory);
+    const stored = readRule(options.directory);
     this.#path = dataPath(options.directory, 'plainLinks');
     this.#logger = options.logger;
-    this.#rule = kept ?? (options.isOld ? 'allowed' : 'unknown');
-    this.#isKept = kept !== null || options.isOld;
-    if (!this.#isKept) this.#tryToKeep(this.#rule);
+    this.#rule = stored ?? (options.isOld ? 'allowed' : 'unknown');
+    this.#isStored = stored !== null || options.isOld;
+    if (!this.#isStored) this.#tryToStore(this.#rule);
   }
 
   get rule(): PlainLinkRule {
@@ -36,27 +36,27 @@ export class PlainLinks implements PlainLinkPolicy {
 
   hear(other: PlainLinkRule): void {
     const rule = ruleAfter(this.#rule, other);
-    if (rule !== this.#rule || !this.#isKept) this.#tryToKeep(rule);
+    if (rule !== this.#rule || !this.#isStored) this.#tryToStore(rule);
   }
 
   refuse(): void {
-    if (this.#rule !== 'refused' || !this.#isKept) this.#keep('refused');
+    if (this.#rule !== 'refused' || !this.#isStored) this.#store('refused');
   }
 
-  #tryToKeep(rule: PlainLinkRule): void {
+  #tryToStore(rule: PlainLinkRule): void {
     try {
-      this.#keep(rule);
+      this.#store(rule);
     } catch (thrown) {
       // The rule still applies in memory, and the next link retries the write.
       this.#logger.error('links-not-kept', { path: this.#path, reason: messageOf(thrown) });
     }
   }
 
-  #keep(rule: PlainLinkRule): void {
+  #store(rule: PlainLinkRule): void {
     this.#rule = rule;
-    this.#isKept = false;
+    this.#isStored = false;
     replaceFileSync(this.#path, `${rule}\n`);
-    this.#isKept = true;
+    this.#isStored = true;
     this.#logger.info('links-without-tls', { rule });
   }
 }

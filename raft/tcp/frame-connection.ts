@@ -22,7 +22,7 @@ export interface FrameConnectionOptions {
   /** Not called for `ping` and `ending` frames, or after the connection has ended. */
   readonly onFrame: (kind: number, content: Uint8Array) => void;
   /** Called when the socket has drained after `write` returned false. */
-  readonly onRoom?: () => void;
+  readonly onDrain?: () => void;
   /** Called once. The socket is closed, or about to be. */
   readonly onEnd: (reason: string) => void;
 }
@@ -43,7 +43,7 @@ export class FrameConnection {
   constructor(options: FrameConnectionOptions) {
     this.#options = options;
     this.#reader = new FrameReader(options.contentBytesMax);
-    const { socket, onRoom } = options;
+    const { socket, onDrain } = options;
     socket.on('data', (bytes: Buffer) => this.#receive(bytes));
     socket.on('error', (error) => this.destroy(messageOf(error) || `${codeOf(error)}`));
     socket.on('end', () => this.destroy('ended by the peer'));
@@ -51,7 +51,7 @@ export class FrameConnection {
       this.#stopTimer();
       this.destroy('closed');
     });
-    if (onRoom !== undefined) socket.on('drain', onRoom);
+    if (onDrain !== undefined) socket.on('drain', onDrain);
   }
 
   get isOver(): boolean {

@@ -13,7 +13,7 @@ export interface OutboundStreamOptions extends Omit<DialOptions, 'to'> {
   readonly clock: Clock;
   readonly limits: Pick<TransportLimits, 'keepaliveMs'>;
   /** Called when the socket has drained after `write` returned false. */
-  readonly onRoom?: () => void;
+  readonly onDrain?: () => void;
 }
 
 /** One outgoing connection to a peer. */
@@ -25,7 +25,7 @@ export class OutboundStream {
   #fault: LinkFault | null = null;
 
   constructor(options: OutboundStreamOptions) {
-    const { hello, purpose = FrameKind.hello, clock, limits, onRoom } = options;
+    const { hello, purpose = FrameKind.hello, clock, limits, onDrain } = options;
     const socket = dial({ ...options, to: hello.to }, (channel) => {
       this.#isReady = true;
       this.#connection.write(purpose, encodeHello(hello, channel));
@@ -40,7 +40,7 @@ export class OutboundStream {
         this.#answer.resolve(decodeAnswer(content));
         this.#connection.keepAlive(limits.keepaliveMs);
       },
-      ...(onRoom && { onRoom }),
+      ...(onDrain && { onDrain }),
       onEnd: (reason) => this.#ended.resolve(reason),
     });
     socket.once('error', (error) => {

@@ -127,7 +127,7 @@ export class PeerLink {
       hello: hello(),
       limits,
       clock,
-      onRoom: () => this.#queue?.resume(),
+      onDrain: () => this.#queue?.resume(),
     });
     const stopListening = onAbort(this.#closing.signal, () => stream.close('closing'));
     const timeout = new AbortController();

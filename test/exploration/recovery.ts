@@ -60,9 +60,9 @@ function backwards(steps: Steps, isGoal: readonly boolean[]): Uint8Array {
     ends[id + 1] = (ends[id + 1] ?? 0) + (ends[id] ?? 0);
   const free = ends.slice();
   const before = new Int32Array(steps.to.length);
-  steps.to.forEach((to, place) => {
+  steps.to.forEach((to, position) => {
     const slot = free[to] ?? 0;
-    before[slot] = steps.from[place] ?? 0;
+    before[slot] = steps.from[position] ?? 0;
     free[to] = slot + 1;
   });
   const reaches = new Uint8Array(isGoal.length);

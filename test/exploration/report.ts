@@ -14,8 +14,8 @@ export function reportOf(world: World, { violation, root, path }: Counterexample
   const lines = [`${violation.property} is violated: ${violation.reason}`, ''];
   lines.push('before the first step', ...tableOf(world, root), '');
   let before = root;
-  path.forEach(({ label, state }, place) => {
-    lines.push(`${String(place + 1).padStart(3)}. ${label}`);
+  path.forEach(({ label, state }, position) => {
+    lines.push(`${String(position + 1).padStart(3)}. ${label}`);
     lines.push(...changesOf(world, before, state).map((change) => `       ${change}`));
     before = state;
   });
@@ -73,7 +73,9 @@ function serverText(node: NodeState): string {
 function sharedText({ ledger, clients }: Shared): Row {
   return {
     'committed in Raft': ledger.map(entryText).join(', ') || 'nothing',
-    clients: clients.map((each, place) => `write ${place + 1} ${clientText(each)}`).join(', '),
+    clients: clients
+      .map((each, position) => `write ${position + 1} ${clientText(each)}`)
+      .join(', '),
   };
 }
 

@@ -122,13 +122,13 @@ export function cutBinlog(step: NodeStep): boolean {
   const planner = new CutPlanner(({ serverUuid, number }) =>
     committed.has((Number(serverUuid) + 1) * 10 + Number(number)),
   );
-  node.binlog.forEach((transaction, place) => {
+  node.binlog.forEach((transaction, position) => {
     const gtid = {
       serverUuid: String(serverOf(transaction)),
       tag: '',
       number: BigInt(numberOf(transaction)),
     };
-    planner.take({ gtid, start: BigInt(place), end: BigInt(place + 1) });
+    planner.take({ gtid, start: BigInt(position), end: BigInt(position + 1) });
   });
   if (planner.contradiction !== null) return false;
   const { from } = planner.plan;

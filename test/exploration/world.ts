@@ -332,8 +332,8 @@ export class World {
 }
 
 function isLess(left: WorldState, right: WorldState): boolean {
-  for (let place = 0; place < left.length; place += 1) {
-    const difference = (left[place] ?? 0) - (right[place] ?? 0);
+  for (let position = 0; position < left.length; position += 1) {
+    const difference = (left[position] ?? 0) - (right[position] ?? 0);
     if (difference !== 0) return difference < 0;
   }
   return false;
@@ -344,9 +344,9 @@ function permutationsOf(size: number): readonly (readonly number[])[] {
   if (size === 0) return [[]];
   const shorter = permutationsOf(size - 1);
   const all = shorter.flatMap((rest) =>
-    Array.from({ length: size }, (_, place) => rest.toSpliced(place, 0, size - 1)),
+    Array.from({ length: size }, (_, position) => rest.toSpliced(position, 0, size - 1)),
   );
   const identity = Array.from({ length: size }, (_, position) => position);
-  const others = all.filter((each) => each.some((value, place) => value !== place));
+  const others = all.filter((each) => each.some((value, position) => value !== position));
   return [identity, ...others];
 }

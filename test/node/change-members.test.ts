@@ -30,7 +30,7 @@ const { raft: status } = nodeStatus({
   },
 });
 
-test('a node that comes back is a learner, found where the settings say, and becomes a voter', async () => {
+test('a node that is added again is a learner at its configured address, to be promoted to a voter', async () => {
   const asked: (readonly MemberChange[])[] = [];
   const raft = {
     status,

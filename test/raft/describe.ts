@@ -30,7 +30,7 @@ export function describeEntry(entry: Entry): string {
 /** `{n1 n2 w:n3 l:n4}`; joint: `{n1 n2}+{n1}`. A learner that is to be promoted is `p:`. */
 export function describeMembership({ incoming, outgoing }: Membership): string {
   return [incoming, outgoing]
-    .filter((members, place) => place === 0 || members.length > 0)
+    .filter((members, position) => position === 0 || members.length > 0)
     .map((members) => `{${members.map(describeMember).join(' ')}}`)
     .join('+');
 }
@@ -77,8 +77,8 @@ export function describeMessage(
       return `${head} read ${message.readId} ${answer}`;
     }
     case 'append-request': {
-      const place = `previous=${describeId(message.previous)} commit=${message.commitIndex}`;
-      return `${head} ${place} round=${message.readRound} ${entriesText(message.entries)}`;
+      const position = `previous=${describeId(message.previous)} commit=${message.commitIndex}`;
+      return `${head} ${position} round=${message.readRound} ${entriesText(message.entries)}`;
     }
     case 'append-response': {
       const { result } = message;
@@ -110,8 +110,8 @@ export function describeEffect(effect: Effect): string {
     }
     case 'send-entries': {
       const { previous, firstIndex, lastIndex, commitIndex, readRound } = effect;
-      const place = `previous=${describeId(previous)} commit=${commitIndex} round=${readRound}`;
-      return `to ${effect.to}: entries ${firstIndex}..${lastIndex} term=${effect.term} ${place}`;
+      const position = `previous=${describeId(previous)} commit=${commitIndex} round=${readRound}`;
+      return `to ${effect.to}: entries ${firstIndex}..${lastIndex} term=${effect.term} ${position}`;
     }
     case 'send-snapshot':
       return [

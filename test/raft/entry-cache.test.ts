@@ -90,9 +90,9 @@ test('the cached entries always match an array of all entries', () => {
       const cache = new EntryCache({ bytesMax: 700 });
       const model: Entry[] = [];
       let durable = 0;
-      for (const [place, run] of commands.entries()) {
+      for (const [position, run] of commands.entries()) {
         if (run.kind === 'append') {
-          const added = entries(model.length + 1, model.length + run.count, { term: place + 1 });
+          const added = entries(model.length + 1, model.length + run.count, { term: position + 1 });
           model.push(...added);
           cache.append(added);
         } else if (run.kind === 'truncate') {

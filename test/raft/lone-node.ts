@@ -57,8 +57,8 @@ export class LoneNode {
         snapshot: behind === null ? null : { last: behind, membership: null },
         entries: [
           ...entriesOf(terms, base + 1),
-          ...(options.memberships ?? []).map((membership, place) =>
-            membershipEntry(membership, id(terms.at(-1) ?? 1, base + terms.length + 1 + place)),
+          ...(options.memberships ?? []).map((membership, position) =>
+            membershipEntry(membership, id(terms.at(-1) ?? 1, base + terms.length + 1 + position)),
           ),
         ],
         taken: null,
@@ -224,10 +224,10 @@ export function membershipEntry(membership: Membership, at: EntryId): Entry {
 
 /** One entry per term given, from `firstIndex` on. */
 export function entriesOf(terms: readonly number[], firstIndex: number = 1): Entry[] {
-  return terms.map((entryTerm, place) => ({
+  return terms.map((entryTerm, position) => ({
     term: term(entryTerm),
-    index: logIndex(firstIndex + place),
+    index: logIndex(firstIndex + position),
     kind: EntryKind.data,
-    payload: utf8(`${entryTerm}/${firstIndex + place}`),
+    payload: utf8(`${entryTerm}/${firstIndex + position}`),
   }));
 }

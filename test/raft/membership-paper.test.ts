@@ -584,9 +584,9 @@ test('a request of more changes than could ever be needed is refused', () => {
 
   node.change(
     1,
-    ...Array.from({ length: 65 }, (_, place) => ({
+    ...Array.from({ length: 65 }, (_, position) => ({
       kind: 'add' as const,
-      member: learner(nodeId(`m${place}`)),
+      member: learner(nodeId(`m${position}`)),
     })),
   );
 

@@ -15,7 +15,7 @@ export function doQuorumsMeet(left: Membership, right: Membership): boolean {
   const all = [left, right].flatMap((membership) => Object.values(voterSetsOf(membership)).flat());
   const ids = [...new Set<NodeId>(all)];
   for (let chosen = 0; chosen < 2 ** ids.length; chosen += 1) {
-    const some = ids.filter((_, place) => (chosen & (1 << place)) !== 0);
+    const some = ids.filter((_, position) => (chosen & (1 << position)) !== 0);
     const rest = ids.filter((id) => !some.includes(id));
     if (isQuorumOf(left, some) && isQuorumOf(right, rest)) return false;
   }

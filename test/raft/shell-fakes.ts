@@ -28,7 +28,9 @@ export function entries(
   last: number,
   options?: { term?: number; bytes?: number },
 ): Entry[] {
-  return Array.from({ length: last - first + 1 }, (_, place) => entry(first + place, options));
+  return Array.from({ length: last - first + 1 }, (_, position) =>
+    entry(first + position, options),
+  );
 }
 
 /** A store whose writes and reads end when the test says so. */

@@ -30,7 +30,7 @@ async function expectInSomeRun(
   expect.fail('no seed has shown it');
 }
 
-test.each(Array.from({ length: 30 }, (_, place) => 5000 + place))(
+test.each(Array.from({ length: 30 }, (_, position) => 5000 + position))(
   'seed %i breaks no promise of the cluster',
   async (seed) => {
     const report = await runSeed(seed);
@@ -49,8 +49,8 @@ test('nodes that come and go, lose their disks, or keep the log only, serve and 
       faultyMs,
       knobs: { hasWitness: 1, delayUsMax: 2_000, fragmentBytesMax: 256, largeBytes: 1_000 },
       // With this pick each of them strikes the leader.
-      faults: kinds.map((kind, place) => ({
-        atMs: 1_000 + 3_500 * place,
+      faults: kinds.map((kind, position) => ({
+        atMs: 1_000 + 3_500 * position,
         kind,
         pick: 0,
         forMs: 1_000,
@@ -79,10 +79,10 @@ test('any node accepts a switchover, forwards it to the leader, and reports the 
       nodeCount: 3,
       faultyMs,
       knobs: { delayUsMax: 2_000 },
-      faults: Array.from({ length: 8 }, (_, place) => ({
-        atMs: 1_000 + 2_000 * place,
+      faults: Array.from({ length: 8 }, (_, position) => ({
+        atMs: 1_000 + 2_000 * position,
         kind: 'switchover',
-        pick: place,
+        pick: position,
         forMs: 1_000,
       })),
     },

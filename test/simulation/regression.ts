@@ -15,7 +15,7 @@ export interface Regression {
   readonly plan: RunPlan;
 }
 
-const folder = new URL('regressions/', import.meta.url).pathname;
+const directory = new URL('regressions/', import.meta.url).pathname;
 
 export function readRegression(path: string): Regression {
   const parsed: Regression = JSON.parse(readFileSync(path, 'utf8'));
@@ -24,15 +24,15 @@ export function readRegression(path: string): Regression {
 
 /** All that are kept, by file name. */
 export function readRegressions(): { readonly name: string; readonly regression: Regression }[] {
-  return readdirSync(folder)
+  return readdirSync(directory)
     .filter((name) => name.endsWith('.json'))
     .toSorted()
-    .map((name) => ({ name, regression: readRegression(folder + name) }));
+    .map((name) => ({ name, regression: readRegression(directory + name) }));
 }
 
 /** Returns the path of the file. */
 export function writeRegression(name: string, regression: Regression): string {
-  const path = `${folder}${name}.json`;
+  const path = `${directory}${name}.json`;
   writeFileSync(path, `${JSON.stringify(regression, null, 2)}\n`);
   return path;
 }

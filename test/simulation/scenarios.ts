@@ -9,7 +9,7 @@ import {
 } from './node/cluster-scenario.ts';
 import { raftScenario } from './raft/raft-scenario.ts';
 
-/** All that can be run; the last one is the default. */
+/** All scenarios. The last one is the default. */
 export const scenarios: readonly Scenario[] = [
   raftScenario,
   repairScenario,

@@ -20,8 +20,8 @@ test('a failing plan is shrunk to what it takes to break the same rule', async (
     nodeCount: 7,
     faultyMs: 60_000,
     knobs: { loss: 100, skew: 7, clients: 3 },
-    faults: Array.from({ length: 40 }, (_, place) =>
-      fault(place * 1000, ['crash', 'pause', 'cut', 'hang'][place % 4] ?? ''),
+    faults: Array.from({ length: 40 }, (_, position) =>
+      fault(position * 1000, ['crash', 'pause', 'cut', 'hang'][position % 4] ?? ''),
     ),
   };
   // Breaks when a crash comes before a cut while messages are lost; with three nodes it breaks

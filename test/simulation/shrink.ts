@@ -85,7 +85,9 @@ class Shrinking {
     for (let size = this.#plan.faults.length; size >= 1; size = Math.floor(size / 2)) {
       // Go backwards, so that the indexes of the remaining faults do not change.
       for (let end = this.#plan.faults.length; end > 0; end -= size) {
-        const faults = this.#plan.faults.filter((_, place) => place < end - size || place >= end);
+        const faults = this.#plan.faults.filter(
+          (_, position) => position < end - size || position >= end,
+        );
         if (await this.#accepts({ ...this.#plan, faults })) isSmaller = true;
       }
     }

@@ -151,8 +151,8 @@ test('a cycle is shown even if no step of a search is allowed', () => {
       expect(found.length > 0).toBe(simpleCycles(edges).length > 0);
       for (const cycle of found) {
         reach('cycle');
-        for (const [place, step] of cycle.entries()) {
-          expect(cycle[(place + 1) % cycle.length]?.from).toBe(step.to);
+        for (const [position, step] of cycle.entries()) {
+          expect(cycle[(position + 1) % cycle.length]?.from).toBe(step.to);
           expect(edges).toContainEqual([step.from, step.to, step.kind]);
         }
       }
@@ -187,7 +187,7 @@ test('readers of the last version come before everyone whose append no read show
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...kinds), { minLength: 1, maxLength: 9 }), (told) => {
       const operations = concurrent(
-        ...told.map((steps, place) => steps.replace('ax', `ax${place}`)),
+        ...told.map((steps, position) => steps.replace('ax', `ax${position}`)),
       );
       const transactions = readTransactions(operations);
       const builder = new GraphBuilder(operations.length);
@@ -210,11 +210,11 @@ test('time orders exactly the transactions of which one ended before the other b
       const operations = concurrent(
         ...spans
           .toSorted(([one], [other]) => one - other)
-          .map(([from, length, outcome], place) => ({
+          .map(([from, length, outcome], position) => ({
             steps: 'rx',
             outcome: outcome as 'ok' | 'info' | 'fail',
-            from: from * 100 + place,
-            to: (from + length) * 100 + 50 + place,
+            from: from * 100 + position,
+            to: (from + length) * 100 + 50 + position,
           })),
       );
       const transactions = readTransactions(operations);

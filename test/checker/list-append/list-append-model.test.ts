@@ -93,7 +93,9 @@ test('keys and elements may be anything', () => {
 test('thousands of unread appends and readers of one key need no edge for each pair', () => {
   const count = 20_000;
   const operations = concurrent(
-    ...Array.from({ length: count }, (_, place) => (place % 2 === 0 ? `ax${place}` : 'rx')),
+    ...Array.from({ length: count }, (_, position) =>
+      position % 2 === 0 ? `ax${position}` : 'rx',
+    ),
   );
   const verdict = check(operations, 'strict-serializable');
   expect(verdict.kind).toBe('valid');
@@ -104,13 +106,13 @@ test('thousands of unread appends and readers of one key need no edge for each p
 test('a cycle of thousands of transactions is checked in bounded time', () => {
   // Each misses what the next appends, the last what the first does.
   const count = 3000;
-  const keyOf = (place: number): number => place % count;
+  const keyOf = (position: number): number => position % count;
   const operations = concurrent(...Array.from({ length: count }, () => 'rx')).map(
-    (operation, place): Operation => ({
+    (operation, position): Operation => ({
       ...operation,
       output: [
-        ['r', keyOf(place), null],
-        ['append', keyOf(place + 1), place],
+        ['r', keyOf(position), null],
+        ['append', keyOf(position + 1), position],
       ],
     }),
   );
@@ -139,8 +141,8 @@ test('one stale read in a long history is found, with the append it misses', () 
   });
   for (const level of consistencyLevels) expect(namesOf(operations, level)).toEqual([]);
   const stale = operations.findLastIndex(({ output }) => isLongRead(output));
-  const planted = operations.map((operation, place) =>
-    place === stale ? { ...operation, output: withoutLast(operation.output, 30) } : operation,
+  const planted = operations.map((operation, position) =>
+    position === stale ? { ...operation, output: withoutLast(operation.output, 30) } : operation,
   );
   expect(namesOf(planted, 'serializable')).toEqual([]);
   expect(namesOf(planted, 'strict-serializable')).toEqual(['G-single-realtime']);

@@ -34,7 +34,7 @@ test.each(Object.keys(planted))(
     const alone = consistencyLevels.map((level) => namesOf(anomaly, level));
     expect(alone.flat()).toContain(name);
     fc.assert(
-      fc.property(fc.integer(), fc.nat(1), (seed, place) => {
+      fc.property(fc.integer(), fc.nat(1), (seed, position) => {
         const sound = runStore({
           random: new SeededRandom(seed),
           isolation: 'strict-serializable',
@@ -46,7 +46,7 @@ test.each(Object.keys(planted))(
           failPercent: 10,
           infoPercent: 10,
         });
-        const operations = merged(sound, anomaly, place === 0);
+        const operations = merged(sound, anomaly, position === 0);
         expect(consistencyLevels.map((level) => namesOf(operations, level))).toEqual(alone);
       }),
       { numRuns: 10 },

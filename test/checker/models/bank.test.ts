@@ -56,11 +56,11 @@ test('the history of a bank that keeps its money is valid', () => {
 
 test('one unit too much in any read is found, with the first read it differs from', () => {
   fc.assert(
-    fc.property(fc.integer(), fc.nat(), (seed, place) => {
+    fc.property(fc.integer(), fc.nat(), (seed, position) => {
       const operations = honestBank(seed);
       const reads = operations.filter(({ f }) => f === 'read');
       fc.pre(reads.length > 1);
-      const bad = reads[1 + (place % (reads.length - 1))];
+      const bad = reads[1 + (position % (reads.length - 1))];
       const forged = operations.map((operation) => {
         if (operation !== bad || !(operation.output instanceof Map)) return operation;
         return { ...operation, output: new Map([...operation.output, [0, 999]]) };

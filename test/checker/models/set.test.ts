@@ -45,10 +45,10 @@ for (const model of [set, setFull]) {
 
   test(`any acknowledged element missing from the last read is lost for ${model.name}`, () => {
     fc.assert(
-      fc.property(fc.integer(), fc.nat(), (seed, place) => {
+      fc.property(fc.integer(), fc.nat(), (seed, position) => {
         const operations = honestSet(seed);
         const adds = operations.filter(({ f, outcome }) => f === 'add' && outcome === 'ok');
-        const victim = adds[place % adds.length];
+        const victim = adds[position % adds.length];
         fc.pre(victim !== undefined);
         const forged = operations.map((operation) =>
           operation.f === 'read' && Array.isArray(operation.output) && operation.callAt >= 10_000

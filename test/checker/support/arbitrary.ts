@@ -40,9 +40,9 @@ function layOut(plans: readonly Planned[]): Operation[] {
   }
   moments.sort((one, other) => one.when - other.when || one.plan - other.plan);
   const places = plans.map((): [number, number] => [0, 0]);
-  for (const [place, { plan, isCall }] of moments.entries()) {
+  for (const [position, { plan, isCall }] of moments.entries()) {
     const found = places[plan];
-    if (found !== undefined) found[isCall ? 0 : 1] = place;
+    if (found !== undefined) found[isCall ? 0 : 1] = position;
   }
   return operationsOf(
     plans.map(({ sketch, process }, plan) => {

@@ -17,7 +17,7 @@ export const g3Acknowledged: Checker = {
         : `a client hears OK for ${textOf(event.transaction)}, not committed`;
     }
     if (event.kind !== 'committed') return null;
-    const other = event.log.findIndex((entry, place) => entry !== (ledger[place] ?? entry));
+    const other = event.log.findIndex((entry, position) => entry !== (ledger[position] ?? entry));
     return other === -1 ? null : `index ${other + 1} is committed with another entry than before`;
   },
   onNode: ({ node }, { ledger }) => {

@@ -6,16 +6,16 @@ import { findConfigFile, ownAdminAddress } from '../../../node/config/own-node.t
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const before = process.cwd();
-let folder: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryFolder>;
 
 beforeEach(() => {
-  folder = temporaryFolder();
-  process.chdir(folder.path);
+  directory = temporaryFolder();
+  process.chdir(directory.path);
 });
 
 afterEach(() => {
   process.chdir(before);
-  folder[Symbol.dispose]();
+  directory[Symbol.dispose]();
 });
 
 function write(listenHost: string): void {
@@ -29,18 +29,18 @@ function write(listenHost: string): void {
     mysql: { port: 8, adminPort: 9 },
     accounts: { clusterSecretFile: 'cluster.secret' },
   };
-  writeFileSync(join(folder.path, 'node.yaml'), stringify(config));
+  writeFileSync(join(directory.path, 'node.yaml'), stringify(config));
 }
 
 test('the node.yaml in the current directory gives the admin address of this host', () => {
   write('10.0.0.1');
-  expect(findConfigFile()).toBe(join(folder.path, 'node.yaml'));
+  expect(findConfigFile()).toBe(join(directory.path, 'node.yaml'));
   expect(ownAdminAddress()).toEqual({ host: '10.0.0.1', port: 8105 });
   write('0.0.0.0');
   expect(ownAdminAddress()).toEqual({ host: '127.0.0.1', port: 8105 });
 });
 
 test('an invalid node.yaml leaves the default port in use', () => {
-  writeFileSync(join(folder.path, 'node.yaml'), 'members: [');
+  writeFileSync(join(directory.path, 'node.yaml'), 'members: [');
   expect(ownAdminAddress()).toBeNull();
 });

@@ -18,16 +18,16 @@ test.each([
   ['in UTF-16', Buffer.from(`${mark}päss\r\n`, 'utf16le')],
   ['in UTF-16, big-endian', bigEndian(`${mark}päss\n`)],
 ])('a password saved %s is read correctly', (_, bytes) => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, 'app.password');
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'app.password');
   writeFileSync(path, bytes);
   expect(readPassword(path)).toBe('päss');
 });
 
 test('invisible characters in a secret are reported by file, and the secret is not changed', () => {
-  using folder = temporaryFolder();
-  const secretFile = join(folder.path, 'cluster.secret');
-  const passwordFile = join(folder.path, 'app.password');
+  using directory = temporaryFolder();
+  const secretFile = join(directory.path, 'cluster.secret');
+  const passwordFile = join(directory.path, 'app.password');
   writeFileSync(passwordFile, 'pass\n');
   writeFileSync(secretFile, 'secret\n');
   expect(secretFileFaults(secretFile, 'secret')).toEqual([]);

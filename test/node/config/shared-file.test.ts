@@ -12,7 +12,7 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 const five = [1, 2, 3, 4, 5].map((n) => usualMember(`n${n}`, { host: `127.0.1.${n}`, port: 7104 }));
 
-function write(folder: string, change: object = {}, lineEnd = '\n'): string {
+function write(directory: string, change: object = {}, lineEnd = '\n'): string {
   const settings = {
     clusterId: 'shared-file',
     membership: 'declared',
@@ -22,7 +22,7 @@ function write(folder: string, change: object = {}, lineEnd = '\n'): string {
     mysql: { port: 7106, adminPort: 7107 },
     accounts: { clusterSecretFile: 'secret' },
   };
-  const path = join(folder, 'shared.yaml');
+  const path = join(directory, 'shared.yaml');
   writeFileSync(
     path,
     `# A comment\n${stringify({ ...settings, ...change })}`.replaceAll('\n', lineEnd),
@@ -31,9 +31,9 @@ function write(folder: string, change: object = {}, lineEnd = '\n'): string {
 }
 
 test('a command takes the file and the name of the node from the environment', () => {
-  using folder = temporaryFolder();
-  writeFileSync(join(folder.path, 'secret'), 'c2f1a7d09b3e48566a1d'.repeat(3), { mode: 0o600 });
-  const env = { ...process.env, BINRAFT_CONFIG: write(folder.path), BINRAFT_NODE: 'n2' };
+  using directory = temporaryFolder();
+  writeFileSync(join(directory.path, 'secret'), 'c2f1a7d09b3e48566a1d'.repeat(3), { mode: 0o600 });
+  const env = { ...process.env, BINRAFT_CONFIG: write(directory.path), BINRAFT_NODE: 'n2' };
   const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
 
   const { stdout, stderr } = spawnSync(process.execPath, [main, 'node', '--check'], { env });
@@ -43,13 +43,13 @@ test('a command takes the file and the name of the node from the environment', (
 });
 
 test.each(['\r', '\r\n'])('lines of node.yaml may end with %j', (lineEnd) => {
-  using folder = temporaryFolder();
-  expect(readNodeConfig(write(folder.path, { node: 'n1' }, lineEnd)).members).toHaveLength(3);
+  using directory = temporaryFolder();
+  expect(readNodeConfig(write(directory.path, { node: 'n1' }, lineEnd)).members).toHaveLength(3);
 });
 
 test('a node that is no longer declared can start only while it is a member', () => {
-  using folder = temporaryFolder();
-  const path = write(folder.path, { node: 'n5' });
+  using directory = temporaryFolder();
+  const path = write(directory.path, { node: 'n5' });
   expect(() => readNodeConfig(path)).toThrow('must be one of the members: n1, n2, n3');
 
   writeMembersFile(readDeclaration(path), { members: five, witnesses: [] });
@@ -63,8 +63,8 @@ test.each([
   [{ members: five, clusterId: 'another-one' }, 'another clusterId'],
   [{ members: five, witnesses: ['n5'] }, 'cannot be used with membership: declared'],
 ])('a running node keeps its list when the file becomes invalid: case %#', (change, fault) => {
-  using folder = temporaryFolder();
-  const configFile = write(folder.path);
+  using directory = temporaryFolder();
+  const configFile = write(directory.path);
   const config = readDeclaration(configFile);
   const book = new MemberBook({
     config,
@@ -74,7 +74,7 @@ test.each([
   });
   book.reloadDeclaration();
 
-  write(folder.path, change);
+  write(directory.path, change);
   book.reloadDeclaration();
 
   expect(book.declared).toEqual({

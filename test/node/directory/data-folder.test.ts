@@ -9,8 +9,8 @@ const identity = { formatVersion: 1, clusterId: '12345678', node: 'n1' } as cons
 const isRoot = process.getuid?.() === 0;
 
 test('a data directory can be claimed repeatedly, and contains only its identity', () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, 'deep', 'data');
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'deep', 'data');
   claimDataFolder(path, identity);
   claimDataFolder(path, identity);
   expect(readdirSync(path)).toEqual(['node.json']);
@@ -23,31 +23,31 @@ test.each([
   ['another cluster', { clusterId: '87654321' }, 'of cluster 87654321'],
   ['another format', { formatVersion: 4 }, 'has format 4, this version reads 1 to 3'],
 ])('a data directory of %s is refused and left as it is', (_what, change, words) => {
-  using folder = temporaryFolder();
+  using directory = temporaryFolder();
   const text = JSON.stringify({ ...identity, ...change });
-  writeFileSync(join(folder.path, 'node.json'), text);
-  expect(() => claimDataFolder(folder.path, identity)).toThrow(
+  writeFileSync(join(directory.path, 'node.json'), text);
+  expect(() => claimDataFolder(directory.path, identity)).toThrow(
     expect.objectContaining({ code: 'DATA_FOREIGN', message: expect.stringContaining(words) }),
   );
-  expect(readdirSync(folder.path)).toEqual(['node.json']);
-  expect(readFileSync(join(folder.path, 'node.json'), 'utf8')).toBe(text);
+  expect(readdirSync(directory.path)).toEqual(['node.json']);
+  expect(readFileSync(join(directory.path, 'node.json'), 'utf8')).toBe(text);
 });
 
 test.each([['not JSON'], ['null'], ['{}'], ['[]'], ['']])(
   'an identity that reads %j is refused, not overwritten',
   (text) => {
-    using folder = temporaryFolder();
-    writeFileSync(join(folder.path, 'node.json'), text);
-    expect(() => claimDataFolder(folder.path, identity)).toThrow(
+    using directory = temporaryFolder();
+    writeFileSync(join(directory.path, 'node.json'), text);
+    expect(() => claimDataFolder(directory.path, identity)).toThrow(
       expect.objectContaining({ code: 'DATA_FOREIGN' }),
     );
-    expect(readFileSync(join(folder.path, 'node.json'), 'utf8')).toBe(text);
+    expect(readFileSync(join(directory.path, 'node.json'), 'utf8')).toBe(text);
   },
 );
 
 test('a file in place of the data directory is refused as not writable', () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, 'file');
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'file');
   writeFileSync(path, '');
   for (const place of [path, join(path, 'below')]) {
     expect(() => claimDataFolder(place, identity)).toThrow(
@@ -58,20 +58,20 @@ test('a file in place of the data directory is refused as not writable', () => {
 
 // Root may write everywhere.
 test.skipIf(isRoot)('a data directory without write access is refused', () => {
-  using folder = temporaryFolder();
-  chmodSync(folder.path, 0o500);
-  expect(() => claimDataFolder(folder.path, identity)).toThrow(
+  using directory = temporaryFolder();
+  chmodSync(directory.path, 0o500);
+  expect(() => claimDataFolder(directory.path, identity)).toThrow(
     expect.objectContaining({ code: 'DATA_NOT_WRITABLE' }),
   );
-  chmodSync(folder.path, 0o700);
+  chmodSync(directory.path, 0o700);
 });
 
 test('a private file is readable by its owner alone, and replaced as a whole', () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, 'secret');
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'secret');
   writeFileSync(path, 'an older and much longer one', { mode: 0o644 });
   replaceFileSync(path, 'new');
   expect(readFileSync(path, 'utf8')).toBe('new');
   expect(statSync(path).mode & 0o777).toBe(0o600);
-  expect(readdirSync(folder.path)).toEqual(['secret']);
+  expect(readdirSync(directory.path)).toEqual(['secret']);
 });

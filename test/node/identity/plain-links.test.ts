@@ -19,36 +19,36 @@ test('the refusal of plaintext links is permanent, and spreads to peers', () => 
 });
 
 test('the refusal survives a restart, also in a directory from before TLS', () => {
-  using folder = temporaryFolder();
-  opened(folder.path, true).refuse();
-  const links = opened(folder.path, true);
+  using directory = temporaryFolder();
+  opened(directory.path, true).refuse();
+  const links = opened(directory.path, true);
   expect(links.rule).toBe('refused');
   links.hear('allowed');
-  expect(opened(folder.path, true).rule).toBe('refused');
+  expect(opened(directory.path, true).rule).toBe('refused');
 });
 
 test('an emptied node adopts and stores the rule of its first peer', () => {
-  using folder = temporaryFolder();
-  const links = opened(folder.path, false);
+  using directory = temporaryFolder();
+  const links = opened(directory.path, false);
   links.hear('unknown');
-  expect(opened(folder.path, false).rule).toBe('unknown');
+  expect(opened(directory.path, false).rule).toBe('unknown');
   links.hear('allowed');
-  expect(opened(folder.path, false).rule).toBe('allowed');
+  expect(opened(directory.path, false).rule).toBe('allowed');
 });
 
 test('the rule can be read from the data directory', () => {
-  using folder = temporaryFolder();
-  expect(arePlainLinksAllowed(folder.path)).toBe(true);
-  const links = opened(folder.path, false);
-  expect(arePlainLinksAllowed(folder.path)).toBe(false);
+  using directory = temporaryFolder();
+  expect(arePlainLinksAllowed(directory.path)).toBe(true);
+  const links = opened(directory.path, false);
+  expect(arePlainLinksAllowed(directory.path)).toBe(false);
   links.hear('allowed');
-  expect(arePlainLinksAllowed(folder.path)).toBe(true);
+  expect(arePlainLinksAllowed(directory.path)).toBe(true);
   links.refuse();
-  expect(arePlainLinksAllowed(folder.path)).toBe(false);
+  expect(arePlainLinksAllowed(directory.path)).toBe(false);
 });
 
 test('a damaged file does not allow plaintext links', () => {
-  using folder = temporaryFolder();
-  writeFileSync(join(folder.path, 'links-without-tls'), 'allo');
-  expect(opened(folder.path, true).rule).toBe('refused');
+  using directory = temporaryFolder();
+  writeFileSync(join(directory.path, 'links-without-tls'), 'allo');
+  expect(opened(directory.path, true).rule).toBe('refused');
 });

@@ -36,8 +36,8 @@ test('the key of the authority stays what it was: clients keep its certificate',
 });
 
 test('the certificate that one node writes verifies the others, by each of their names', async () => {
-  using folder = temporaryFolder();
-  const path = writeAuthority(folder.path, await clusterAuthority('secret', '12345678'));
+  using directory = temporaryFolder();
+  const path = writeAuthority(directory.path, await clusterAuthority('secret', '12345678'));
   const authority = new X509Certificate(readFileSync(path));
   const identity = tlsIdentity(node, await clusterAuthority('secret', '12345678'));
   const certificate = new X509Certificate(identity.certificate);
@@ -57,11 +57,11 @@ test('the certificate that one node writes verifies the others, by each of their
 });
 
 test('a certificate of your own is taken with its key, and refused by name otherwise', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryFolder();
   const authority = await clusterAuthority('secret', '12345678');
   const [own, other] = [tlsIdentity(node, authority), tlsIdentity(node, authority)];
-  const certificateFile = join(folder.path, 'own.pem');
-  const keyFile = join(folder.path, 'own.key');
+  const certificateFile = join(directory.path, 'own.pem');
+  const keyFile = join(directory.path, 'own.key');
   writeFileSync(certificateFile, own.certificate);
   writeFileSync(keyFile, own.key);
   const given = { ...node, tls: { certificateFile, keyFile }, clientAuthorityFile: null };
@@ -73,14 +73,14 @@ test('a certificate of your own is taken with its key, and refused by name other
   expect(isReplaced(given, own)).toBe(true);
   const refusal = { code: 'CONFIG_INVALID', message: expect.stringContaining(keyFile) };
   expect(() => tlsIdentity(given, authority)).toThrow(expect.objectContaining(refusal));
-  const missing = { ...node, tls: { certificateFile: join(folder.path, 'none'), keyFile } };
+  const missing = { ...node, tls: { certificateFile: join(directory.path, 'none'), keyFile } };
   expect(() => tlsIdentity(missing, authority)).toThrow(/tls\.certificateFile.*none/);
 });
 
 test('the authority of clients is read with the certificate, and again when its file changes', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryFolder();
   const authority = await clusterAuthority('secret', '12345678');
-  const clientAuthorityFile = writeAuthority(folder.path, authority);
+  const clientAuthorityFile = writeAuthority(directory.path, authority);
   const config = { ...node, clientAuthorityFile };
   const identity = vouchedIdentity(config, { current: authority, old: null }, Date.now());
   expect(identity.clientAuthorities).toBe(readFileSync(clientAuthorityFile, 'utf8'));

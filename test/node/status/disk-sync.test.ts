@@ -27,14 +27,14 @@ test('the times are those of the last ten seconds, and unknown before there are 
 
 test('a probe leaves no file behind, and skips a directory that is missing', async () => {
   using temporary = temporaryFolder();
-  const folder = temporary.path;
-  const missing = join(folder, 'mysql');
-  const probes = [[missing, folder], [missing]].map(
+  const directory = temporary.path;
+  const missing = join(directory, 'mysql');
+  const probes = [[missing, directory], [missing]].map(
     (directories) => new FileSyncProbe(directories, new SystemClock()),
   );
 
   const times = await Promise.all(probes.map((probe) => probe.measure()));
-  const files = readdirSync(folder);
+  const files = readdirSync(directory);
   for (const probe of probes) probe.close();
 
   expect(times).toEqual([expect.any(Number), null]);

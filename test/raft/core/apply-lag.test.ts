@@ -205,7 +205,7 @@ test('leadership does not go in circles when MySQL reports an index before the s
   const leader = new LoneNode({ behind: id(1, 60), terms: [1], config: { applyLagMax: lagMax } });
   leader.lead();
   leader.persist();
-  leader.propose(...Array.from({ length: 30 }, (_, place) => `p${place}`));
+  leader.propose(...Array.from({ length: 30 }, (_, position) => `p${position}`));
   leader.persist();
   leader.step({ kind: 'applied', index: logIndex(5) });
   for (const peer of ['n2', 'n3']) {
@@ -304,7 +304,7 @@ test('a leader whose MySQL is still in crash recovery transfers to a voter that 
 test('a leader whose MySQL has applied the no-op no longer transfers because of lag', () => {
   const leader = leaderWithReports(101, { n2: 101, n3: 101 });
   leader.tick();
-  leader.propose(...Array.from({ length: 30 }, (_, place) => `p${place}`));
+  leader.propose(...Array.from({ length: 30 }, (_, position) => `p${position}`));
   leader.persist();
   leader.takeSent();
 
@@ -354,14 +354,14 @@ class Cluster {
   #wire: { readonly from: NodeId; readonly to: NodeId; readonly message: Message }[] = [];
 
   constructor(applied: readonly number[], seed: number) {
-    const ids = applied.map((_, place) => nodeId(`n${place + 1}`));
+    const ids = applied.map((_, position) => nodeId(`n${position + 1}`));
     const settings: Omit<RaftConfig, 'self'> = {
       ...defaultRaftTimings,
       applyLagMax: lagMax,
       initialMembers: membershipOfVoters(ids).incoming,
     };
     const random = new SeededRandom(seed);
-    this.nodes = ids.map((self, place) => {
+    this.nodes = ids.map((self, position) => {
       const made = new SimulatedNode({
         disk: {
           hardState: { term: term(1), votedFor: null },
@@ -374,7 +374,7 @@ class Cluster {
         onEffect: () => {},
         onSend: ({ id: from }, to, message) => this.#wire.push({ from, to, message }),
       });
-      made.step({ kind: 'applied', index: logIndex(applied[place] ?? 0) });
+      made.step({ kind: 'applied', index: logIndex(applied[position] ?? 0) });
       return made;
     });
   }
@@ -421,8 +421,8 @@ test('with equal logs a leader comes within bounded time, and is about as well a
 
       expect(ticks).toBeLessThan(ticksMax);
       const leaderId = cluster.leader?.id;
-      const place = cluster.nodes.findIndex((one) => one.id === leaderId);
-      expect((indexes[place] ?? 0) + lagMax).toBeGreaterThanOrEqual(Math.max(...indexes));
+      const position = cluster.nodes.findIndex((one) => one.id === leaderId);
+      expect((indexes[position] ?? 0) + lagMax).toBeGreaterThanOrEqual(Math.max(...indexes));
     }),
     { numRuns: 150 },
   );

@@ -46,8 +46,8 @@ class Twins {
 
   #append(amount: number, termStep: number): void {
     const next = Math.max(1, (this.naive.at(-1)?.term ?? 0) + termStep);
-    const entries = Array.from({ length: amount }, (_, place) =>
-      entry(next, this.naive.length + 1 + place, amount),
+    const entries = Array.from({ length: amount }, (_, position) =>
+      entry(next, this.naive.length + 1 + position, amount),
     );
     this.log.append(entries);
     this.naive.push(...entries);

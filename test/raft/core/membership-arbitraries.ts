@@ -4,7 +4,7 @@ import type { Member, Membership } from '../../../raft/core/membership.ts';
 import type { VoterSets } from '../../../raft/core/quorum.ts';
 import { type NodeId, nodeId } from '../../../raft/core/types.ts';
 
-const names = Array.from({ length: 9 }, (_, place) => `n${place + 1}`);
+const names = Array.from({ length: 9 }, (_, position) => `n${position + 1}`);
 
 const address = fc.option(
   fc.record({
@@ -31,12 +31,12 @@ export const configurations: fc.Arbitrary<readonly Member[]> = fc
   .uniqueArray(fc.constantFrom(...names), { minLength: 1, maxLength: names.length })
   .chain((ids) =>
     fc.tuple(
-      ...ids.map((id, place) =>
+      ...ids.map((id, position) =>
         fc.record({ part: role, address }).map(
           (drawn): Member => ({
             id: nodeId(id),
             address: drawn.address,
-            ...(place === 0 ? { kind: 'voter', promotion: null } : drawn.part),
+            ...(position === 0 ? { kind: 'voter', promotion: null } : drawn.part),
           }),
         ),
       ),

@@ -76,8 +76,8 @@ test('any bytes are decoded to a usable membership or to a reason (S1)', () => {
 });
 
 test('the largest membership fits the limit of a record', () => {
-  const side = Array.from({ length: membersMax }, (_, place) =>
-    voterMember(nodeId(`${'n'.repeat(29)}-${place}`), { host: 'h'.repeat(253), port: 65_535 }),
+  const side = Array.from({ length: membersMax }, (_, position) =>
+    voterMember(nodeId(`${'n'.repeat(29)}-${position}`), { host: 'h'.repeat(253), port: 65_535 }),
   );
   const bytes = encodeMembership({ incoming: side, outgoing: side });
 
@@ -100,7 +100,9 @@ test('an invalid configuration is refused with the reason', () => {
   expect(faultOf([voterMember(n1, { host: 'a', port: 0 })])).toBe('n1 has no usable address');
   expect(faultOf([voterMember(n1)], [witness('n2')])).toBe('only witnesses are left');
   expect(
-    faultOf(Array.from({ length: membersMax + 1 }, (_, place) => voterMember(nodeId(`n${place}`)))),
+    faultOf(
+      Array.from({ length: membersMax + 1 }, (_, position) => voterMember(nodeId(`n${position}`))),
+    ),
   ).toBe(`${membersMax + 1} members, ${membersMax} are the most`);
   expect(faultOf([voterMember(n1), witness('n2'), learner('n3', 'voter')])).toBeNull();
 });
@@ -191,7 +193,7 @@ test('without a joint configuration, quorums of two and of five voters need not 
 });
 
 test('a majority is counted as the thesis says, whatever the learners say', () => {
-  const ids = fc.subarray(Array.from({ length: 9 }, (_, place) => nodeId(`n${place + 1}`)));
+  const ids = fc.subarray(Array.from({ length: 9 }, (_, position) => nodeId(`n${position + 1}`)));
   fc.assert(
     fc.property(memberships, ids, (membership, agreeing) => {
       const counted = hasQuorum(voterSetsOf(membership), (id) => agreeing.includes(id));

@@ -51,8 +51,8 @@ test('a vote is won, lost or open as all ways the missing voters could vote say'
   fc.assert(
     fc.property(sets, votes, (voterSets, values) => {
       const cast = new Map<NodeId, boolean>();
-      for (const [place, id] of ids.entries()) {
-        const vote = values[place];
+      for (const [position, id] of ids.entries()) {
+        const vote = values[position];
         if (vote !== undefined) cast.set(id, vote);
       }
 

@@ -74,7 +74,7 @@ class Twins {
 
   /** How much of the log is on the disk as it is in memory. */
   get equalLength(): number {
-    const different = this.log.findIndex((value, place) => this.#disk[place] !== value);
+    const different = this.log.findIndex((value, position) => this.#disk[position] !== value);
     return different === -1 ? this.log.length : different;
   }
 
@@ -83,7 +83,7 @@ class Twins {
     const terms = Array.from({ length: amount }, () => newTerm);
     if (from < this.log.length) this.writes.stageTruncation(logIndex(from + 1));
     this.log.splice(from, this.log.length, ...terms);
-    this.writes.stageEntries(terms.map((value, place) => entry(value, from + 1 + place)));
+    this.writes.stageEntries(terms.map((value, position) => entry(value, from + 1 + position)));
     this.writes.take(logIndex(this.log.length));
     this.#ordered.push({ from, terms });
   }

@@ -88,7 +88,11 @@ test('messages arrive in order, thousands of small ones and a large one', async 
     readRound: 0,
   };
 
-  const sent = [...Array.from({ length: 2000 }, (_, place) => vote(place)), large, vote(2000)];
+  const sent = [
+    ...Array.from({ length: 2000 }, (_, position) => vote(position)),
+    large,
+    vote(2000),
+  ];
   for (const message of sent) two.transport.send(n1, message);
 
   await until(() => one.received.length === sent.length);

@@ -52,11 +52,15 @@ test('the size a message is counted with is never less than what it takes', () =
 
 test('a frame that was cut anywhere is refused', () => {
   fc.assert(
-    fc.property(fc.array(message, { minLength: 1, maxLength: 3 }), fc.nat(), (messages, place) => {
-      const frame = encodeFrame(messages);
+    fc.property(
+      fc.array(message, { minLength: 1, maxLength: 3 }),
+      fc.nat(),
+      (messages, position) => {
+        const frame = encodeFrame(messages);
 
-      expect(decodeFrame(frame.subarray(0, place % frame.length)).kind).toBe('malformed');
-    }),
+        expect(decodeFrame(frame.subarray(0, position % frame.length)).kind).toBe('malformed');
+      },
+    ),
   );
 });
 
@@ -69,8 +73,8 @@ test('a frame with flipped bits is refused or is another valid frame, never a th
       flip,
       (messages, { at, mask }) => {
         const frame = Uint8Array.from(encodeFrame(messages));
-        const place = at % frame.length;
-        frame[place] = (frame[place] ?? 0) ^ mask;
+        const position = at % frame.length;
+        frame[position] = (frame[position] ?? 0) ^ mask;
 
         const decoded = decodeFrame(frame);
         reach(decoded.kind);

@@ -61,5 +61,5 @@ export function entryName({ term, index }: Entry): string {
 
 function isSameBytes(left: Uint8Array, right: Uint8Array): boolean {
   if (left === right) return true;
-  return left.length === right.length && left.every((byte, place) => byte === right[place]);
+  return left.length === right.length && left.every((byte, position) => byte === right[position]);
 }

@@ -19,16 +19,16 @@ test('events run in order of time, and simultaneous ones in the order they were 
       (plan) => {
         const queue = new EventQueue();
         const found: string[] = [];
-        const events = plan.map(({ atUs }, place) =>
-          queue.add(atUs, () => found.push(`${atUs}#${place}`)),
+        const events = plan.map(({ atUs }, position) =>
+          queue.add(atUs, () => found.push(`${atUs}#${position}`)),
         );
-        for (const [place, { isCancelled }] of plan.entries()) {
-          if (isCancelled) events[place]?.cancel();
+        for (const [position, { isCancelled }] of plan.entries()) {
+          if (isCancelled) events[position]?.cancel();
         }
         for (let event = queue.take(20); event !== null; event = queue.take(20)) event.run();
 
         const expected = plan
-          .map((one, place) => ({ ...one, place }))
+          .map((one, position) => ({ ...one, place: position }))
           .filter(({ isCancelled }) => !isCancelled)
           .toSorted((left, right) => left.atUs - right.atUs || left.place - right.place)
           .map(({ atUs, place }) => `${atUs}#${place}`);
@@ -122,7 +122,8 @@ test('the clock of a process runs at the rate of its host, and its timers are ne
 
   expect(process.clock.monotonicMs()).toBeCloseTo(1000);
   expect(seen.length).toBe(9);
-  for (const [place, ms] of seen.entries()) expect(ms).toBeGreaterThanOrEqual(100 * (place + 1));
+  for (const [position, ms] of seen.entries())
+    expect(ms).toBeGreaterThanOrEqual(100 * (position + 1));
 });
 
 test('a stopped process gets each timer once and then its messages, when it goes on', async () => {

@@ -46,8 +46,8 @@ function world(conditions: Partial<NetworkConditions> = {}, seed = 1): World {
 
 function sendMany(one: World, count: number): void {
   const [first] = one.nodes;
-  for (let place = 0; place < count; place += 1) {
-    if (first !== undefined) one.datagrams.send(first, 'n2/sidecar', `m${place}`);
+  for (let position = 0; position < count; position += 1) {
+    if (first !== undefined) one.datagrams.send(first, 'n2/sidecar', `m${position}`);
   }
 }
 
@@ -56,7 +56,7 @@ test('without faults every datagram arrives once, within the delay', async () =>
   sendMany(one, 100);
   await one.run(0.5);
   expect(one.received.toSorted()).toEqual(
-    Array.from({ length: 100 }, (_, place) => `n1>n2 m${place}`).toSorted(),
+    Array.from({ length: 100 }, (_, position) => `n1>n2 m${position}`).toSorted(),
   );
 });
 
@@ -170,10 +170,10 @@ test('a connection keeps the order and loses nothing, whatever the network does 
   });
   const { client, seen } = await connected(one);
 
-  for (let place = 0; place < 50; place += 1) client.send(`m${place}`);
+  for (let position = 0; position < 50; position += 1) client.send(`m${position}`);
   await one.run(10_000);
 
-  expect(seen).toEqual(Array.from({ length: 50 }, (_, place) => `server got m${place}`));
+  expect(seen).toEqual(Array.from({ length: 50 }, (_, position) => `server got m${position}`));
 });
 
 test('a short cut delays a connection, a long one breaks it at each end by itself', async () => {

@@ -58,7 +58,9 @@ export class Semisync {
   /** Whether the event that ends here asks for an ack. */
   asksForAck(end: BinlogPlace): boolean {
     if (!this.isOn) return false;
-    return this.#active.some((place) => place.file === end.file && place.offset === end.offset);
+    return this.#active.some(
+      (position) => position.file === end.file && position.offset === end.offset,
+    );
   }
 
   /**
@@ -74,11 +76,11 @@ export class Semisync {
     else this.unacknowledged += 1;
   }
 
-  acknowledge(session: number, place: BinlogPlace): void {
+  acknowledge(session: number, position: BinlogPlace): void {
     if (!this.#clients.has(session) || !this.isOn) return;
-    if (this.#acked !== null && isAtOrBefore(place, this.#acked)) return;
-    this.#acked = place;
-    this.#active = this.#active.filter((active) => !isAtOrBefore(active, place));
+    if (this.#acked !== null && isAtOrBefore(position, this.#acked)) return;
+    this.#acked = position;
+    this.#active = this.#active.filter((active) => !isAtOrBefore(active, position));
     this.#waiters.wakeAll();
   }
 

@@ -262,8 +262,8 @@ export class ClusterApps {
   }
 
   #runAll(kind: AppKind): Promise<void>[] {
-    return Array.from({ length: kind.count }, (_, place) => {
-      const app = this.#app(`${kind.name}${place + 1}`, kind.isReadOnly, {
+    return Array.from({ length: kind.count }, (_, position) => {
+      const app = this.#app(`${kind.name}${position + 1}`, kind.isReadOnly, {
         pace: kind.pace,
         prologue: kind.prologue ?? [],
         user: kind.user,

@@ -21,9 +21,9 @@ import type { NodeSettings } from './sim-world.ts';
 import { placementOf } from './sites-plan.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
 
-/** For elections, data folders, tables. Times of faults count from its end. */
+/** The time for elections, data directories and tables. Times of faults count from its end. */
 export const warmUpMs = 6_000;
-/** With the warm-up in front and the healed phase behind, no run is shorter than 60 s. */
+/** With the warm-up and the healed phase, no run is shorter than 60 s. */
 const defaultFaultyMs = 54_000;
 /**
  * Five nodes cost 1.6 times as much as three, seven twice as much, and what they add (more ways to
@@ -70,7 +70,7 @@ export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes):
   const faults = drawFaults({ random, kinds, everyMs, faultyMs, forMsMax: 9_000 });
   const plan = { scenario, seed, nodeCount, faultyMs, knobs, faults };
   if (isCalm) return plan;
-  // What came later is drawn later: a seed keeps the rest of its plan.
+  // Newer features are drawn last, so that a seed keeps the rest of its plan.
   const limited = withLimits(withChurn(plan, random), random);
   const hanging = withSometimes(limited, random, diskFaultKinds, {
     oneRunIn: 5,
@@ -148,7 +148,7 @@ function withSnapshots(plan: RunPlan, random: SeededRandom): RunPlan {
   });
 }
 
-/** People who get one node wrong at a time. */
+/** Adds operator errors, on one node at a time. */
 function withOperators(plan: RunPlan, random: SeededRandom): RunPlan {
   const knobs = {
     ...plan.knobs,
@@ -166,7 +166,7 @@ function withOperators(plan: RunPlan, random: SeededRandom): RunPlan {
   });
 }
 
-/** Whatever a cluster does once, it does under faults then. */
+/** Starts the faults early, so that they also hit the bootstrap. */
 function fromTheStart(plan: RunPlan): RunPlan {
   const faults = plan.faults.map((fault) => ({ ...fault, atMs: fault.atMs - warmUpMs }));
   return { ...plan, faults };

@@ -45,7 +45,7 @@ import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
  * rebuild.
  */
 const recoveryMsMax = 45_000;
-/** And have applied everything everywhere so long after the last statement. */
+/** All servers must have applied everything this long after the last statement. */
 const drainMsMax = 30_000;
 /** Repairs take turns, and a refused transaction is retried only once a minute. */
 const repairMsMax = 150_000;
@@ -109,7 +109,7 @@ function missingOf(names: readonly string[]): typeof missingIn {
     names.filter((name) => runs >= runsMin && !totals[name]).map((name) => `no ${name}`);
 }
 
-/** What changes of members must have led to. */
+/** The events that membership changes must have produced. */
 const churnCounts = [
   'member-changes',
   'nodes-joined',
@@ -323,7 +323,7 @@ class ClusterRun {
     this.#checkActivity();
   }
 
-  /** Faults may leave no time for them: then they are due when it is healed. */
+  /** The minimum number of commits. If faults prevent them, they are due after the heal. */
   get #leastCommits(): number {
     return Math.floor((warmUpMs + this.#plan.faultyMs) / 6_000) + 5;
   }
@@ -351,16 +351,13 @@ class ClusterRun {
     }
   }
 
-  /** Those that must hold the same in the end: the members of the last configuration. */
+  /** The servers that must end up equal: the members of the last configuration. */
   #databases(): readonly Machine[] {
     const members = this.#cluster.operator.settledNodes ?? [];
     return members.filter(({ isWitness }) => !isWitness);
   }
 
-  /**
-   * Everything that is committed is known here and applied everywhere, and every member has its
-   * place.
-   */
+  /** Waits until all commits are applied everywhere, and the membership is stable. */
   async #untilDrained(): Promise<void> {
     const isOver = (): boolean => this.#isDrained();
     await this.#until(isOver, drainMsMax, () => `not drained: ${this.#describe()}`);
@@ -396,7 +393,7 @@ class ClusterRun {
 
   /**
    * An administrator who lifts the protection of a server lifts it for its sessions too, until the
-   * sidecar notices: a write may be taken into a transaction then, but it never commits.
+   * node process notices: a write may be taken into a transaction then, but it never commits.
    */
   #wroteReadOnly(client: string, came: 'taken' | 'committed'): void {
     const lifts = ['errant-write', ...adminFaultKinds];
@@ -502,7 +499,7 @@ class ClusterRun {
     this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1);
   }
 
-  /** Of nodes that were not there at the beginning. */
+  /** The promotions of nodes that were added during the run. */
   get #promotionsOfNewcomers(): number {
     const { incoming } = this.#cluster.operator.initial;
     return this.#gates.owners.filter((owner) => incoming.every(({ id }) => id !== owner)).length;

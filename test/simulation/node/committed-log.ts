@@ -176,7 +176,7 @@ function isSameContent(one: TransactionContent, other: TransactionContent): bool
   return (
     isSameSchema &&
     one.edits.length === other.edits.length &&
-    one.edits.every((edit, place) => isSameEdit(edit, other.edits[place]))
+    one.edits.every((edit, position) => isSameEdit(edit, other.edits[position]))
   );
 }
 

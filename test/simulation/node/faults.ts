@@ -17,9 +17,7 @@ import { strikeSites } from './sites-faults.ts';
 import { loseLoneServer, strikeSnapshots } from './snapshot-faults.ts';
 import { switchover } from './switchover.ts';
 
-/**
- * What faults did: for the counts of a run, and for the check that they hit somebody (HAZARDS C11).
- */
+/** Counts the injected faults, for the report and the check that they hit (HAZARDS C11). */
 export interface FaultCounts {
   readonly [name: string]: number;
 }
@@ -55,10 +53,7 @@ const faultsByKind: Readonly<Record<string, Fault>> = {
     faults.pause(machine.mysqld.process, forUs);
   },
   partition: (faults, context) => faults.partition(context),
-  /**
-   * What commits waits, until the leader notices or the cut ends: the moment for everything else to
-   * go wrong.
-   */
+  /** Commits wait until the leader notices or the partition ends, exposed to other faults. */
   isolate: (faults, { machine, random, forUs }) => {
     const hosts = faults.cluster.ids;
     const shape = PartitionShape.isolate;
@@ -94,7 +89,7 @@ const faultsByKind: Readonly<Record<string, Fault>> = {
   },
   'hang-log': (faults, { machine, forUs }) =>
     machine.disk.hangUntil(faults.cluster.simulation.nowUs + forUs),
-  /** Nothing commits, and whoever leads goes on leading: heartbeats need no disk. */
+  /** Nothing commits, but the leader stays, because heartbeats need no disk. */
   'hang-others': (faults, { machine, forUs }) => {
     const untilUs = faults.cluster.simulation.nowUs + forUs;
     for (const other of faults.cluster.machines) {
@@ -115,10 +110,7 @@ const faultsByKind: Readonly<Record<string, Fault>> = {
 
 export const faultKinds: readonly string[] = Object.keys(faultsByKind);
 
-/**
- * Several in a row that chance would hardly bring together. Drawn behind all others: a seed keeps
- * the rest of its plan.
- */
+/** Sequences that chance would hardly produce. Drawn last, so that seeds keep their plans. */
 const sequencesByKind: Readonly<Record<string, Fault>> = {
   'shutdown-while-hung': (faults, context) => faults.shutDownWhileHung(context),
 };
@@ -235,9 +227,8 @@ export class ClusterFaults {
   }
 
   /**
-   * A leader that is stopped and finds, when it goes on, that it hears nobody: its clients reach
-   * it, and its time has stood still, so it takes itself for the leader for as long as an election
-   * timeout (HAZARDS H15, R9).
+   * Pauses a leader, and isolates it from its peers but not its clients. It has missed its ticks,
+   * so it still considers itself the leader for an election timeout (HAZARDS H15, R9).
    */
   isolateAndPause({ machine, random, forUs }: FaultContext): void {
     const hosts = this.cluster.ids;
@@ -248,9 +239,9 @@ export class ClusterFaults {
   }
 
   /**
-   * A node hears nobody, so that what its server commits waits; then the node hangs, and an
-   * administrator shuts its server down, which waits for no ack (HAZARDS H2, H26). Nobody but that
-   * server may ever have had what went through.
+   * Isolates a node, so that its commits wait. Then the node hangs, and an administrator shuts its
+   * server down, which commits them without an ack (HAZARDS H2, H26). No other server may ever have
+   * those transactions.
    */
   shutDownWhileHung({ machine, random, forUs }: FaultContext): void {
     const hosts = this.cluster.ids;
@@ -292,7 +283,7 @@ export class ClusterFaults {
     });
   }
 
-  /** The second time in the middle of its recovery, with luck. */
+  /** The second crash may hit the recovery from the first. */
   crashTwice({ machine, random }: FaultContext): void {
     machine.node?.process.kill('SIGKILL');
     this.later(random.below(1, crashAgainMsMax) * 1000, () => {
@@ -329,9 +320,9 @@ export class ClusterFaults {
   }
 
   /**
-   * An administrator on the socket resets the GTIDs and loads a binlog of another server, with the
-   * GTIDs that stand in it (HAZARDS G6). Not on data from a snapshot: its dump leaves those GTIDs
-   * out, which makes this a write past the log, as `unlogged-write` is.
+   * An administrator resets the GTIDs, and loads another server's binlog with its GTIDs (HAZARDS
+   * G6). This is not done on data from a snapshot: its dump skips those GTIDs, so the write would
+   * bypass the log, like `unlogged-write`.
    */
   resetAndReplay(machine: Machine): void {
     if (machine.mysqld.origin !== null) return;
@@ -360,7 +351,7 @@ export class ClusterFaults {
     void switchover(this.cluster, random, (what) => this.#count(what));
   }
 
-  /** Statements of a root session on the socket, past proxy and sidecar. */
+  /** Runs statements as root on the socket, bypassing the proxy and the node. */
   asRoot(machine: Machine, statements: readonly SimStatement[]): void {
     const { mysqld } = machine;
     if (!mysqld.isReady) return;

@@ -116,8 +116,8 @@ export class Orchestrator {
     simulation.log('operator', `declares ${size} members`, 'news');
     while (operator.members.length < size) operator.provide('voter');
     this.#size = size;
-    for (const [place, machine] of operator.members.entries()) {
-      machine.isScaledAway = place >= size;
+    for (const [position, machine] of operator.members.entries()) {
+      machine.isScaledAway = position >= size;
       if (machine.isScaledAway) this.#terminate(machine);
       else {
         const delayUs = random.below(0, this.#options.fileDelayMsMax + 1) * 1000;

@@ -47,7 +47,7 @@ function isNews(event: string): boolean {
 }
 
 export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft' | 'onAdminPort'> {
-  /** Of every node; grows. */
+  /** The addresses of all nodes. The list grows. */
   readonly addresses: readonly MemberConfig[];
   readonly log: CommittedLog;
   /** Its log is open, and nothing has happened yet. */
@@ -57,10 +57,7 @@ export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft' | 'onAdmi
   readonly onGate: (node: SimNode) => void;
 }
 
-/**
- * A sidecar ends itself. A disk that failed is a reason, and a wrong file is one; anything else is
- * a bug.
- */
+/** Checks why a node exits. A failed disk or a wrong `node.yaml` is valid; all else is a bug. */
 export function judgeEnd(process: SimProcess, error: unknown, isFileWrong: boolean): void {
   if (process.isDead) return;
   const code = codeOf(error);
@@ -75,10 +72,7 @@ export function judgeEnd(process: SimProcess, error: unknown, isFileWrong: boole
   process.kill(`fatal ${code ?? ''} ${messageOf(error)}`);
 }
 
-/**
- * One life of one sidecar: the product's node or witness in a simulated world.
- * Ends when its process does.
- */
+/** One node process: the product's node or witness in a simulated `World`. */
 export class SimNode {
   readonly id: string;
   readonly process: SimProcess;

@@ -120,13 +120,13 @@ export class SimServer implements MySqlServer {
 
   /** A power cut may come between writing the file and syncing it. */
   async condemn(mark: CondemnedMark): Promise<void> {
-    const folder = this.#mysqld.mark;
+    const directory = this.#mysqld.mark;
     await this.#diskStep();
     if (!this.#process.act()) return;
-    folder.write(mark);
+    directory.write(mark);
     await this.#diskStep();
     if (!this.#process.act()) return;
-    folder.sync();
+    directory.sync();
   }
 
   condemnedMark(): Promise<CondemnedMark | null> {

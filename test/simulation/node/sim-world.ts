@@ -46,7 +46,7 @@ export interface Wires {
   readonly proxy: ProxyWires;
 }
 
-/** What a seed decides about the nodes of a run. */
+/** The settings that a seed draws for the nodes of a run. */
 export interface NodeSettings {
   readonly placementOf: (id: string) => { readonly zone?: string; readonly priority?: number };
   readonly tickMs: number;
@@ -57,7 +57,7 @@ export interface NodeSettings {
   readonly fragmentBytesMax: number;
   /** Entries between two checkpoints of the ledger; 0 writes none. */
   readonly checkpointEntries: number;
-  /** Null: nodes have none. */
+  /** Null if nodes take no snapshots. */
   readonly snapshots: (Partial<SnapshotLimits> & Pick<SimShelfOptions, 'pieceMs'>) | null;
   /** The format of the data directories when the run begins. */
   readonly format: number;
@@ -84,7 +84,7 @@ export interface Declaration {
   discardData(): void;
 }
 
-/** A machine as one life of its sidecar finds it. */
+/** The machine on which one node process starts. */
 export interface SimWorldOptions {
   readonly process: SimProcess;
   readonly disk: SimLogDisk;
@@ -208,7 +208,7 @@ function openLogStore(
   return Object.assign(store, { disk: disk.identity, bytesBehind });
 }
 
-/** Raft with the checkers behind its back. */
+/** Builds Raft with the checkers attached. */
 function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTransport'> {
   const { process, disk, isWitness, initialMembers, wires, settings, raftCheckers } = options;
   let machine: ObservedMachine | null = null;
@@ -261,8 +261,7 @@ function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTra
         afterPendingIo: (callback) => process.afterPendingIo(callback),
       });
       options.onRaft(raft);
-      // What is read of the log in one go goes on at once: a turn of the event loop means nothing
-      // here.
+      // Log reads need not yield, because the simulation has no event loop.
       return Object.assign(raft, { turn: () => Promise.resolve() });
     },
   };

@@ -103,7 +103,9 @@ export function answerPackets(
   const status = ServerStatus.autocommit | (options.inTransaction ? ServerStatus.inTransaction : 0);
   const payloads = payloadsOf(answer, status);
   return concatBytes(
-    payloads.map((payload, place) => encodePacket(payload, (options.sequence + place) & 0xff)),
+    payloads.map((payload, position) =>
+      encodePacket(payload, (options.sequence + position) & 0xff),
+    ),
   );
 }
 

@@ -37,7 +37,7 @@ import type { TunnelAnswer } from './sim-copy.ts';
 
 // Both ends of the admin port without HTTP. Everything above them, `cluster/`, is the product's.
 
-/** What the receiver did with a forwarded transfer. Only the checker reads it. */
+/** The receiver's result of a forwarded transfer. Only the checker reads it. */
 interface Receipt {
   outcome: 'not-delivered' | 'in progress' | TransferReport['outcome'];
 }
@@ -96,7 +96,7 @@ export class StatusPort implements NodeAdmin {
     return this.#stopListening !== null && !this.#wire.process.isDead;
   }
 
-  /** What `binraft upgrade --finish` does on the node that it asks. The others follow. */
+  /** Runs `binraft upgrade --finish` on this node. The others follow. */
   async switchFormats(): Promise<void> {
     await this.#options.local.formats?.switchOn();
   }
@@ -259,7 +259,7 @@ export class SimClusterLink implements ClusterLink {
     };
   }
 
-  /** The donor must answer for each piece. */
+  /** Each chunk needs a response from the donor. */
   async openCopy(donor: AdminPeer, label: SnapshotLabel): Promise<SnapshotCopy> {
     const lent = async (): Promise<SnapshotCopy> => {
       const request = { kind: 'snapshot', label } as const;

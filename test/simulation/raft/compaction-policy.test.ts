@@ -23,8 +23,8 @@ function facts(changes: {
     commitIndex: logIndex(changes.commit ?? changes.applied ?? 0),
     durablyAppliedIndex: changes.applied === null ? null : logIndex(changes.applied),
     snapshotIndex: logIndex(changes.snapshotIndex ?? 0),
-    others: changes.others.map((applied, place) => ({
-      id: nodeId(`n${place + 2}`),
+    others: changes.others.map((applied, position) => ({
+      id: nodeId(`n${position + 2}`),
       durablyAppliedIndex: applied === null ? null : logIndex(applied),
     })),
     entryBytes: changes.entryBytes ?? 100,

@@ -66,9 +66,9 @@ export class RaftCluster<Node extends OperatedNode> {
   constructor(options: RaftClusterOptions<Node>) {
     this.#options = options;
     const { nodeCount, hasWitness } = options;
-    const incoming = Array.from({ length: nodeCount }, (_, place): Member => {
-      const isWitness = hasWitness && place === nodeCount - 1;
-      const member = voterMember(nodeId(`n${place + 1}`));
+    const incoming = Array.from({ length: nodeCount }, (_, position): Member => {
+      const isWitness = hasWitness && position === nodeCount - 1;
+      const member = voterMember(nodeId(`n${position + 1}`));
       return isWitness ? { ...member, kind: 'witness' } : member;
     });
     this.initial = { incoming, outgoing: [] };
