@@ -1,6 +1,6 @@
 import type { SourceSeries } from './source-server.ts';
 
-// The schema `odd`: definitions and values that a dump changes, or that versions print differently.
+// Definitions and values that a dump changes, or that versions print differently.
 
 const numbers = [
   `CREATE TABLE numbers (id INT AUTO_INCREMENT PRIMARY KEY, f FLOAT DEFAULT 1234567, fm FLOAT(10,2),
@@ -51,7 +51,7 @@ const documents = [
 const structures = [
   `CREATE TABLE parts (id INT, made DATE, even INT AS (NOT id % 2), gap INT AS (made IS NULL OR id > -5),
      tag VARCHAR(20) AS (CONCAT('ü''', CAST(id AS CHAR))), PRIMARY KEY (id, made))
-     PARTITION BY RANGE (YEAR(made)) SUBPARTITION BY HASH (id) SUBPARTITIONS 2
+     PARTITION BY RANGE (YEAR(made)) SUBPARTITION BY HASH (MOD(id, 7)) SUBPARTITIONS 2
      (PARTITION early VALUES LESS THAN (2000), PARTITION late VALUES LESS THAN MAXVALUE)`,
   "INSERT INTO parts (id, made) VALUES (1, '1999-01-01'), (2, '2020-01-01')",
   `CREATE TABLE lists (c VARCHAR(3)) PARTITION BY LIST COLUMNS (c)
@@ -70,14 +70,14 @@ const programs = [
      BEGIN DECLARE z CHAR(9) CHARSET utf8mb4 DEFAULT x; /* ü;; */ RETURN COLLATION(z); END`,
   `CREATE VIEW inner_view AS SELECT v, 'ü' AS literal, CAST(1 AS CHAR) AS converted, known(v, v) AS k
      FROM names WHERE v IS NOT NULL AND NOT v REGEXP '^x'`,
-  'CREATE SQL SECURITY INVOKER VIEW a_view AS SELECT COUNT(*) FROM inner_view',
+  'CREATE SQL SECURITY INVOKER VIEW a_view AS SELECT COUNT(*) FROM (SELECT i.v FROM inner_view i) d',
   'CREATE TRIGGER a BEFORE INSERT ON children FOR EACH ROW SET NEW.n = NEW.n + 1',
   'CREATE TRIGGER b BEFORE INSERT ON children FOR EACH ROW PRECEDES a SET NEW.n = NEW.n * 2',
   "CREATE EVENT daily ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' COMMENT 'ü' DO DELETE FROM lists",
   "SET sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES,TRADITIONAL', NAMES latin1",
   `CREATE PROCEDURE "quoted"(n INT(3)) SELECT 'ü\\' || "v" FROM "names"`,
   'SET sql_mode = DEFAULT, NAMES utf8mb4',
-  'ALTER DATABASE odd CHARSET latin1',
+  'ALTER DATABASE CHARSET latin1',
   'CREATE FUNCTION one() RETURNS INT DETERMINISTIC RETURN 1',
 ];
 
@@ -92,11 +92,11 @@ const sinceMySql8 = [
   'INSERT INTO keyed VALUES (1), (1)',
 ];
 
-export function awkwardSchema(series: SourceSeries): readonly string[] {
+export function awkwardSchema(series: SourceSeries, name = 'odd'): readonly string[] {
   return [
     "SET NAMES utf8mb4, sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+05:30'",
-    'CREATE DATABASE odd CHARSET utf8mb4',
-    'USE odd',
+    `CREATE DATABASE ${name} CHARSET utf8mb4`,
+    `USE ${name}`,
     ...[
       numbers,
       texts,

@@ -68,20 +68,24 @@ async function rowText(
   { session, table }: ComparedTable,
   rows: string,
 ): Promise<{ readonly rowSql: string; readonly hasAllTypes: boolean }> {
-  const columns = table.columns.filter(({ type }) => type !== 'json').map(asHashed);
-  const parts = [planTable({ ...table, columns, uniqueIndexes: [] }).rowSql];
-  let hasAllTypes = true;
-  for (const { name, type, isGenerated } of table.columns) {
-    const column = `${tableSql(table)}.${quoteName(name)}`;
+  const sqlOf = (name: string): string => `${tableSql(table)}.${quoteName(name)}`;
+  const ofType = (types: RegExp): StoredColumn[] => table.columns.filter(({ type }) => types.test(type));
+  const columns = ofType(/^(?!json|float|double)/).map(asHashed);
+  const parts = [
+    planTable({ ...table, columns, uniqueIndexes: [] }).rowSql,
+    ...ofType(/float|double/).map(({ name }) => floatText(sqlOf(name))),
     // The error value of an ENUM has the same text as an empty member.
-    if (type === 'enum') parts.push(`${column} + 0`);
-    if (type !== 'json') continue;
+    ...ofType(/enum/).map(({ name }) => `CAST(${sqlOf(name)} AS UNSIGNED)`),
+  ];
+  let hasAllTypes = true;
+  for (const { name, isGenerated } of ofType(/json/)) {
+    const column = sqlOf(name);
     parts.push(
       `ISNULL(${column})`,
-      `SHA2(${session.hasJsonTable ? column : oldJsonText(column)}, 256)`,
+      `SHA2(${session.isMySql5 ? oldJsonText(column) : column}, 256)`,
     );
     if (isGenerated) continue;
-    const found = session.hasJsonTable ? null : await findJsonPaths(session, name, rows);
+    const found = session.isMySql5 ? await findJsonPaths(session, name, rows) : null;
     parts.push(`SHA2(${found?.typesSql ?? jsonTypesSql(column)}, 256)`);
     hasAllTypes &&= found?.isComplete ?? true;
   }
@@ -92,6 +96,17 @@ async function rowText(
 function asHashed(column: StoredColumn): StoredColumn {
   if (column.type === 'timestamp') return { ...column, type: 'datetime' };
   return isStoredAsText(column.type) ? { ...column, type: 'char' } : column;
+}
+
+/**
+ * A floating-point number as an exponent and a whole mantissa. Its decimal text differs between
+ * versions, and newer ones drop the last digit of a long one. Logarithms may differ in their last
+ * bit, so the offset moves the steps of FLOOR away from the powers of two.
+ */
+function floatText(column: string): string {
+  const exponent = `CAST(LEAST(FLOOR(LN(ABS(${column})) / LN(2) + 0.3137), 1023) AS SIGNED)`;
+  const mantissa = `CAST(${column} / POW(2, ${exponent}) * POW(2, 54) AS SIGNED)`;
+  return `IF(${column} <> 0, CONCAT(${mantissa}, 'p', ${exponent}), CONCAT_WS('', ${column} * 1e0))`;
 }
 
 /** The text of a document as MySQL 5.7 prints it: 1 for the DOUBLE 1.0, and U+001F unescaped. */

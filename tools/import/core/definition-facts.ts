@@ -10,6 +10,15 @@ import { isStoredAsText, TableDefinition } from './table-definition.ts';
 export type DefinitionFacts = ReadonlyMap<string, string>;
 type Fact = readonly [name: string, value: string];
 
+/** Where a definition has expressions, and which of their tokens are names. */
+interface Expressions {
+  /** Matches the token before the opening parenthesis. */
+  readonly after: RegExp;
+  readonly isName: (at: number) => boolean;
+}
+
+/** Only ASCII text without escapes is printed in the same way by every version. */
+const stableOperand = /^(?:[-+*/]|[2-9]|\d\d+|'[ ->@-[\]-~]+')$/;
 const comparedOptions = /^(?:comment|compression|key_block_size|row_format|stats_\w+)$/;
 const integerType = /^(?:(?:tiny|small|medium|big)?int|year)$/;
 const escapes: Readonly<Record<string, string>> = { 0: '\0', n: '\n', r: '\r', Z: '\x1a' };
@@ -21,7 +30,11 @@ export function definitionDifference(
   copy: DetailedDefinition,
   isMariaDb: boolean,
 ): string | null {
-  const converted = source.columns.filter(({ type }) => isStoredAsText(type));
+  // In a routine of MariaDB, a JSON parameter is listed as LONGTEXT.
+  const converted = source.columns.filter(
+    ({ type }) =>
+      isStoredAsText(type) || (isMariaDb && source.kind !== 'table' && type === 'longtext'),
+  );
   const factsOf = (definition: DetailedDefinition): DefinitionFacts => {
     const columns = definition.columns.filter((one) => !converted.some((c) => c.name === one.name));
     // MariaDB prints defaults and expressions in another dialect.
@@ -32,7 +45,10 @@ export function definitionDifference(
   // A table of another engine may get an index for its AUTO_INCREMENT column.
   const mayGainIndex = source.properties['engine'] !== copy.properties['engine'];
   const added = [...ours.keys()].filter((name) => !(mayGainIndex && /^index /.test(name)));
-  return factDifference([...theirs.keys(), ...added], theirs, ours);
+  const names = new Set([...theirs.keys(), ...added]);
+  for (const { name, isDefaultUnknown } of [...source.columns, ...copy.columns])
+    if (isDefaultUnknown) names.delete(`column ${name}`);
+  return factDifference([...names], theirs, ours);
 }
 
 export function factDifference(
@@ -100,7 +116,12 @@ function printedFacts(definition: DetailedDefinition): readonly Fact[] {
     case 'view': {
       const security = sql.word(sql.find(sql.rest(0), 'security') + 1);
       const check = sql.word(sql.length - 1) === 'option' ? sql.word(sql.length - 3) : 'none';
-      const query = operandsOf(sql, body, (at) => sql.mark(at - 1) === '.');
+      // Versions differ in the aliases and the qualifiers that they print.
+      const query = operandsOf(
+        sql,
+        body,
+        (at) => sql.mark(at - 1) === '.' && sql.mark(at + 1) !== '.',
+      );
       return Object.entries({ 'SQL SECURITY': security, 'CHECK OPTION': check, query });
     }
     case 'trigger':
@@ -127,15 +148,22 @@ function tableFacts(sql: ParsedSql, target: StatementTarget): readonly Fact[] {
     if (comparedOptions.test(sql.word(at)) && sql.written(at) !== '')
       facts.push([`option ${sql.written(at)}`, tokenAt(sql, at + 2)]);
   if (partition === -1) return facts;
-  const ignored = / (?:engine|tablespace|data directory) = \S+| [()]/g;
-  return [...facts, ['partitioning', wordsOf(sql, sql.rest(partition)).replaceAll(ignored, '')]];
+  // MySQL 5.7 prints the expression of a partitioning as it was typed.
+  const names = table.columns.map(({ from }) => tokenAt(sql, from));
+  const partitioning = wordsOf(sql, sql.rest(partition), {
+    after: /^(?:hash|list|range)$/,
+    isName: (at) => names.includes(tokenAt(sql, at)),
+  });
+  const storage = / (?:engine|tablespace|data directory) = \S+/g;
+  return [...facts, ['partitioning', partitioning.replaceAll(storage, '')]];
 }
 
 function elementFact(sql: ParsedSql, element: TokenRange): Fact {
   const { from } = element;
-  const words = wordsOf(sql, element, (open) =>
-    /^(?:as|check|default|\(|,)$/.test(sql.word(open - 1) + sql.mark(open - 1)),
-  );
+  const words = wordsOf(sql, element, {
+    after: /^(?:as|check|default|\(|,)$/,
+    isName: (at) => sql.written(at).startsWith('`'),
+  });
   if (sql.word(from) === '')
     return [`column ${sql.name(from)}`, words.replaceAll(/ (?:default |not )?null\b/g, '')];
   if (sql.word(from) === 'constraint') {
@@ -148,19 +176,15 @@ function elementFact(sql: ParsedSql, element: TokenRange): Fact {
 }
 
 /** The tokens without character sets, collations and display widths, which the catalog has. */
-function wordsOf(
-  sql: ParsedSql,
-  { from, to }: TokenRange,
-  isExpression = (_open: number): boolean => false,
-): string {
+function wordsOf(sql: ParsedSql, { from, to }: TokenRange, expressions?: Expressions): string {
   const words: string[] = [];
   for (let at = from; at < to; at += 1) {
     if (/^(?:charset|collate)$/.test(sql.word(at))) at += 1;
     else if (sql.word(at) === 'character' && sql.word(at + 1) === 'set') at += 2;
     else if (sql.mark(at) === '(' && integerType.test(sql.word(at - 1)) && isNumber(sql, at + 1))
       at += 2;
-    else if (sql.mark(at) === '(' && isExpression(at)) {
-      words.push(`(${operandsOf(sql, { from: at, to: sql.closing(at) }, () => true)})`);
+    else if (sql.mark(at) === '(' && expressions?.after.test(sql.written(at - 1).toLowerCase())) {
+      words.push(`(${operandsOf(sql, { from: at, to: sql.closing(at) }, expressions.isName)})`);
       at = sql.closing(at);
     } else words.push(tokenAt(sql, at));
   }
@@ -175,12 +199,10 @@ function operandsOf(sql: ParsedSql, range: TokenRange, isName: (at: number) => b
   const operands = new Set<string>();
   for (let at = range.from; at < range.to; at += 1) {
     const token = tokenAt(sql, at);
-    if (sql.written(at).startsWith('`')) operands.add(isName(at) ? token : '');
-    // Text that is not ASCII is printed in various encodings and with various escapes.
-    else if (token.startsWith("'")) operands.add(/^'[ ->@-[\]-~]+'$/.test(token) ? token : '');
-    else if (/^(?:[-+*/%]|[2-9]|\d\d+)$/.test(token)) operands.add(token);
+    if (isName(at)) operands.add(token);
+    else if (!sql.written(at).startsWith('`') && stableOperand.test(token)) operands.add(token);
   }
-  return [...operands].sort().join(' ').trim();
+  return [...operands].sort().join(' ');
 }
 
 function isNumber(sql: ParsedSql, at: number): boolean {

@@ -38,7 +38,10 @@ export function impliedCollations(sql: ParsedSql): readonly ImpliedCollation[] {
 export function keepCollations(sql: ParsedSql, collation: string): readonly string[] {
   if (collation === newUtf8mb4Collation) return [];
   const implied = impliedCollations(sql);
-  for (const { at } of implied) sql.replace(at, `${sql.written(at)} COLLATE ${collation} `);
+  for (const { at } of implied) {
+    const gap = sql.isAttached(at + 1) && sql.mark(at + 1) === '' ? ' ' : '';
+    sql.replace(at, `${sql.written(at)} COLLATE ${collation}${gap}`);
+  }
   if (!implied.some(({ isExpression }) => isExpression)) return [];
   return [`conversions to utf8mb4 now say COLLATE ${collation}, the source's default`];
 }

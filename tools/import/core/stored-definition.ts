@@ -17,6 +17,8 @@ export interface StoredColumn extends Column {
   /** `COLUMN_TYPE`, as in `int(10) unsigned`. */
   readonly fullType: string;
   readonly isGenerated: boolean;
+  /** True if the server prints the default inexactly, and has no other way to report it. */
+  readonly isDefaultUnknown?: boolean;
 }
 
 /** An object as a server describes it. The name of a schema's own definition is empty. */

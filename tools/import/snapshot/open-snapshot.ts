@@ -13,6 +13,7 @@ import type { OldServer } from '../old-server.ts';
 import { readDefinitions, withDetails } from './read-definitions.ts';
 import { beginAtPosition, beginSnapshotSql } from './snapshot-position.ts';
 import { SnapshotSession } from './snapshot-session.ts';
+import { unlockDefinitions } from './table-ranges.ts';
 
 /** The rows and definitions of some schemas at one moment. `table-ranges.ts` reads the rows. */
 export interface Snapshot extends Disposable {
@@ -83,6 +84,7 @@ async function openSnapshot<Place>(
     await session.ask('SAVEPOINT unlocked');
     const changed = firstChange(definitions, await readDefinitions(session, named));
     if (changed === null) {
+      await unlockDefinitions(session);
       const schemas = [...new Set(definitions.map(({ schema }) => schema))];
       const owned = onFailure.move();
       return { session, schemas, definitions, place, [Symbol.dispose]: () => owned.dispose() };

@@ -137,34 +137,38 @@ async function withTableDetails(
   const target = targetOf(sql);
   if (target === null) return table;
   const { elements, primaryKey } = new TableDefinition(sql, target);
+  const columns: StoredColumn[] = [];
   for (const [index, column] of table.columns.entries()) {
     const at = sql.find(elements[index] ?? sql.rest(sql.length), 'default') + 1;
-    if (!sql.isString(at)) continue;
-    const exact = await exactDefault(session, table, column, sql.written(at));
+    // SHOW CREATE rounds a FLOAT, and prints a question mark for a character that utf8mb3 lacks.
+    const mayBeInexact =
+      column.type === 'float' || (/char|binary/.test(column.type) && sql.written(at).includes('?'));
+    const exact =
+      sql.isString(at) && mayBeInexact
+        ? await exactDefault(session, table, column)
+        : sql.written(at);
     if (exact !== null) sql.replace(at, exact);
+    columns.push({ ...column, isDefaultUnknown: exact === null });
   }
-  return { ...table, primaryKey, exactSql: wireText(sql.edited) };
+  return { ...table, columns, primaryKey, exactSql: wireText(sql.edited) };
 }
 
-/**
- * SHOW CREATE rounds a FLOAT to six digits, and prints a question mark for whatever is not valid in
- * utf8mb3. Returns null if the printed default is exact.
- */
+/** Returns a literal. MySQL 5.7 cannot give it for a NOT NULL column of an empty table. */
 async function exactDefault(
   session: SnapshotSession,
   table: StoredDefinition,
   { name, type }: StoredColumn,
-  printed: string,
 ): Promise<string | null> {
-  const isFloat = type === 'float';
-  if (!isFloat && !(/char|binary/.test(type) && printed.includes('?'))) return null;
   const value = `DEFAULT(t.${quoteName(name)})`;
-  // The join gives a row even if the table has none.
-  const [row] =
-    (await session.askUnless(
-      droppedErrors,
-      `SELECT ${isFloat ? `CONCAT('''', ${value} * 1e0, '''')` : `CONCAT('0x', HEX(${value}))`} AS literal
-       FROM (SELECT 1) AS one LEFT JOIN ${tableSql(table)} AS t ON FALSE`,
-    )) ?? [];
-  return row?.['literal'] ?? null;
+  const literal = type === 'float' ? `${value} * 1e0` : `HEX(${value})`;
+  const from = `${tableSql(table)} AS t`;
+  // Both queries give a row even if the table has none. Only then is the second one needed.
+  for (const query of [
+    `SELECT ${literal} AS exact FROM (SELECT 1) AS one LEFT JOIN ${from} ON TRUE LIMIT 1`,
+    `SELECT (SELECT ${literal}) AS exact, COUNT(*) FROM ${from}`,
+  ]) {
+    const exact = (await session.askUnless(droppedErrors, query))?.[0]?.['exact'];
+    if (exact !== undefined) return type === 'float' ? `'${Number(exact)}'` : `0x${exact}`;
+  }
+  return null;
 }

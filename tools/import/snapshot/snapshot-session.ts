@@ -1,7 +1,6 @@
 import type { Connection as StreamingConnection } from 'mysql2';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
-import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
 import {
   connectToCluster,
   errorNumber,
@@ -60,8 +59,8 @@ export class SnapshotSession implements Disposable {
     return this.#source?.isMariaDb ?? false;
   }
 
-  get hasJsonTable(): boolean {
-    return this.#source === null || versionNumber(this.#source.version) >= 80_000;
+  get isMySql5(): boolean {
+    return this.#source?.version.startsWith('5.') ?? false;
   }
 
   /** With `latin1`, each value has one character for each byte. Rejects with an ImportError. */
@@ -121,6 +120,8 @@ export class SnapshotSession implements Disposable {
     using onFailure = new DisposableStack();
     onFailure.use(this);
     await this.ask(settingsSql);
+    // Without a current schema, MySQL 5.7 cannot print a view that has a derived table.
+    if (this.isMySql5) await this.ask('USE information_schema');
     await this.ask('SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ');
     for (const setting of newerSettings) await this.askUnless([unknownVariable], `SET ${setting}`);
     onFailure.move();

@@ -55,7 +55,7 @@ async function readerOf(
 ): Promise<ColumnReader> {
   const selected = selectSql(column, tableSql(table));
   if (/char|text|binary|blob/.test(column.type)) return { selected, take: takeBytes };
-  if (column.type !== 'json' || session.hasJsonTable)
+  if (column.type !== 'json' || !session.isMySql5)
     return { selected, take: (values) => takeValue(column, values) };
   const { paths, typesSql } = await findJsonPaths(session, column.name, from);
   const indexes = new Map(paths.map((path, at) => [path, at]));
