@@ -7,13 +7,16 @@ import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { awkwardSchema } from '../support/awkward-schema.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
+import { sourceSeries, startSource } from '../support/source-server.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
+import { tableContents } from '../support/table-contents.ts';
 
 // The data of a server that somebody else installed comes into a cluster.
 
@@ -324,6 +327,46 @@ test.each([
     app.destroy();
   },
 );
+
+test.each(sourceSeries)('definitions and values of MySQL %s arrive unchanged', async (series) => {
+  await using server = await startSource({ series });
+  const root = await server.connect();
+  for (const sql of awkwardSchema(series)) await root.query(sql);
+  await root.query('ALTER USER managed IDENTIFIED BY ?', [password]);
+
+  const { status, output } = await importFrom(`managed@127.0.0.1:${server.port}`, 'odd');
+
+  expect(output).toMatch(/definitions of (\d+) of \1 objects.*checksums of (\d+) of \2 tables/s);
+  expect(status).toBe(0);
+  const copy = await connectAs('administrator', administratorPassword());
+  for (const side of [root, copy]) {
+    await side.query('INSERT INTO odd.numbers () VALUES ()');
+    await side.query('INSERT INTO odd.children (n) VALUES (0)');
+  }
+  expect(await tableContents(copy, ['odd'])).toEqual(await tableContents(root, ['odd']));
+  const behaviour = `SELECT (SELECT COUNT(*) FROM odd.names WHERE v = 'bob') AS found, k, COLLATION(converted),
+    JSON_TYPE(j.v -> '$.price'), JSON_TYPE(j.v -> '$.whole') FROM odd.inner_view, odd.j WHERE id = 1`;
+  expect((await copy.query(behaviour))[0]).toEqual((await root.query(behaviour))[0]);
+  await copy.query('DROP DATABASE odd');
+  copy.destroy();
+  root.destroy();
+});
+
+test('a dump of MySQL 5.7 keeps the collation that it leaves unsaid', async () => {
+  const dump = join(folder, 'old.sql');
+  writeFileSync(
+    dump,
+    `-- MySQL dump 10.13\n-- Server version\t5.7.20-log\nSET foreign_key_checks = 0;
+     CREATE TABLE t (v varchar(9) NOT NULL, PRIMARY KEY (v)) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4;
+     INSERT INTO t VALUES ('bob ');\n-- Dump completed`,
+  );
+  const { status, output } = await importFrom(dump, 'unsaid');
+  expect(output).toContain("tables and columns have the dump's character sets and collations");
+  expect(status).toBe(0);
+  const app = await connectAs('app', cluster.appPassword);
+  expect((await app.query("SELECT v FROM unsaid.t WHERE v = 'bob'"))[0]).toEqual([{ v: 'bob ' }]);
+  app.destroy();
+});
 
 test('with --ca-file the password goes to nodes of that cluster alone', async () => {
   const [dump, other] = [join(folder, 'one.sql'), join(folder, 'other.pem')];

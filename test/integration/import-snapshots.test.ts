@@ -22,7 +22,10 @@ const otherValues = 'has other values';
 const changes = [
   ['UPDATE numbers SET f = 1234570 WHERE id = 0', otherValues],
   ['UPDATE numbers SET d = -1.7976931348623155e308 WHERE id = 0', otherValues],
-  ["UPDATE j SET v = JSON_SET(v, '$.price', 1.5e0) WHERE id = 1", otherValues],
+  [
+    "UPDATE j SET v = JSON_INSERT(JSON_REMOVE(v, '$.price'), '$.price', 1.5e0) WHERE id = 1",
+    otherValues,
+  ],
   ["UPDATE names SET v = 'bob' WHERE v = 'bob'", otherValues],
   ["UPDATE `größe ?` SET e = '' WHERE e = 0", otherValues],
   ['DELETE FROM parts WHERE id = 1', 'has 1 rows in the cluster, and 2 at the source'],
@@ -162,7 +165,7 @@ describe.each([
     });
   });
 
-  test.each(['TRUNCATE busy.t', 'ALTER TABLE busy.t ADD m INT', 'DROP TABLE busy.t'])(
+  test.each(['ALTER TABLE busy.t FORCE', 'ALTER TABLE busy.t ADD m INT', 'DROP TABLE busy.t'])(
     'an open snapshot does not block %s, and then refuses to read the table',
     async (sql) => {
       using source = await openPlainSnapshot(server, ['busy']);

@@ -66,7 +66,7 @@ const structures = [
 ];
 
 const programs = [
-  `CREATE FUNCTION known(x VARCHAR(9) CHARSET utf8mb4, y TEXT) RETURNS VARCHAR(9) READS SQL DATA
+  `CREATE FUNCTION known(x VARCHAR(9) CHARSET utf8mb4, y TEXT) RETURNS VARCHAR(30) READS SQL DATA
      BEGIN DECLARE z CHAR(9) CHARSET utf8mb4 DEFAULT x; /* ü;; */ RETURN COLLATION(z); END`,
   `CREATE VIEW inner_view AS SELECT v, 'ü' AS literal, CAST(1 AS CHAR) AS converted, known(v, v) AS k
      FROM names WHERE v IS NOT NULL AND NOT v REGEXP '^x'`,

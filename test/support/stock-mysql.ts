@@ -39,7 +39,12 @@ export class StockMySql implements AsyncDisposable {
     const [program = '', ...words] = installation.mysqldCommand;
     const folder = mkdtempSync(join(tmpdir(), 'binraft-stock-'));
     const own = [
-      ...[...words, '--defaults-file=/dev/null', ...installation.mysqldOptions, '--secure-file-priv=NULL'],
+      ...[
+        ...words,
+        '--defaults-file=/dev/null',
+        ...installation.mysqldOptions,
+        '--secure-file-priv=NULL',
+      ],
       ...[
         `--datadir=${join(folder, 'data')}`,
         ...(process.getuid?.() === 0 ? ['--user=root'] : []),

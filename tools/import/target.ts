@@ -1,6 +1,9 @@
 import { lookup } from 'node:dns/promises';
 import { messageOf } from '../../base/errors.ts';
+import { readAddress } from '../../base/host.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
+import { witnessRole } from '../../cluster/status/cluster-summary.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readExactPassword } from '../../node/config/secret-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
@@ -18,7 +21,8 @@ export interface TargetOptions {
 /** Finds the read-write port of the node with this admin port, and the administrator's login. */
 export async function findTarget(options: TargetOptions): Promise<ImportTarget> {
   const { admin, user, passwordFile } = options;
-  const { askedNode, nodes } = await fetchCluster(admin);
+  const cluster = await fetchCluster(admin);
+  const { askedNode, nodes } = cluster;
   const asked = nodes.find(({ id }) => id === askedNode);
   if (asked?.kind !== 'reached') throw new UnauthorizedError('the node does not report its ports');
   const { ports, files } = asked.status;
@@ -27,6 +31,12 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
     port: ports.readWrite,
     user,
     authority: admin.authority ?? null,
+    others: reachedOf(cluster)
+      .filter(({ node, mysql }) => node !== askedNode && mysql.role !== witnessRole)
+      .map((other) => ({
+        host: readAddress(other.admin ?? '')?.host ?? admin.host,
+        port: other.ports.readWrite,
+      })),
   };
   if (passwordFile !== '') return { ...target, password: readExactPassword(passwordFile) };
   const config = (await isThisMachine(admin.host)) ? files?.config : null;

@@ -69,7 +69,8 @@ async function rowText(
   rows: string,
 ): Promise<{ readonly rowSql: string; readonly hasAllTypes: boolean }> {
   const sqlOf = (name: string): string => `${tableSql(table)}.${quoteName(name)}`;
-  const ofType = (types: RegExp): StoredColumn[] => table.columns.filter(({ type }) => types.test(type));
+  const ofType = (types: RegExp): StoredColumn[] =>
+    table.columns.filter(({ type }) => types.test(type));
   const columns = ofType(/^(?!json|float|double)/).map(asHashed);
   const parts = [
     planTable({ ...table, columns, uniqueIndexes: [] }).rowSql,

@@ -64,6 +64,7 @@ function scopeOf(sql: ParsedSql, at: number): TokenRange {
 
 function lacksCollation(sql: ParsedSql, clause: TokenRange, scope: TokenRange): boolean {
   const before = clause.from - 1;
+  if (sql.word(before) === 'set') return false;
   // BINARY after a type selects the collation utf8mb4_bin.
   if (sql.word(before) === 'binary' || sql.word(clause.to) === 'binary') return false;
   const type = sql.mark(before) === ')' ? sql.opening(before) - 1 : before;
@@ -73,7 +74,7 @@ function lacksCollation(sql: ParsedSql, clause: TokenRange, scope: TokenRange): 
     const next = sql.find(attributes, 'collate', 'begin', 'return');
     return sql.word(next) !== 'collate' && sql.word(type - 1) !== 'returning';
   }
-  // What remains is an option of a table or a schema, or the character set of a file or a session.
+  // What remains is an option of a table or a schema, or the character set of a file.
   const object = sql.find({ from: scope.from, to: clause.from }, 'table', 'database', 'schema');
   const query = sql.find({ from: object + 1, to: scope.to }, 'select');
   if (object === -1 || (query !== -1 && query < clause.from)) return false;
