@@ -10,12 +10,12 @@ const startTimeoutMs = 15_000;
 const readyPollMs = 20;
 const lastLines = 5;
 
-/** A server of a contender that is no mysqld: killed with its turn. */
+/** A contender's server process other than mysqld. It is killed at the end of the turn. */
 export class BackgroundProcess implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #exited: Promise<unknown>;
 
-  /** As long as it runs. */
+  /** Valid only while the process runs. */
   get pid(): number {
     return this.#child.pid ?? 0;
   }
@@ -29,7 +29,8 @@ export class BackgroundProcess implements AsyncDisposable {
   }
 
   /**
-   * Settles when it accepts connections on `port`; BENCH_START_FAILED has the end of what it said.
+   * Resolves when the process accepts connections on `port`. Rejects with BENCH_START_FAILED, which
+   * includes the end of its output.
    */
   static async start(
     turn: Surroundings,

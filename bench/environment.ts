@@ -5,30 +5,32 @@ import type { Settings } from './core/settings.ts';
 import type { BenchPorts } from './ports.ts';
 import type { Tools } from './tools.ts';
 
-/** What all contenders run on: the same programs, the same disk, the same load. */
+/** The programs, disk and ports that all contenders share. */
 export interface Environment {
   readonly clock: Clock;
   /** The one MySQL that all servers of all contenders run. */
   readonly installation: MySqlInstallation;
-  /** In front of what must die with this process. */
+  /** A command prefix that makes a child process die with this one. */
   readonly launcher: readonly string[];
   readonly tools: Tools;
   readonly ports: BenchPorts;
-  /** An initialised data folder, to be copied by those who do not make their own. */
+  /** An initialised data directory, copied by contenders that do not create their own. */
   readonly templateData: string;
 }
 
-/** One turn of one contender, in a folder that is removed behind it. */
+/** One run of one contender, in a directory that is removed afterwards. */
 export interface Turn extends Environment {
   readonly round: number;
   readonly folder: string;
   /** Aborts at Ctrl-C, and when the turn takes too long. */
   readonly signal: AbortSignal;
   record(sample: Sample): void;
-  /** The global variables of the primary: whatever two contenders do not share is shown. */
+  /**
+   * Records the primary's global variables. The report shows those that differ between contenders.
+   */
   settings(settings: Settings): void;
-  /** Something a reader of the results should know; told once however often it is said. */
+  /** Adds a remark to the results. Repeated remarks appear once. */
   note(text: string): void;
-  /** What is done just now, for the progress line. */
+  /** Sets the current activity in the progress line. */
   doing(text: string): void;
 }

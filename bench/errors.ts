@@ -1,6 +1,6 @@
 import { OperationalError } from '../base/errors.ts';
 
-/** Codes of what can go wrong with a benchmark; each has a row in bench/README.md. */
+/** The error codes of the benchmark. Each has a row in bench/README.md. */
 export const benchErrorCodes = [
   'BENCH_OPTION',
   'BENCH_TOOL_MISSING',

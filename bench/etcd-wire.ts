@@ -18,10 +18,10 @@ const putRequest = root.lookupType('PutRequest');
 const putResponse = root.lookupType('PutResponse');
 const statusResponse = root.lookupType('StatusResponse');
 
-/** What a member says of itself. */
+/** A member's response to a status request. */
 export interface MemberStatus {
   readonly memberId: bigint;
-  /** 0 when it knows of none. */
+  /** 0 if the member knows no leader. */
   readonly leaderId: bigint;
   readonly term: bigint;
   /** The last committed index. */
@@ -50,7 +50,7 @@ export function encodeStatus(status: MemberStatus): Uint8Array {
   return statusResponse.encode(message).finish();
 }
 
-/** Null if the bytes are no such message. */
+/** Returns null if the bytes are not a status message. */
 export function decodeStatus(bytes: Uint8Array): MemberStatus | null {
   try {
     const message = statusResponse.decode(bytes);

@@ -13,7 +13,7 @@ import { BenchError } from './errors.ts';
 import { IdleSessions } from './idle-sessions.ts';
 import { startCluster } from './systems/binraft.ts';
 
-/** What is done to a cluster under load, by the name of its measure; null is done to a follower. */
+/** The fault that each measure injects into the leader. Null means that a follower is killed. */
 const faults: Readonly<Record<FailoverMeasure, LeaderFault | null>> = {
   'leader killed': 'both',
   'mysqld killed': 'mysqld',
@@ -45,9 +45,7 @@ const beforeMs = 100;
 /** A follower is killed at most this often in a turn: each time takes seven seconds. */
 const followerTimesMax = 5;
 
-/**
- * Does each of the faults `times` times while sessions write, and records how long nobody could.
- */
+/** Injects each fault `times` times under a write load, and records the write gaps. */
 export async function failoverTurn(turn: Turn, options: FailoverTurnOptions): Promise<void> {
   const { measures, times, ...program } = options;
   turn.doing('start');
@@ -116,10 +114,7 @@ async function strikeLeaders(
   turn.record({ measure: plan.measure, x: 0, metrics: {}, distribution: distributionOf(gapsMs) });
 }
 
-/**
- * How much less is written in the second around the death of a follower than in the three before
- * it.
- */
+/** Measures how far the write rate drops in the second around the death of a follower. */
 async function loseFollowers(
   turn: Turn,
   parts: {
@@ -153,7 +148,7 @@ async function loseFollowers(
   });
 }
 
-/** Kills sidecar and server of a follower; answers when. */
+/** Kills a follower's node process and its MySQL, and returns the time of the kill. */
 async function killFollower(cluster: BinraftCluster): Promise<number> {
   const leader = await cluster.leader();
   const { nodes } = await cluster.status();

@@ -15,7 +15,7 @@ import {
 import { type RaftGroupOptions, startRaftGroup, startRaftMember } from './systems/raft-group.ts';
 
 const payloadWarmUp: WarmUp = { clients: 64, seconds: 2 };
-/** Behind the start of a long log V8 compiles for longer. An empty one gets the same. */
+/** V8 compiles for longer after a start on a long log. An empty log gets the same warm-up. */
 export const grownWarmUp: WarmUp = { ...payloadWarmUp, seconds: 4 };
 export const grownMeasure = 'put after a start';
 const grownClients = 16;
@@ -24,8 +24,8 @@ const memoryPollMs = 200;
 const megabyte = 1_000_000;
 
 /**
- * A payload, and how many put it at once: enough to keep the log busy, not so many that they wait
- * in memory.
+ * A payload size and its number of clients. There are enough clients to keep the log busy, but not
+ * so many that payloads queue in memory.
  */
 export interface PayloadSize {
   readonly measure: string;
@@ -51,8 +51,8 @@ export interface GrownPlan {
 }
 
 /**
- * Makes a log of so many entries, ends its members, takes the time one of them needs to be there
- * again, and loads the group. With no entries all else is the same.
+ * Fills a log, stops the members, measures the start time of one member, and then runs the load. A
+ * plan with no entries takes the same steps, as a baseline.
  */
 export async function grownTurn(turn: PutTurn, plan: GrownPlan): Promise<void> {
   const options = { count: plan.members, seed: turn.round };
@@ -72,8 +72,8 @@ export async function grownTurn(turn: PutTurn, plan: GrownPlan): Promise<void> {
 }
 
 /**
- * Appends until the log has so many committed entries, through changes of the leader if there are
- * some: nothing is measured yet.
+ * Appends until `entries` entries are committed. Leader changes are tolerated, because nothing is
+ * measured yet.
  */
 async function fillLog(turn: PutTurn, entries: number, options: RaftGroupOptions): Promise<void> {
   await using system = await startRaftGroup(turn, options);
@@ -103,7 +103,7 @@ export async function payloadTurn(
   }
 }
 
-/** Idle memory is that of a process that has worked, and code is compiled. */
+/** Runs an unmeasured load, so that code is compiled and idle memory is that of a used process. */
 async function warm(turn: PutTurn, system: PutSystem, load: WarmUp): Promise<void> {
   const { clock, signal } = turn;
   await withWhoeverLeads(turn, system.members, async ({ port }) => {

@@ -8,7 +8,7 @@ const loginSpacingMs = 5;
 
 export interface IdleSessionsOptions {
   readonly count: number;
-  /** Used in turn. */
+  /** The ports are used round-robin. */
   readonly ports: readonly number[];
   readonly user: string;
   readonly password: string;
@@ -31,12 +31,12 @@ export class IdleSessions implements AsyncDisposable {
     this.#loops = Array.from({ length: options.count }, (_, index) => this.#hold(index));
   }
 
-  /** How many are logged in. */
+  /** The number of sessions that are logged in. */
   get open(): number {
     return this.#open;
   }
 
-  /** How often one of them has lost its connection. */
+  /** The number of connections that have been lost. */
   get ended(): number {
     return this.#ended;
   }
@@ -79,7 +79,7 @@ export class IdleSessions implements AsyncDisposable {
   }
 }
 
-/** When a session is over, for whatever reason. */
+/** Resolves when the session ends, for any reason. */
 function ended(connection: Connection, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const over = (): void => resolve();

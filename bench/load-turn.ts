@@ -18,16 +18,14 @@ export interface Load {
   readonly profile?: Profile;
 }
 
-/** What one turn of a system under sysbench consists of. */
+/** The sysbench loads of one turn. */
 export interface LoadPlan {
   readonly loads: readonly Load[];
   /** Length of each load. */
   readonly seconds: number;
   /** Length of the load before anything is measured; all tests have equal shares of it. */
   readonly warmUpSeconds: number;
-  /**
-   * Measure how long followers take to catch up behind each load, and begin the next one only then.
-   */
+  /** After each load, wait for the followers to catch up, and measure how long that takes. */
   readonly awaitsFollowers: boolean;
 }
 
@@ -41,7 +39,7 @@ export function loadsOf(
   return tests.flatMap((test) => descending.map((threads) => ({ test, threads, profile })));
 }
 
-/** What a load is called in samples. */
+/** The measure name of a load. */
 export function measureOf({ test, link, profile = loopback }: Omit<Load, 'threads'>): string {
   return measureUnder(link === 'tls' ? `${test} with TLS` : test, profile);
 }
@@ -52,13 +50,13 @@ export function isSlowed({ profile = loopback }: Load): boolean {
 
 const database = 'sbtest';
 const warmUpThreads = 16;
-/** Followers further behind than this are said to be so, and the next load begins all the same. */
+/** If the followers need longer than this, that is reported and the next load starts anyway. */
 const catchUpMsMax = 10_000;
 
 /**
- * Starts a system, proves that it is what it is called, warms it up, loads it, proves it again, and
- * ends it. Servers that people use have been at work for weeks, ours begins with code that has not
- * been compiled yet: so every system works for some seconds first.
+ * Starts a system, warms it up, runs the loads and stops it. Its configuration is verified before
+ * and after the loads. Every system is warmed up, because production servers have run for weeks,
+ * while a new binraft process has not yet compiled its code.
  */
 export async function loadTurn(turn: Turn, start: StartSystem, plan: LoadPlan): Promise<void> {
   turn.doing('start');
@@ -136,8 +134,8 @@ async function measure(
 }
 
 /**
- * On few cores, followers that fall behind leave their share of the work for later: a short run
- * alone would praise them for it.
+ * On few cores, lagging followers defer their work, which inflates the throughput of a short run.
+ * These metrics include that work.
  */
 function catchUpMetrics(
   report: SysbenchReport,
@@ -147,7 +145,7 @@ function catchUpMetrics(
   return { catchUpMs: behindMs, sustained: report.transactions / seconds };
 }
 
-/** Null where nobody follows. Rejections are those of the connections. */
+/** Returns null if the system has no followers. Rejects if a connection fails. */
 async function catchUpMs(turn: Turn, system: RunningSystem): Promise<number | null> {
   if (system.followers.length === 0) return null;
   const { clock } = turn;

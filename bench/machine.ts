@@ -6,18 +6,18 @@ import { runProgram } from '../mysql-bridge/replication/server/run-program.ts';
 import { median } from './core/statistics.ts';
 import type { ToolName, Tools } from './tools.ts';
 
-/** What was measured on and with. */
+/** The hardware and software of a run. */
 export interface MachineReport {
   readonly cpu: string;
   readonly cores: number;
   readonly memoryGiB: number;
   readonly system: string;
-  /** Median of a 512-byte append and `fdatasync` in the work folder. */
+  /** The median time of a 512-byte append and `fdatasync` in the work directory. */
   readonly syncMs: number;
-  /** Of the minute before the run: other programs were busy when this is not near 0. */
+  /** The load average of the minute before the run. It is near 0 on an idle machine. */
   readonly loadBefore: number;
   readonly versions: Readonly<Record<string, string>>;
-  /** What each other program says of itself, with its name. */
+  /** The name and version of each other program. */
   readonly tools: readonly string[];
 }
 

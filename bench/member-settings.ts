@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** What a process that is one member of a group is told on its command line, as JSON. */
+/** The settings of a member process, passed as JSON on its command line. */
 export interface BenchMemberSettings {
   /** n1, n2, …: the number is its id towards clients. */
   readonly id: string;
@@ -19,7 +19,7 @@ const settingsSchema: z.ZodType<BenchMemberSettings> = z.strictObject({
   seed: z.int(),
 });
 
-/** Throws what Zod says, with the place of the fault. */
+/** Throws a Zod error that names the invalid field. */
 export function readMemberSettings(text: string | undefined): BenchMemberSettings {
   return settingsSchema.parse(JSON.parse(text ?? ''));
 }

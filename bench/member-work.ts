@@ -3,11 +3,11 @@ import { descendantsOf } from '../test/support/processes.ts';
 import { type ProcessWork, parseProcessWork } from './core/process-text.ts';
 import { BenchError } from './errors.ts';
 
-/** `USER_HZ`: what proc(5) counts in on every architecture of Linux that Node runs on. */
+/** `USER_HZ`, the time unit of proc(5) on every Linux architecture that Node.js supports. */
 const ticksPerSecond = 100;
 const kibibyte = 1024;
 
-/** What processes do between now and a later call, divided by how often they did it. */
+/** Measures the CPU time and the writes of some processes, per operation. */
 export class MemberWork {
   readonly #pids: readonly number[];
   readonly #before: ProcessWork;
@@ -22,7 +22,7 @@ export class MemberWork {
     return new MemberWork(pids, await workOf(pids));
   }
 
-  /** Of all that the benchmark has started and that runs now: one contender, without its load. */
+  /** Measures all running processes that the benchmark started: one contender, without its load. */
   static async ofContender(): Promise<MemberWork> {
     return await MemberWork.begin(descendantsOf(process.pid));
   }

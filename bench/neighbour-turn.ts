@@ -92,7 +92,7 @@ async function measure(
     if (endedMs >= fromMs && endedMs < untilMs) latencies.add(endedMs - begunMs);
   };
   const report = async (query: Query): Promise<void> => {
-    // The neighbour is rude: it repeats a refused query at once.
+    // The neighbour retries a refused query at once, without back-off.
     await query(heavyQuery).catch((thrown: unknown) => {
       if (!messageOf(thrown).includes('PROXY_BUSY')) throw thrown;
     });

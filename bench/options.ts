@@ -15,26 +15,26 @@ export interface BenchOptions extends ComparisonOptions {
   readonly cluster: OwnCluster | null;
   /** Null: all. */
   readonly peers: readonly string[] | null;
-  /** What only shows where the ground is takes turns too. */
+  /** Whether the minimal programs in `limits/` run too. */
   readonly withLimits: boolean;
   readonly out: string;
-  /** False when the results went elsewhere: the page shows what is beside it. */
+  /** False if the results go to another directory than the one that the manual shows. */
   readonly updatesPage: boolean;
   readonly dataDirectory: string;
   readonly basePort: number;
-  /** Null: as `binraft up` finds it. */
+  /** Null means the mysqld that `binraft up` would find. */
   readonly mysqld: string | null;
 }
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 export const defaultOut: string = resolve(here, 'results');
-/** Results that answer one person's question do not replace those of the manual. */
+/** Ad-hoc runs write here, so that they do not replace the results in the manual. */
 const ownOut = resolve(here, 'work', 'results');
 const threadsMax = 1024;
 const secondsMax = 600;
 const roundsMax = 100;
 const faultsMax = 10_000;
-/** Where outgoing connections get their ports, on Linux. */
+/** The start of Linux's ephemeral port range. */
 const outgoingPorts = 32_768;
 
 const defaults = {

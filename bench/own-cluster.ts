@@ -27,7 +27,7 @@ export interface OwnCluster {
   readonly passwordFile: string;
 }
 
-/** What the result file says in place of a machine. */
+/** Replaces the machine report in the result file. */
 export interface ClusterReport {
   readonly address: string;
   readonly mysql: string;

@@ -18,7 +18,7 @@ export const resultPages: readonly string[] = [
   pageAt('../docs/operating/sizing.md'),
 ];
 
-/** What the page needs of a result file. */
+/** The fields of a result file that the pages use. */
 const storedSchema = z.object({
   measuredAt: z.string(),
   options: z.object({ rounds: z.number(), seconds: z.number() }),

@@ -1,20 +1,14 @@
 import { localPorts } from '../tools/local/local-cluster.ts';
 
-/**
- * Where everything listens during a benchmark, all on loopback and none in the range of outgoing
- * connections.
- */
+/** The ports of a benchmark. All are on loopback, and below the ephemeral range. */
 export interface BenchPorts {
   /**
    * As `binraft up --base-port` takes it: node i is at this plus i times 100. Up to seven nodes.
    */
   readonly binraftBase: number;
-  /**
-   * Of server i of a peer (1, 2, 3): its port, the one for reserved connections, the one for its
-   * group.
-   */
+  /** The client, admin and group ports of a peer's server 1, 2 or 3. */
   server(number: number): ServerPorts;
-  /** Of a proxy in front of a server. */
+  /** The port of a proxy in front of a server. */
   readonly frontEnd: number;
   /** Where the three nodes or servers of a contender reach each other. No load goes there. */
   readonly betweenNodes: readonly number[];
@@ -27,7 +21,7 @@ export interface ServerPorts {
 }
 
 export const defaultBasePort = 20_000;
-/** Beyond seven nodes of a cluster. */
+/** Leaves space for the ports of seven binraft nodes. */
 const serversOffset = 800;
 const frontEndOffset = 850;
 /** How many ports are used from the base on. */

@@ -4,14 +4,13 @@ import { BenchError } from './errors.ts';
 import { decodeStatus, type MemberStatus } from './etcd-wire.ts';
 import { putService } from './put-service.ts';
 
-/** A put that takes longer has not been measured: something is broken. */
+/** A put that takes longer counts as a failure, not as a sample. */
 const putTimeoutMs = 30_000;
 const statusTimeoutMs = 2_000;
 const fillTimeoutMs = 600_000;
 
 /**
- * The one gRPC client of all contenders: so many connections to one member, used in turn by whoever
- * puts.
+ * The gRPC client for all contenders. Callers share a fixed number of connections to one member.
  */
 export class PutClient implements Disposable {
   readonly #connections: readonly [Client, ...Client[]];
@@ -19,8 +18,7 @@ export class PutClient implements Disposable {
   constructor(port: number, connections = 1) {
     const connect = (): Client =>
       new Client(`127.0.0.1:${port}`, ChannelCredentials.createInsecure(), {
-        // Each its own TCP connection, and nothing that one side could be asked for and the other
-        // not.
+        // Give each client its own TCP connection, and use no feature that only one contender has.
         'grpc.use_local_subchannel_pool': 1,
         'grpc.enable_channelz': 0,
         'grpc.enable_retries': 0,
@@ -49,7 +47,7 @@ export class PutClient implements Disposable {
     throw new BenchError('BENCH_LOAD_FAILED', 'a status that is none');
   }
 
-  /** Has a leader of ours append so many entries; settles when they are committed. */
+  /** Asks a binraft leader to append entries, and resolves when they are committed. */
   async fill(entries: { readonly count: number; readonly bytes: number }): Promise<void> {
     const [client] = this.#connections;
     const request = new TextEncoder().encode(JSON.stringify(entries));

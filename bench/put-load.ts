@@ -20,17 +20,16 @@ export interface PutReport {
 }
 
 /**
- * TCP connections of a load: fewer than clients, as an application shares them, and the same for
- * every contender.
+ * Clients share TCP connections, as in an application. The limit is the same for all contenders.
  */
 const connectionsMax = 8;
-/** Written over and over: a store that keeps values by key does not grow without end. */
+/** Keys are reused, so that a key-value store does not grow without bound. */
 const keys = 10_000;
 const keyBytes = 16;
 
 /**
- * Puts for so long, as many at once as there are clients. Rejects with BENCH_LOAD_FAILED at the
- * first put that is not acknowledged.
+ * Runs concurrent puts for the load's duration. Rejects with BENCH_LOAD_FAILED at the first put
+ * that is not acknowledged.
  */
 export async function runPutLoad(clock: Clock, load: PutLoad): Promise<PutReport> {
   using client = new PutClient(load.port, Math.min(load.clients, connectionsMax));
@@ -46,7 +45,7 @@ export async function runPutLoad(clock: Clock, load: PutLoad): Promise<PutReport
   return { puts: count, putsPerSecond: perSecond, latenciesMs };
 }
 
-/** The same bytes for everybody, and not all alike: a log may compress. */
+/** Returns the same pseudo-random bytes for every contender, because a log may compress them. */
 function valueOfLength(bytes: number): Uint8Array {
   const value = new Uint8Array(bytes);
   let state = 1;

@@ -6,20 +6,20 @@ import {
   type Term,
 } from '../raft/index.ts';
 
-/** As large transactions are cut by the binlog's assembler. */
-const pieceBytesMax = 1024 * 1024;
-/** Half of what a leader takes: the rest waits here. */
+/** The size at which the binlog assembler splits large transactions. */
+const chunkBytesMax = 1024 * 1024;
+/** Half of a leader's limit. Further puts wait in this queue. */
 const uncommittedBytesMax = 8 * 1024 * 1024;
 
-/** Where the last piece of a put stands in the log. */
+/** The log position of a put's last chunk. */
 export interface PutPlace {
   readonly index: number;
   readonly term: Term;
 }
 
-interface Piece {
+interface Chunk {
   readonly payload: Uint8Array;
-  /** Null for all pieces of a put but its last. */
+  /** Null except for the last chunk of a put. */
   readonly settle: Settle | null;
 }
 
@@ -29,18 +29,18 @@ interface Settle {
 }
 
 interface Proposed {
-  readonly piece: Piece;
+  readonly piece: Chunk;
   readonly place: PutPlace;
 }
 
 /**
- * Proposes what arrives in one go of the event loop together, as the binlog tail does with a group
- * of commits, and settles each put when the log has it on a majority. Of a put larger than an entry
- * the pieces are proposed as far as a leader takes them.
+ * Proposes the puts of one event-loop iteration as a batch, as the binlog tail does with a group
+ * commit. Each put resolves when it is committed. A put that exceeds one entry is split into
+ * chunks, which are proposed as fast as the leader accepts them.
  */
 export class PutQueue {
   readonly #raft: Raft;
-  readonly #waiting: Piece[] = [];
+  readonly #waiting: Chunk[] = [];
   /** In the order of the log. */
   readonly #proposed: Proposed[] = [];
   #uncommittedBytes = 0;
@@ -52,15 +52,15 @@ export class PutQueue {
   }
 
   /**
-   * Rejects RAFT_NOT_LEADER when this member does not, or does not any more, lead: whether it is in
-   * the log is then unknown.
+   * Rejects with RAFT_NOT_LEADER if this member is not the leader, or loses leadership. The outcome
+   * of the put is then unknown.
    */
   put(payload: Uint8Array): Promise<PutPlace> {
     const { promise, resolve, reject } = Promise.withResolvers<PutPlace>();
-    for (let from = 0; ; from += pieceBytesMax) {
-      const isLast = from + pieceBytesMax >= payload.length;
-      const piece = payload.subarray(from, from + pieceBytesMax);
-      this.#waiting.push({ payload: piece, settle: isLast ? { resolve, reject } : null });
+    for (let from = 0; ; from += chunkBytesMax) {
+      const isLast = from + chunkBytesMax >= payload.length;
+      const chunk = payload.subarray(from, from + chunkBytesMax);
+      this.#waiting.push({ payload: chunk, settle: isLast ? { resolve, reject } : null });
       if (isLast) break;
     }
     this.#flushSoon();
@@ -68,7 +68,7 @@ export class PutQueue {
   }
 
   /**
-   * Behind the sockets that have something to read: what they bring belongs to the same proposal.
+   * Flushes after all readable sockets have been served, so that their puts join the same batch.
    */
   #flushSoon(): void {
     if (this.#isFlushDue) return;
@@ -80,17 +80,17 @@ export class PutQueue {
   }
 
   #flush(): void {
-    const pieces = this.#takeRoom();
-    if (pieces.length === 0) return;
+    const chunks = this.#takeRoom();
+    if (chunks.length === 0) return;
     try {
-      const receipt = this.#raft.propose(pieces.map(({ payload }) => payload));
-      this.#remember(pieces, receipt);
+      const receipt = this.#raft.propose(chunks.map(({ payload }) => payload));
+      this.#remember(chunks, receipt);
     } catch (thrown) {
-      this.#rejectAll(thrown, pieces);
+      this.#rejectAll(thrown, chunks);
     }
   }
 
-  #takeRoom(): readonly Piece[] {
+  #takeRoom(): readonly Chunk[] {
     let count = 0;
     for (const { payload } of this.#waiting) {
       if (this.#uncommittedBytes + payload.length > uncommittedBytesMax) break;
@@ -100,9 +100,9 @@ export class PutQueue {
     return this.#waiting.splice(0, count);
   }
 
-  #remember(pieces: readonly Piece[], { firstIndex, term }: ProposalReceipt): void {
-    for (const [offset, piece] of pieces.entries()) {
-      this.#proposed.push({ piece, place: { index: firstIndex + offset, term } });
+  #remember(chunks: readonly Chunk[], { firstIndex, term }: ProposalReceipt): void {
+    for (const [offset, chunk] of chunks.entries()) {
+      this.#proposed.push({ piece: chunk, place: { index: firstIndex + offset, term } });
     }
   }
 
@@ -122,8 +122,8 @@ export class PutQueue {
     if (this.#waiting.length > 0) this.#flushSoon();
   }
 
-  /** Pieces of one put may be on both sides: none of what is under way has a known outcome. */
-  #rejectAll(reason: unknown, taken: readonly Piece[]): void {
+  /** Rejects both queued and proposed puts, because one put may have chunks in both lists. */
+  #rejectAll(reason: unknown, taken: readonly Chunk[]): void {
     const proposed = this.#proposed.splice(0).map(({ piece }) => piece);
     const waiting = this.#waiting.splice(0);
     this.#uncommittedBytes = 0;

@@ -1,9 +1,8 @@
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 
 /**
- * Two methods of etcd's API. Members of ours answer to them as well, so that the client that drives
- * both sides is the same to the last byte and does not know whom it drives. Messages are handed
- * over as their bytes.
+ * Two methods of etcd's API. binraft's benchmark members serve them too, so that an identical
+ * client drives both systems. Messages are passed as raw bytes.
  */
 const put: MethodDefinition<Uint8Array, Uint8Array> = {
   path: '/etcdserverpb.KV/Put',
@@ -20,10 +19,7 @@ const status: MethodDefinition<Uint8Array, Uint8Array> = {
   path: '/etcdserverpb.Maintenance/Status',
 };
 
-/**
- * Ours alone: the leader appends entries of its own, so many of such a size, before anything is
- * measured.
- */
+/** Only binraft has this method. The leader appends generated entries before a measurement. */
 const fill: MethodDefinition<Uint8Array, Uint8Array> = {
   ...put,
   path: '/binraft.bench.Member/Fill',

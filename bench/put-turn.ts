@@ -16,15 +16,15 @@ export interface PutPlan {
   readonly clients: readonly number[];
   readonly seconds: number;
   readonly valueBytes: number;
-  /** One after the other, before anything is measured. */
+  /** These loads run in sequence before anything is measured. */
   readonly warmUp: readonly WarmUp[];
 }
 
 export const putMeasure = 'put';
 /**
- * Ours begins with code that has not been compiled yet, and so does the client of both. Many
- * clients warm what is done for each put; it takes one alone to warm what is done for each write,
- * since many share their writes.
+ * binraft and the shared client start with uncompiled code. Many clients warm up the code that runs
+ * for each put. They share their disk writes, so a single client then warms up the code that runs
+ * for each write.
  */
 export const warmUp: readonly WarmUp[] = [
   { clients: 64, seconds: 1 },
@@ -32,8 +32,7 @@ export const warmUp: readonly WarmUp[] = [
 ];
 
 /**
- * Starts a group, waits for its leader, loads that one, proves that it led all the time, and ends
- * it.
+ * Starts a group, runs the loads on its leader, checks that the leader never changed, and stops it.
  */
 export async function putTurn(turn: PutTurn, start: StartPutSystem, plan: PutPlan): Promise<void> {
   const { clock, signal } = turn;

@@ -17,18 +17,17 @@ const fillSchema = z.strictObject({
   bytes: z.int().min(0).max(1_048_576),
 });
 /**
- * Of a fill, so many are proposed together, and so often at once: more would keep a leader from its
- * heartbeats.
+ * The batch size and the concurrency of a fill. Higher values would delay the leader's heartbeats.
  */
 const fillBatch = 1000;
 const fillsAtOnce = 4;
 /** A put of 64 MiB, and its key. */
 const requestBytesMax = 65 * 1024 * 1024;
-/** As often as a node tells Raft what its server has applied. */
+/** The interval at which a real node reports its applied index to Raft. */
 const appliedEveryMs = 100;
 
 async function main(): Promise<void> {
-  // As a node does.
+  // Use the heap settings of a real node.
   boundHeapGrowth();
   const settings = readMemberSettings(process.argv[2]);
   const node = await openMemberNode(settings);
@@ -54,8 +53,8 @@ async function main(): Promise<void> {
 
 function statusOf(node: RaftNode): Uint8Array {
   const { id, leaderId, leaderReadyIndex, role, term, commitIndex } = node.status;
-  // One that still has to commit an entry of its own term takes no puts yet: it is no leader to a
-  // client.
+  // A leader accepts no puts until it has committed an entry of its own term. Until then it does
+  // not report itself as the leader.
   const isReady = role !== 'leader' || leaderReadyIndex !== null;
   return encodeStatus({
     memberId: numberOf(id),

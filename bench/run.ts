@@ -28,8 +28,8 @@ import { makeTemplate } from './systems/plain-server.ts';
 import { findTools } from './tools.ts';
 import { makeWorkFolder } from './work-folder.ts';
 
-// `npm run bench`: finds programs, runs the chosen comparisons one after the other, writes what
-// they said.
+// `npm run bench` finds the programs, runs the chosen comparisons one at a time, and writes the
+// results.
 
 const exitFailed = 1;
 const exitUsage = 2;
@@ -40,14 +40,14 @@ const environment = process.env;
 const terminal = createTerminal(process.stdout, { noColor: environment['NO_COLOR'] !== undefined });
 const clock = new SystemClock();
 const stop = new AbortController();
-// The first signal ends the run in order; the second one is left to the default, and ends the
+// The first signal stops the run gracefully. The second has its default action, and ends the
 // process.
 for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.once(name, () => stop.abort());
 }
 process.exitCode = await main();
-// Everything is ended and written. An interrupted turn may still wait, such as a writer for a
-// server that is gone: that is no reason to stay. This timer keeps no process, it ends one.
+// All results are written, but an interrupted turn may still be waiting, for example for a dead
+// server. This timer then forces the exit.
 setTimeout(() => process.exit(), lingerMs).unref();
 
 async function main(): Promise<number> {
@@ -72,7 +72,7 @@ async function main(): Promise<number> {
   }
 }
 
-/** With the peers and limits that were asked for, and always ours. */
+/** Keeps binraft's contenders, and the peers and limits that were requested. */
 function chosenComparison(name: string, options: BenchOptions): Comparison {
   const make = comparisons.get(name);
   if (make === undefined) throw new BenchError('BENCH_OPTION', `there is no comparison ${name}`);
@@ -172,7 +172,7 @@ async function publish(
   print(measured.comparison, measured.result, options.isQuick ? [] : verdicts);
 }
 
-/** A name that no comparison knows is a slip of the pen, not a wish for nobody. */
+/** Refuses a peer name that no comparison has, because it is probably a typing error. */
 function checkPeers(options: BenchOptions): void {
   const known = [...comparisons.values()]
     .flatMap((make) => make(options).contenders)

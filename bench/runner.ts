@@ -17,7 +17,6 @@ export interface RunOptions {
   onProgress(progress: Progress): void;
 }
 
-/** Where a run is. */
 export interface Progress {
   readonly round: number;
   readonly contender: string;
@@ -29,23 +28,20 @@ export interface Progress {
 
 export interface ComparisonResult {
   readonly samples: readonly TurnSample[];
-  /** Of the primary of each contender that told them, as in its last turn. */
+  /** The primary's settings in the last turn of each contender that reported them. */
   readonly settings: ReadonlyMap<string, Settings>;
   readonly notes: readonly string[];
-  /**
-   * Turns that did not come to their end. Nothing they measured counts: nobody has vouched for it
-   * at the end.
-   */
+  /** The turns that failed. Their samples are discarded, because the final checks did not pass. */
   readonly failures: readonly string[];
 }
 
 /** A turn is given up when it takes this many times as long as it should, and a minute more. */
-const patience = 4;
-const patienceExtraMs = 60_000;
+const timeoutFactor = 4;
+const timeoutExtraMs = 60_000;
 
 /**
- * Runs all turns, A B A B: contenders in the same order in each round, so that what drifts on the
- * machine meets all of them alike. Rejects only when aborted.
+ * Runs the contenders in the same order in each round (A B A B), so that drift of the machine
+ * affects all alike. Rejects only when aborted.
  */
 export async function runComparison(
   comparison: Comparison,
@@ -93,8 +89,8 @@ async function runTurn(
 ): Promise<void> {
   const { environment, workFolder } = options;
   const folder = join(workFolder, `${contender.name}-${round}`);
-  // Timers take whole milliseconds only, and plans are sums of measured tenths.
-  const timeoutMs = Math.ceil(contender.turnSeconds * 1000 * patience) + patienceExtraMs;
+  // Timers need whole milliseconds, and planned durations are fractional.
+  const timeoutMs = Math.ceil(contender.turnSeconds * 1000 * timeoutFactor) + timeoutExtraMs;
   const late = AbortSignal.timeout(timeoutMs);
   const signal = AbortSignal.any([options.signal, late]);
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -118,9 +114,7 @@ async function runTurn(
   }
 }
 
-/**
- * Guesses the time left: by the plan at first, by what turns really took as soon as there are some.
- */
+/** Estimates the remaining time, at first from the plan and then from the completed turns. */
 class Pace {
   readonly #contenders: readonly Contender[];
   readonly #options: RunOptions;

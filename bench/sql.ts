@@ -11,7 +11,7 @@ export interface SqlEndpoint {
 
 export const statementTimeoutMs = 20_000;
 
-/** One short-lived connection. */
+/** Runs `work` on a new connection, and closes it. */
 export async function withSql<Result>(
   endpoint: SqlEndpoint,
   clock: Clock,
@@ -37,7 +37,7 @@ export async function readSettings(query: Query): Promise<ReadonlyMap<string, st
   return new Map(rows.map((row) => [String(row['Variable_name']), String(row['Value'])]));
 }
 
-/** Global variables, or status, by name; missing ones are missing. */
+/** Reads global variables or status variables by name. Unknown names are left out. */
 export async function readGlobals(
   query: Query,
   kind: 'VARIABLES' | 'STATUS',

@@ -13,7 +13,7 @@ import { startCluster } from './systems/binraft.ts';
 export const switchoverMeasure = 'switchover';
 
 export interface SwitchoverPlan {
-  /** The numbers of idle sessions, which are measured one after the other on one cluster. */
+  /** The numbers of idle sessions, which are measured in sequence on one cluster. */
   readonly idleSessions: readonly number[];
   readonly times: number;
 }

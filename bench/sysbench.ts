@@ -26,16 +26,13 @@ export interface LoadTarget {
   readonly database: string;
 }
 
-/**
- * The same tables for everybody: they fit into the buffer pool, so that commits and reads are
- * measured, not disks.
- */
+/** All contenders get the same tables. They fit in the buffer pool, so disk reads do not count. */
 const tables = 4;
 const rowsPerTable = 10_000;
 const prepareTimeoutMs = 120_000;
-/** Beyond the time a run was asked to take: its last transactions may wait for a slow disk. */
+/** Extra time before a run is given up, because its last transactions may wait for a slow disk. */
 const graceMs = 60_000;
-/** Of what a load that failed has said. */
+/** The number of output lines that are quoted when a load fails. */
 const reasonLines = 3;
 
 export async function prepareTables(turn: SysbenchHost, target: LoadTarget): Promise<void> {
@@ -84,7 +81,7 @@ async function sysbench(
   const secrets = join(turn.folder, 'sysbench.conf');
   await writeFile(secrets, `mysql-password=${quoted(password)}\n`, { mode: 0o600 });
   const command = [
-    // Where the files for TLS are.
+    // sysbench reads its TLS files from its working directory.
     ...['env', `--chdir=${turn.folder}`],
     ...turn.launcher,
     ...turn.tools.find('sysbench').command,
@@ -101,7 +98,7 @@ async function sysbench(
   const result = await runProgram(command, { timeoutMs: run.timeoutMs, signal: turn.signal });
   turn.signal.throwIfAborted();
   if (result.status === 0) return result.stdout;
-  // The first ones say why; each session that fails then says that it did.
+  // The first errors give the cause. The later ones only report each failed session.
   const words = new Set(result.stdout.split('\n').filter((line) => /FATAL|error/i.test(line)));
   const reason = [failureOf(result), ...[...words].slice(0, reasonLines)].join(' / ');
   throw new BenchError('BENCH_LOAD_FAILED', `sysbench ${run.args.join(' ')}: ${reason}`);

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { newKeys, peerCertificate, pemOf, type Signer, withoutEnd } from '../base/x509.ts';
 
 /**
- * What sysbench needs for TLS, by the names under which it looks for that in its working folder:
- * the authority that it knows the server by, and a certificate of its own. A MySQL that is shown
- * one wants to know it.
+ * Writes the CA certificate and a client certificate under the names that sysbench expects in its
+ * working directory. MySQL verifies any client certificate that it is shown, so it must trust the
+ * signer.
  */
 export async function writeClientFiles(
   folder: string,

@@ -17,9 +17,9 @@ interface ToolKind {
   /** The Debian package that holds it. */
   readonly package: string;
   readonly program: string;
-  /** Below the root of an unpacked package; null where it runs only installed. */
+  /** The program's path in an unpacked package; null if it runs only when installed. */
   readonly treePath: string | null;
-  /** Where the package keeps libraries for itself, below that root. */
+  /** The directories of the package's private libraries, relative to its root. */
   readonly privateFolders: readonly string[];
   readonly versionOption: string;
 }
@@ -72,7 +72,7 @@ const kinds: Readonly<Record<ToolName, ToolKind>> = {
 /** A program ready to execute; arguments that belong to it included. */
 export interface Tool {
   readonly command: readonly string[];
-  /** The first line it says of itself. */
+  /** The first line of its version output. */
   readonly version: string;
   /** The tree it was unpacked in; null where it is installed. */
   readonly tree: string | null;
@@ -82,7 +82,7 @@ export interface Tools {
   find(name: ToolName): Tool;
 }
 
-/** Services are often installed where ordinary users do not look. */
+/** Daemons are often installed outside the PATH of ordinary users. */
 const usualFolders = '/usr/sbin:/usr/local/sbin';
 const askTimeoutMs = 10_000;
 const treeFile = 'binraft-tool.json';
@@ -131,7 +131,7 @@ async function installedTool(kind: ToolKind, searchPath: string): Promise<Tool |
   return version === null ? null : { command: [path], version, tree: null };
 }
 
-/** Null where a fetch would be of no use here. */
+/** Returns null if the tool cannot be fetched and run on this machine. */
 async function fetchedTool(kind: ToolKind, options: PackageFetchOptions): Promise<Tool | null> {
   const { machine, cacheDirectory } = options;
   if (kind.treePath === null || machine.family === null) return null;

@@ -8,7 +8,7 @@ import { status } from '@grpc/grpc-js';
 import { codeOf, messageOf } from '../base/errors.ts';
 import { encodeGrpcMessage, GrpcMessageReader } from './core/grpc-message.ts';
 
-/** Answers the one message of a call; what it throws is told to the caller as UNAVAILABLE. */
+/** Returns the response to a request. An error reaches the caller as UNAVAILABLE. */
 export type UnaryHandler = (request: Uint8Array) => Promise<Uint8Array>;
 
 export interface UnaryServerOptions {
@@ -18,10 +18,7 @@ export interface UnaryServerOptions {
   readonly requestBytesMax: number;
 }
 
-/**
- * What a client may have on the way, unread: with the 64 KiB that HTTP/2 begins with a large put
- * would wait for each of them.
- */
+/** The flow-control window. With HTTP/2's default, a large put would stall after every 64 KiB. */
 const windowBytes = 8 * 1024 * 1024;
 const faultStatus = {
   'too-large': status.RESOURCE_EXHAUSTED,
@@ -30,10 +27,10 @@ const faultStatus = {
 } as const;
 
 /**
- * Serves unary gRPC calls on loopback, without TLS, on `node:http2` alone ("gRPC over HTTP2" of the
- * gRPC documentation). The server of grpc-js takes half as much again of a processor for each call,
- * for interceptors, deadlines and statistics that nobody here has; with many clients that was most
- * of what a leader did. Settles when it listens.
+ * Serves unary gRPC calls on loopback, without TLS, directly on `node:http2` ("gRPC over HTTP2" in
+ * the gRPC documentation). Resolves when it listens. The grpc-js server needs 50% more CPU per call
+ * for unused interceptors, deadlines and statistics, and would dominate a leader's work with many
+ * clients.
  */
 export async function serveUnary(options: UnaryServerOptions): Promise<Http2Server> {
   const server = createServer({ settings: { initialWindowSize: windowBytes } });
@@ -52,7 +49,7 @@ function accept(
   headers: IncomingHttpHeaders,
   options: UnaryServerOptions,
 ): void {
-  // Whoever hangs up wants no answer.
+  // A client that disconnects needs no response.
   stream.on('error', () => undefined);
   const path = headers[':path'] ?? '';
   const handler = options.handlers.get(path);
@@ -88,7 +85,7 @@ function answer(stream: ServerHttp2Stream, answered: Promise<Uint8Array>): void 
   );
 }
 
-/** Headers and trailers in one: an answer without a message. */
+/** Sends a trailers-only response, which has a status and no message. */
 function refuse(stream: ServerHttp2Stream, code: status, details: string): void {
   if (stream.destroyed || stream.headersSent) return;
   stream.respond(

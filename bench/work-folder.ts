@@ -8,9 +8,8 @@ const ownerFile = 'owner.pid';
 const bytesNeeded = 8 * 1024 ** 3;
 
 /**
- * A folder for the data of one run, on the disk that `parent` is on. Those of runs that were killed
- * are removed first. BENCH_DISK when nothing measured there would mean anything, or there is too
- * little room.
+ * Creates the data directory of one run in `parent`, after removing those of killed runs. Rejects
+ * with BENCH_DISK if the file system is unsuitable for measurements, or has too little free space.
  */
 export async function makeWorkFolder(
   parent: string,

@@ -169,7 +169,7 @@ function isGrpcService(pid: number): boolean {
   }
 }
 
-/** The most that the process ever had resident. */
+/** The peak resident memory of the process. */
 function peakMiB(pid: number): number {
   return Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024;
 }

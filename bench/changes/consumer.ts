@@ -19,9 +19,9 @@ export type ConsumerSource =
 export type ConsumerOrder = ConsumerSource & { readonly after: string };
 
 export interface ConsumerReport {
-  /** Since the consumer asked for the stream. */
+  /** The time since the consumer requested the stream. */
   readonly elapsedMs: number;
-  /** How long after its `sent_ms` each row arrived that has one. */
+  /** The time from `sent_ms` to arrival, for the rows that have a `sent_ms`. */
   readonly delays: Distribution;
 }
 

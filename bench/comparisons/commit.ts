@@ -30,12 +30,12 @@ const durable = 'semisync-durable';
 const hops = 'node-hops';
 const hopsTitle =
   'limit: one MySQL, acknowledged when two of three processes of Node have synced its binlog; no Raft, proxy or replica';
-/** Starting servers, making tables. */
+/** The time to start the servers and create the tables. */
 const overheadSeconds = 8;
 /** The peers compile nothing while they run, and only have caches to fill. */
 const peerWarmUpSecondsMax = 2;
 
-/** Writing through a quorum, against what else MySQL offers, and against no replication at all. */
+/** Compares quorum commits with MySQL's own kinds of replication, and with a single server. */
 export function commitComparison(options: ComparisonOptions): Comparison {
   const { threads, seconds } = options;
   const tests = commitTests(options);

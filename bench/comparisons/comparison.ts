@@ -3,9 +3,9 @@ import type { Turn } from '../environment.ts';
 import type { ToolName } from '../tools.ts';
 
 /**
- * Contenders that are measured in turn, A B A B, round after round. Each turn starts its contender
- * on fresh data, measures it and ends it, so that no other is there meanwhile and all have the same
- * history.
+ * A set of contenders that are measured alternately (A B A B) for several rounds. Each turn starts
+ * one contender on fresh data, measures it and stops it, so that contenders never run at the same
+ * time and all start from the same state.
  */
 export interface Comparison extends ComparisonPlan {
   readonly contenders: readonly [Contender, ...Contender[]];
@@ -21,28 +21,25 @@ export interface Contender extends ContenderPlan {
   /** About how long a turn takes, for the first guess of the time left. */
   readonly turnSeconds: number;
   /**
-   * Nothing that anybody runs, but what such a thing cannot be quicker than. Left out unless it is
-   * asked for.
+   * Marks a minimal program that shows the best possible speed of a design. It runs only on
+   * request.
    */
   readonly isLimit?: boolean;
   /** Runs only if `--peers` names it. */
   readonly isOnRequest?: boolean;
-  /**
-   * Records its samples in the turn. What it throws ends this turn alone, and is part of the
-   * results.
-   */
+  /** Records samples in the turn. An error ends only this turn, and is reported in the results. */
   run(turn: Turn): Promise<void>;
 }
 
-/** What a person may choose for all comparisons. */
+/** The command-line options that all comparisons share. */
 export interface ComparisonOptions {
   readonly threads: readonly number[];
-  /** Of loads without MySQL: what `threads` is to others. */
+  /** The numbers of concurrent clients in loads without MySQL. SQL loads use `threads`. */
   readonly clients: readonly number[];
-  /** Of each single load. */
+  /** The duration of each load. */
   readonly seconds: number;
   readonly rounds: number;
-  /** Of each kind, over all rounds. */
+  /** The number of faults of each kind, summed over all rounds. */
   readonly faults: number;
   /** How long binraft works in `commit` before it is measured. */
   readonly warmUpSeconds: number;

@@ -13,13 +13,13 @@ import type { Comparison, ComparisonOptions } from './comparison.ts';
 const ours = 'binraft';
 const startSeconds = 12;
 /**
- * One fault of each kind, with the return of the node that was hit; the loss of a follower takes
- * longer, and is seldomer.
+ * The time for one fault of each kind, including the node's recovery. The loss of a follower takes
+ * longer, and is measured less often.
  */
 const secondsPerFault = 9.2;
 const followerSeconds = 35;
 
-/** How long nobody can write when a server goes away. */
+/** Measures how long writes are unavailable when a server fails. */
 export function failoverComparison(options: ComparisonOptions): Comparison {
   const times = Math.ceil(options.faults / options.rounds);
   return {

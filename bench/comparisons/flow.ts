@@ -3,7 +3,7 @@ import { p50 } from '../core/sample.ts';
 import { flowTurn } from '../flow-turn.ts';
 import type { Comparison } from './comparison.ts';
 
-/** Starting the cluster, warming up, and comparing the nodes at the end. */
+/** The time to start the cluster, warm it up, and compare the nodes at the end. */
 const overheadSeconds = 20;
 /** The replicas work off their backlog while they are still slowed. */
 const catchUpSeconds = 50;

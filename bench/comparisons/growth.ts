@@ -9,14 +9,14 @@ const entries = 1_000_000;
 const valueBytes = 512;
 const insert = 'oltp_insert';
 const insertThreads = 16;
-/** Starting members, an election, warming up; */
+/** The time to start the members, elect a leader and warm up. */
 const overheadSeconds = 5;
-/** the same three times, warming up but once. */
+/** The time for three starts and elections, and one warm-up. */
 const startsSeconds = 9;
 const fillSeconds = 12;
-/** A put that is begun is waited for. */
+/** The time to finish the largest puts that are still in flight when a load ends. */
 const largestSeconds = 2;
-/** Starting MySQL with each node, making tables. */
+/** The time to start the nodes with MySQL and create the tables, by cluster size. */
 const clusterSeconds = { 3: 13, 5: 17 } as const;
 const warmUpSeconds = 2;
 
@@ -35,7 +35,7 @@ const memoryBar: Bar = {
   unit: 'MiB',
 };
 
-/** What becomes of speed, memory and start when the log, its entries or the cluster grow. */
+/** Measures speed, memory and start time as the log, its entries or the cluster grow. */
 export function growthComparison(options: ComparisonOptions): Comparison {
   return {
     name: 'growth',

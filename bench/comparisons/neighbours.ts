@@ -4,10 +4,10 @@ import { metric, type Series } from '../core/sample.ts';
 import { neighbourMeasure, neighbourTurn } from '../neighbour-turn.ts';
 import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
 
-/** Starting the cluster, making tables, warming up. */
+/** The time to start the cluster, create the tables and warm up. */
 const overheadSeconds = 9;
 
-/** What one account keeps of its throughput while another offers ten times the capacity. */
+/** Measures one account's throughput while another account offers ten times the capacity. */
 export function neighboursComparison(options: ComparisonOptions): Comparison {
   // Each session of the neighbour can keep one processor busy.
   const processors = availableParallelism();

@@ -8,18 +8,16 @@ import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
 
 const ours = 'binraft-raft';
 const etcd = 'etcd';
-/** What a put waits for is best seen when nobody else waits. */
+/** A single client shows the latency of a put without any queueing. */
 const oneClient = 1;
 const valueBytes = 512;
 const hops = 'node-hops';
 const hopsTitle =
   'limit: three processes of Node that sync and pass on the bytes of a put, no Raft';
-/** Starting members, an election, warming up. */
+/** The time to start the members, elect a leader and warm up. */
 const overheadSeconds = 6;
 
-/**
- * The log without a database: appending on three members, against the one that others build upon.
- */
+/** Compares appends to a Raft log of three members, without MySQL, with puts to etcd. */
 export function raftComparison(options: ComparisonOptions): Comparison {
   const { clients, seconds } = options;
   const contender = (

@@ -7,7 +7,7 @@ import type { StartSystem } from '../systems/system.ts';
 import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
 
 const pointSelect = 'oltp_point_select';
-/** Starting servers, making tables. */
+/** The time to start the servers and create the tables. */
 const overheadSeconds = 4.3;
 const warmUpSeconds = 2;
 const lease = 'binraft-lease';
@@ -16,7 +16,7 @@ const followers = 'binraft-followers';
 const pass = 'node-pass';
 const passTitle = 'limit: one MySQL behind some lines of Node that pass bytes and look at nothing';
 
-/** Reading one row, through our ports, through other proxies, and without any. */
+/** Compares point reads through binraft's ports, through other proxies, and without a proxy. */
 export function readsComparison(options: ComparisonOptions): Comparison {
   const plan = { seconds: options.seconds, warmUpSeconds, awaitsFollowers: false };
   const contender = (

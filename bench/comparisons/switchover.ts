@@ -10,7 +10,7 @@ const secondsPerPair = 28;
 /** A pair takes long, so one is measured for so many faults of the other kinds. */
 const faultsPerPair = 5;
 
-/** What idle sessions add to the pause of a switchover. */
+/** Measures how much idle sessions lengthen the pause of a switchover. */
 export function switchoverComparison(options: ComparisonOptions): Comparison {
   const times = Math.ceil(options.faults / options.rounds / faultsPerPair);
   const at = (x: number): Series => ({ contender: ours, measure: switchoverMeasure, x });

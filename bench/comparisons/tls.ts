@@ -7,11 +7,11 @@ import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
 
 const pointSelect = 'oltp_point_select';
 const threads = 16;
-/** Starting servers, making tables. */
+/** The time to start the servers and create the tables. */
 const overheadSeconds = 4.3;
 const warmUpSeconds = 2;
 
-/** What TLS costs a client: the same load on the same servers, without it and with it. */
+/** Measures the cost of client TLS, by running the same load with and without it. */
 export function tlsComparison(options: ComparisonOptions): Comparison {
   const plan: LoadPlan = {
     seconds: options.seconds,

@@ -1,21 +1,19 @@
 import { roundValues, type Series, type Statistic, type TurnSample } from './sample.ts';
 import { pairByRound, type Spread, spreadOf } from './statistics.ts';
 
-/** What one number must be, in words and as a rule. */
+/** A performance target: a limit that one measured value must meet. */
 export interface Bar {
-  /**
-   * As a person says it: `insert throughput, 16 threads, against semi-sync of equal durability`.
-   */
+  /** For example, `insert throughput, 16 threads, against semi-sync of equal durability`. */
   readonly title: string;
   readonly subject: BarSubject;
   readonly limit: { readonly kind: 'at least' | 'at most'; readonly value: number };
-  /** Behind numbers; empty for ratios. */
+  /** The unit is empty for ratios. */
   readonly unit: '' | 'ms' | 'MiB';
 }
 
 /**
- * What a bar is about. `ratio` compares two contenders round by round, and the median of the rounds
- * counts. `worst` takes the worst round.
+ * The value that a target applies to. `ratio` compares two contenders round by round, and takes the
+ * median. `worst` takes the worst round.
  */
 export type BarSubject =
   | {
@@ -31,13 +29,13 @@ export interface Verdict {
   readonly outcome: 'met' | 'missed' | 'not measured';
   /** Null when not measured. */
   readonly value: Spread | null;
-  /** Over how many rounds. */
+  /** The number of rounds behind the value. */
   readonly count: number;
 }
 
 /**
- * Judges every bar by what was measured; one whose contender did not run is `not measured`, never
- * met.
+ * Checks each target against the samples. A target whose contender did not run is `not measured`,
+ * and never counts as met.
  */
 export function judge(bars: readonly Bar[], samples: readonly TurnSample[]): readonly Verdict[] {
   return bars.map((bar) => {

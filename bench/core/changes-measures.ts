@@ -1,4 +1,4 @@
-/** What the comparison `changes` calls its samples. Their x is the number of consumers. */
+/** The measure names of the comparison `changes`. Their x is the number of consumers. */
 export const changesMeasures = {
   backlog: 'rows of a backlog',
   envelopes: 'the same, an event for each row',

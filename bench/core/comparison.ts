@@ -2,14 +2,17 @@ import type { Bar } from './bars.ts';
 import type { Metric, Statistic } from './sample.ts';
 
 /**
- * What is said about a comparison in its report, apart from how it is measured. Contenders and
- * measures are named as in the samples.
+ * Describes how a comparison is reported, independently of how it is measured. Contenders and
+ * measures have the same names as in the samples.
  */
 export interface ComparisonPlan {
-  /** As on the command line: `commit`. */
+  /** The name on the command line, such as `commit`. */
   readonly name: string;
   readonly title: string;
-  /** In the order of their turns. The first is ours: ratios are ours against each other one. */
+  /**
+   * The contenders in running order. The first is binraft, and ratios compare it with each other
+   * one.
+   */
   readonly contenders: readonly ContenderPlan[];
   readonly bars: readonly Bar[];
   readonly charts: readonly ChartPlan[];
@@ -26,9 +29,9 @@ export interface ContenderPlan {
 }
 
 export interface TablePlan {
-  /** What x is: `threads`; empty where nothing is varied. */
+  /** The label of the varied parameter, such as `threads`. Empty if nothing is varied. */
   readonly x: string;
-  /** What a value of a distribution is: `latency`, `write gap`. */
+  /** The label of the distribution's values, such as `latency` or `write gap`. */
   readonly distribution: string;
   /** The number that ratios are taken of. */
   readonly ratioOf: Statistic;
@@ -43,7 +46,7 @@ export type ChartPlan =
       readonly title: string;
       readonly measure: string;
     }
-  /** A curve per contender: which share of the values is below each. */
+  /** A curve per contender: the cumulative distribution of its values. */
   | {
       readonly kind: 'distribution';
       readonly name: string;
@@ -57,6 +60,6 @@ export type ChartPlan =
       readonly title: string;
       readonly measure: string;
       readonly panels: readonly { readonly metric: Metric; readonly title: string }[];
-      /** What was done to all contenders. */
+      /** The actions, such as faults, that were applied to every contender. */
       readonly events: readonly { readonly second: number; readonly title: string }[];
     };

@@ -1,10 +1,10 @@
-/** What is compared: the second around an event with the three before that second. */
+/** The baseline period, which precedes the second around an event. */
 export const steadyMs = 3000;
 export const aroundMs = 500;
 
 /**
- * By how many percent less was acknowledged in the second around an event than per second before
- * it; below 0 when it was more. Null when nothing was acknowledged before.
+ * Returns the percentage by which the write rate in the second around an event is below the
+ * baseline. It is negative if the rate rose, and null if the baseline has no writes.
  */
 export function dipPercentAround(ackTimesMs: readonly number[], eventMs: number): number | null {
   const [from, to] = [eventMs - aroundMs, eventMs + aroundMs];

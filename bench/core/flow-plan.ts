@@ -1,4 +1,4 @@
-// What the turn, the chart and the table of the comparison `flow` have in common.
+// Constants shared by the turn, the chart and the table of the comparison `flow`.
 
 export const flowMeasure = 'slowed replicas';
 export const flowContenders = { on: 'flow-control', off: 'no-flow-control' } as const;

@@ -1,4 +1,4 @@
-/** A flag for compression, and the length: what stands before each message of a gRPC stream. */
+/** Each gRPC message is preceded by a compression flag and its length. */
 const prefixBytes = 5;
 
 export type GrpcMessageState =
@@ -9,9 +9,9 @@ export type GrpcMessageState =
 const incomplete: GrpcMessageState = { kind: 'incomplete' };
 
 /**
- * Puts the one message of a unary call together ("gRPC over HTTP2", Length-Prefixed-Message). One
- * that came in one piece is not copied; a larger one is copied once, into the room that its length
- * asks for.
+ * Reassembles the single message of a unary call ("gRPC over HTTP2", Length-Prefixed-Message). A
+ * message that arrives in one chunk is not copied. Any other is copied once, into a buffer of the
+ * announced length.
  */
 export class GrpcMessageReader {
   readonly #bytesMax: number;
@@ -24,7 +24,7 @@ export class GrpcMessageReader {
     this.#bytesMax = options.bytesMax;
   }
 
-  /** The state once these bytes are added; after a message or a fault there is nothing to add. */
+  /** Returns the new state. Do not call it again after a complete message or a fault. */
   add(chunk: Uint8Array): GrpcMessageState {
     if (this.#message !== null) return this.#fill(this.#message, chunk);
     const bytes = this.#prefix.length === 0 ? chunk : joined(this.#prefix, chunk);

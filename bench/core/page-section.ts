@@ -1,7 +1,4 @@
-/**
- * Between `<!-- name -->` and `<!-- /name -->` a page holds what a program writes; the rest is a
- * person's.
- */
+/** Replaces the generated text between `<!-- name -->` and `<!-- /name -->` in a page. */
 export function replaceSection(page: string, name: string, content: string): string {
   const [begin, end] = [`<!-- ${name} -->`, `<!-- /${name} -->`];
   const from = page.indexOf(begin);

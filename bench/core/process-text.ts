@@ -3,18 +3,18 @@
  * process.
  */
 export interface ProcessWork {
-  /** In user and kernel mode together, in ticks. */
+  /** User and kernel time together. */
   readonly cpuTicks: number;
-  /** Caused to be sent to the disk, in whole pages. */
+  /** The bytes that the process caused to be written to disk, in whole pages. */
   readonly diskBytes: number;
-  /** Given to write(2) and its kin, files and sockets alike. */
+  /** The bytes passed to write(2) and similar calls, for both files and sockets. */
   readonly writtenBytes: number;
 }
 
 const userTicksField = 13;
 const kernelTicksField = 14;
 
-/** Null of texts that are not as in proc(5). */
+/** Returns null if a text does not have the format of proc(5). */
 export function parseProcessWork(stat: string, io: string): ProcessWork | null {
   // The second field is the program's name in brackets, and may hold anything, brackets too.
   const afterName = stat

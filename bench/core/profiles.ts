@@ -24,7 +24,7 @@ export function profileText({ roundTripMs, syncMs }: Profile): string {
   ].join(', ');
 }
 
-/** What samples call a test that ran under a profile. */
+/** The measure name of a test that ran under a profile. */
 export function measureUnder(test: string, profile: Profile): string {
   const text = profileText(profile);
   return text === '' ? test : `${test}, ${text}`;

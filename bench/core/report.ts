@@ -17,7 +17,7 @@ import {
 } from './sample.ts';
 import { median, pairByRound, type Spread, spreadOf } from './statistics.ts';
 
-/** Headers and cells, before anybody decides how a table looks. */
+/** The content of a table, independent of its output format. */
 export interface Table {
   readonly headers: readonly string[];
   readonly rows: readonly (readonly string[])[];
@@ -63,7 +63,7 @@ export function resultTable(plan: ComparisonPlan, samples: readonly TurnSample[]
   return { headers, rows };
 }
 
-/** A row per bar: what is asked, what was measured, and whether that is enough. */
+/** A row per target: the limit, the measured value, and whether the target is met. */
 export function barTable(verdicts: readonly Verdict[]): Table {
   return {
     headers: ['what', 'target', 'measured', 'outcome'],
@@ -105,7 +105,6 @@ export function summaryTables(
   });
 }
 
-/** A table as Markdown. */
 export function markdownTable({ headers, rows }: Table): string {
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;

@@ -2,22 +2,16 @@ import { type Distribution, pooled } from '../../base/distribution.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
 import type { RoundValue } from './statistics.ts';
 
-/** What one contender's measure said in one round. */
+/** The result of one measure for one contender in one round. */
 export interface Sample {
-  /** `oltp_insert`, `planned transfer`. */
+  /** For example, `oltp_insert` or `planned transfer`. */
   readonly measure: string;
-  /**
-   * What a measure is repeated for, such as the number of threads; 0 where there is nothing to
-   * vary.
-   */
+  /** The varied parameter, such as the number of threads; 0 if nothing is varied. */
   readonly x: number;
-  /** By the names in `metricFormats`. */
   readonly metrics: Readonly<Partial<Record<Metric, number>>>;
-  /**
-   * Of which the median and the 99th percentile are told: latencies, write gaps. In milliseconds.
-   */
+  /** Latencies or write gaps in milliseconds. Reports show their median and 99th percentile. */
   readonly distribution: Distribution;
-  /** How the measure went on, where that matters. */
+  /** The metrics second by second, for measures that are charted over time. */
   readonly timeline?: readonly TimelinePoint[];
 }
 
@@ -27,10 +21,7 @@ export interface TimelinePoint {
   readonly metrics: Readonly<Partial<Record<Metric, number>>>;
 }
 
-/**
- * Everything a measure may say besides its distribution. A new one gets a name here and a line in
- * `metricFormats`.
- */
+/** The metrics that a sample can have. Each also needs an entry in `metricFormats`. */
 export const metricNames = [
   'throughput',
   'sustained',
@@ -63,28 +54,24 @@ export interface MetricFormat {
 
 export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   throughput: { title: 'throughput', unit: '/s', digits: 0 },
-  /**
-   * Transactions by the time until every follower had applied them: work put off is work all the
-   * same.
-   */
+  /** The throughput when the followers' catch-up time is included, so that deferred work counts. */
   sustained: { title: 'with catch-up', unit: '/s', digits: 0 },
-  /** From the end of a load to all followers having applied all of it. */
+  /** The time from the end of a load until all followers have applied it. */
   catchUpMs: { title: 'followers behind', unit: 'ms', digits: 0 },
   /** Deadlocks and lock waits, which the load generator tries again. */
   ignoredErrors: { title: 'deadlocks', unit: '', digits: 0 },
   /** How much less is written in the second around an event. */
   dipPercent: { title: 'dip', unit: '%', digits: 1 },
-  /** Of payload, in millions of bytes. */
+  /** The payload rate, in millions of bytes. */
   megabytesPerSecond: { title: 'payload', unit: 'MB/s', digits: 1 },
-  /** From the start of a process to the moment it listens to clients. */
+  /** The time from the start of a process until it listens for clients. */
   startMs: { title: 'start', unit: 'ms', digits: 0 },
-  /** Private memory of the member that has most, at its highest. */
+  /** The peak private memory of the largest member. */
   memoryMiB: { title: 'memory', unit: 'MiB', digits: 0 },
-  /** The same, above what it was before the load. */
+  /** That peak, minus the memory before the load. */
   memoryRiseMiB: { title: 'memory above idle', unit: 'MiB', digits: 0 },
   /**
-   * Processor time of all members, without the client: what else the machine does hardly changes
-   * it.
+   * The CPU time of all members, without the client. Other load on the machine hardly affects it.
    */
   cpuMicroseconds: { title: 'CPU of members', unit: 'µs each', digits: 0 },
   /** The part of that time which the primary's host would bear. */
@@ -100,12 +87,12 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   seconds: { title: 'duration', unit: 's', digits: 0 },
   /** The age of the best replica's data. */
   lagSeconds: { title: 'lag', unit: 's', digits: 1 },
-  /** What the best replica expects to need until it could be the primary. */
+  /** The best replica's estimate of the time that it needs to become the primary. */
   takeOverSeconds: { title: 'estimate to take over', unit: 's', digits: 1 },
   slowestMs: { title: 'slowest', unit: 'ms', digits: 0 },
 };
 
-/** A sample with whose and when. */
+/** A sample with its contender and round. */
 export interface TurnSample extends Sample {
   readonly contender: string;
   readonly round: number;
@@ -123,14 +110,14 @@ export function metric(name: Metric): Statistic {
   return { kind: 'metric', name };
 }
 
-/** Which samples: those of one contender, one measure, one x. */
+/** Selects the samples of one contender, one measure and one x. */
 export interface Series {
   readonly contender: string;
   readonly measure: string;
   readonly x: number;
 }
 
-/** Null where a sample does not have it. */
+/** Returns null if the sample lacks the statistic. */
 export function statisticOf(sample: Sample, statistic: Statistic): number | null {
   switch (statistic.kind) {
     case 'metric':

@@ -4,15 +4,15 @@ import type { Table } from './report.ts';
 export type Settings = ReadonlyMap<string, string>;
 
 /**
- * Who a server is, where it is and what it has done: different on every server, and no setting.
- * `slave` names repeat those with `replica`.
+ * Matches the variables that hold a server's identity, addresses or state, which differ on every
+ * server and are not settings. It also matches the `slave` aliases of `replica` variables.
  */
 const identity =
   /^(gtid_(executed|purged)|.*uuid|.*port|.*socket|.*dir|.*(_basename|_index|_file|_error)|hostname|server_id|timestamp|.*slave.*|.*_address)$/;
 
 /**
- * A row per setting that all of these servers have and in which they are not all alike. What a
- * plug-in of one of them adds has nothing to be compared with.
+ * Returns a row for each setting that all servers have, but with different values. Variables of a
+ * plugin that only some servers load are left out.
  */
 export function settingDifferences(
   servers: readonly { readonly name: string; readonly settings: Settings }[],

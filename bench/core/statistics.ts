@@ -1,11 +1,11 @@
-/** A middle value and how far the single ones lie from it. */
+/** The median and the range of some values. */
 export interface Spread {
   readonly median: number;
   readonly min: number;
   readonly max: number;
 }
 
-/** The middle value; the mean of the two middle ones of an even number. Null of nothing. */
+/** Returns null for an empty list. */
 export function median(values: readonly number[]): number | null {
   const sorted = [...values].sort((left, right) => left - right);
   const upper = sorted[Math.floor(sorted.length / 2)];
@@ -13,7 +13,7 @@ export function median(values: readonly number[]): number | null {
   return upper === undefined || lower === undefined ? null : (lower + upper) / 2;
 }
 
-/** Null of nothing. */
+/** Returns null for an empty list. */
 export function spreadOf(values: readonly number[]): Spread | null {
   const middle = median(values);
   if (middle === null) return null;
@@ -27,8 +27,9 @@ export interface RoundValue {
 }
 
 /**
- * One value per round in which both were measured: what changes slowly on the machine, its clock
- * rate or its neighbours, is the same for the two sides of a pair, and drops out of their ratio.
+ * Returns one value for each round in which both sides were measured. Slow drift of the machine,
+ * such as its clock rate or other load, affects both sides of a pair and cancels out in their
+ * ratio.
  */
 export function pairByRound(
   ours: readonly RoundValue[],

@@ -1,6 +1,6 @@
 import type { Distribution } from '../../base/distribution.ts';
 
-/** What one run of sysbench 1.0 printed. */
+/** The results of one run of sysbench 1.0. */
 export interface SysbenchReport {
   readonly transactions: number;
   readonly transactionsPerSecond: number;
@@ -19,7 +19,7 @@ export type SysbenchParse =
 /** Rows of the histogram: value, a bar, how many. */
 const histogramRow = /^ *(\d+\.\d+) \|\**\s+(\d+)$/gm;
 
-/** Reads what `sysbench … --histogram=on run` prints. Says what is missing of anything else. */
+/** Parses the output of `sysbench … --histogram=on run`, or reports which parts are missing. */
 export function parseSysbench(output: string): SysbenchParse {
   const missing: string[] = [];
   const number = (name: string, pattern: RegExp): number => {

@@ -23,7 +23,7 @@ export interface Metered {
   readonly directories: readonly string[];
 }
 
-/** Runs an action, and answers what it has cost. */
+/** Runs an action, and returns the resources that it used. */
 export async function measureCosts(metered: Metered, action: () => Promise<void>): Promise<Costs> {
   const processes = new ProcessMeter(metered.root);
   const before = await sizesMiB(metered.directories);

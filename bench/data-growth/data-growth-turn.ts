@@ -105,7 +105,7 @@ async function repairSmallTable(cluster: BinraftCluster): Promise<void> {
   await eventually(isRepaired, `${smallTable} is repaired`, waitMsMax);
 }
 
-/** Empties a node's directory while `binraft up` stands still. `start` lets the node start. */
+/** Empties a node's directory while `binraft up` is paused. `start` lets the node start. */
 async function whileEmptied(
   cluster: BinraftCluster,
   { node, pid, mysql }: NodeStatus,

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { SyncedFile } from './synced-file.ts';
 
-/** How much a follower has, as it says it: one number of 48 bits, big-endian. */
+/** A follower acknowledges its synced length as a 48-bit big-endian number. */
 const lengthBytes = 6;
 
 /**
@@ -24,12 +24,12 @@ export async function followOn(port: number, path: string): Promise<Server> {
 }
 
 /**
- * Bytes on the disks of a majority, and nothing else: no terms, no votes, no log that could be read
- * again. What a leader that keeps nobody waiting needs at least, in Node: a file and a socket to
- * each follower.
+ * Replicates bytes to the disks of a majority, without terms, votes or a readable log. This is the
+ * least work that a leader in Node.js must do: it writes to one file, and to one socket per
+ * follower.
  */
 export class ByteQuorum implements Disposable {
-  /** How much each member has on its disk, the leader's own first. */
+  /** The synced length of each member, the leader's first. */
   readonly #lengths: number[];
   readonly #followers: readonly Socket[];
   readonly #file: SyncedFile;
@@ -39,15 +39,15 @@ export class ByteQuorum implements Disposable {
   private constructor(followers: readonly Socket[], path: string) {
     this.#followers = followers;
     this.#lengths = [0, ...followers.map(() => 0)];
-    this.#file = new SyncedFile(path, (length) => this.#hear(0, length));
-    for (const [place, follower] of followers.entries()) {
+    this.#file = new SyncedFile(path, (length) => this.#recordLength(0, length));
+    for (const [index, follower] of followers.entries()) {
       let rest: Buffer = Buffer.alloc(0);
       follower.on('data', (bytes) => {
         rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes]);
         const whole = rest.length - (rest.length % lengthBytes);
         if (whole === 0) return;
-        // Lengths only grow: of several the last one says it all.
-        this.#hear(place + 1, rest.readUIntBE(whole - lengthBytes, lengthBytes));
+        // Lengths only grow, so only the last one received matters.
+        this.#recordLength(index + 1, rest.readUIntBE(whole - lengthBytes, lengthBytes));
         rest = rest.subarray(whole);
       });
     }
@@ -77,7 +77,7 @@ export class ByteQuorum implements Disposable {
     for (const follower of this.#followers) follower.destroy();
   }
 
-  #hear(member: number, length: number): void {
+  #recordLength(member: number, length: number): void {
     this.#lengths[member] = length;
     const falling = this.#lengths.toSorted((one, other) => other - one);
     const majority = falling[Math.floor(falling.length / 2)] ?? 0;

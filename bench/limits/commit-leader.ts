@@ -16,15 +16,15 @@ import {
 } from '../../mysql-bridge/replication/semisync/semisync-header.ts';
 import { ByteQuorum } from './byte-quorum.ts';
 
-// A process that takes a server's binlog, puts it onto the disks of a majority and acknowledges it:
-// `commit-leader.ts <settings as JSON>`. Nothing is looked at but what an acknowledgement needs; no
-// log, no Raft, no proxy.
+// `commit-leader.ts <settings as JSON>` reads a server's binlog, syncs it to the disks of a
+// majority and acknowledges it. It parses only what the acknowledgement needs, and has no Raft log
+// and no proxy.
 
 export interface CommitLeaderSettings {
   readonly directory: string;
   readonly followerPorts: readonly number[];
   readonly server: { readonly port: number; readonly user: string; readonly password: string };
-  /** It listens there as soon as it receives the binlog. */
+  /** The process listens on this port once it receives the binlog. */
   readonly readyPort: number;
 }
 
@@ -40,7 +40,7 @@ const heartbeatPeriodMs = 1000;
 const loginTimeoutMs = 10_000;
 /** Rows of a benchmark are small. */
 const eventBytesMax = 1024 * 1024;
-/** Of a packet, before the event: a status and the header of semi-sync. */
+/** In each packet, a status byte and the semisync header precede the event. */
 const headBytes = 1 + semisyncHeaderBytes;
 
 async function main(): Promise<void> {
@@ -64,7 +64,7 @@ async function main(): Promise<void> {
   let file = '';
   dump.start(GtidSet.parse(await dump.executedGtids()).encode(), {
     onPieces(pieces) {
-      // What came in one read travels in one piece.
+      // The events of one socket read are replicated as one batch.
       const synced = quorum.append(Buffer.concat(pieces.map(({ bytes }) => bytes)));
       for (const piece of pieces) {
         const packet = packets.add(piece)?.payload;

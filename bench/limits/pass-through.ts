@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 
-// A proxy that looks at nothing: `pass-through.ts <its port> <port of the server>`.
+// A proxy that forwards bytes without parsing them: `pass-through.ts <its port> <server port>`.
 
 async function main(): Promise<void> {
   const [port = 0, server = 0] = process.argv.slice(2).map(Number);
@@ -19,7 +19,7 @@ function pass(from: Socket, to: Socket): void {
     if (!to.write(bytes)) from.pause();
   });
   to.on('drain', () => from.resume());
-  // One side that is gone, however, ends the other.
+  // When either socket closes, for any reason, the other is closed too.
   from.on('error', () => undefined);
   from.on('close', () => to.destroy());
 }

@@ -6,9 +6,9 @@ import { putService } from '../put-service.ts';
 import { serveUnary } from '../unary-server.ts';
 import { ByteQuorum, followOn } from './byte-quorum.ts';
 
-// A process that is one of three members, of which the first one takes puts: `put-member.ts
-// <settings as JSON>`. The others are started first. It answers as a Raft member does, as quickly
-// as Node gets bytes onto two disks of three, and keeps no promise but that.
+// `put-member.ts <settings as JSON>` runs one of three members. The first member accepts puts, and
+// is started last. It has the API of a Raft member, but guarantees only that the bytes are on two
+// of the three disks.
 
 const requestBytesMax = 1024 * 1024;
 const leader = 'n1';

@@ -2,9 +2,9 @@ import { constants, openSync, writev } from 'node:fs';
 import { assert } from '../../base/assert.ts';
 
 /**
- * A file that only grows, and each of whose writes is on the disk before it is told (`O_DSYNC`).
- * One write runs at a time and takes along all that came meanwhile, as the log store does. A write
- * that fails ends the process: a limit without its syncs is none.
+ * An append-only file with synchronous writes (`O_DSYNC`). As in the log store, one write runs at a
+ * time and includes everything queued meanwhile. A failed write ends the process, because a
+ * measurement without syncs would be meaningless.
  */
 export class SyncedFile {
   readonly #descriptor: number;
@@ -13,7 +13,7 @@ export class SyncedFile {
   #isWriting = false;
   #length = 0;
 
-  /** `synced` is told how long the part of the file is that is on the disk. */
+  /** `synced` is called with the durable length of the file. */
   constructor(path: string, synced: (length: number) => void) {
     const { O_CREAT, O_TRUNC, O_WRONLY, O_DSYNC } = constants;
     this.#descriptor = openSync(path, O_CREAT | O_TRUNC | O_WRONLY | O_DSYNC, 0o600);

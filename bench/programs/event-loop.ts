@@ -20,7 +20,7 @@ const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '15' },
     'base-port': { type: 'string', default: '16000' },
-    /** Kept, logs and all; a temporary folder otherwise. */
+    /** This directory is kept, with its logs. The default is a temporary directory. */
     'data-dir': { type: 'string' },
   },
 });

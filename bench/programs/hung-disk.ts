@@ -62,7 +62,7 @@ async function measure(hasSegments: boolean): Promise<string[]> {
   return [hasSegments ? 'yes' : 'no', values.hangs, ...(await Promise.all(counts)).map(String)];
 }
 
-/** Repeats a step until the signal aborts, and answers how often it was blocked. */
+/** Repeats a step until the signal aborts, and returns how often it was blocked. */
 async function countBlocked(
   step: (number: number) => Promise<void>,
   signal: AbortSignal,

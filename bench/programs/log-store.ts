@@ -157,7 +157,7 @@ async function measure({ root, directory, load }: Job): Promise<Cost> {
   };
 }
 
-/** What this process has given to the kernel to write. */
+/** The bytes that this process has passed to write calls. */
 function writtenBytes(): number {
   return Number(/^wchar: (\d+)/m.exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
 }

@@ -77,7 +77,7 @@ async function sideBySide(connect: () => Promise<Connection>): Promise<readonly 
   return [await whole, slowest];
 }
 
-/** What a failover would wait for, once a replica has had a look at all that is committed. */
+/** A replica's estimate of its catch-up time, once it has seen everything that is committed. */
 async function forecastSeconds(id: string): Promise<number> {
   await delay(lookMs);
   return (await cluster.nodeStatus(id)).mysql.takeOverSeconds ?? 0;

@@ -23,7 +23,7 @@ const { values } = parseArgs({
     emptied: { type: 'boolean', default: false },
     'every-log-mib': { type: 'string', default: '128' },
     'base-port': { type: 'string', default: '16000' },
-    /** Kept, logs and all; a temporary folder otherwise. */
+    /** This directory is kept, with its logs. The default is a temporary directory. */
     'data-dir': { type: 'string' },
   },
 });

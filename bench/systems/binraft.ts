@@ -77,7 +77,7 @@ export async function startLastRelease(turn: Turn): Promise<RunningSystem> {
   return { ...system, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
-/** The processes alone; their folder goes with the turn. */
+/** Starts the cluster's processes. Its directory is removed at the end of the turn. */
 export async function startCluster(
   turn: Turn,
   options: Pick<BinraftOptions, 'nodes' | 'reads' | 'main'> & { readonly settings?: string },

@@ -5,10 +5,9 @@ import { type PutSystem, type PutTurn, type StartedMember, startMembers } from '
 const memberCount = 3;
 
 /**
- * Three members of etcd with nothing set but names, addresses and how much they say: everything
- * that bears on speed and durability is as by default, so each put is synced to the write-ahead log
- * of a majority before it is acknowledged (etcd manual, "Tuning", and `--unsafe-no-fsync`, which is
- * not given).
+ * Starts three etcd members with only names, addresses and the log level set. With these defaults,
+ * each put is synced to the write-ahead log of a majority before it is acknowledged (etcd manual,
+ * "Tuning"; `--unsafe-no-fsync` is not given).
  */
 export async function startEtcd(turn: PutTurn): Promise<PutSystem> {
   return await startMembers(memberCount, (number) => startMember(turn, number));

@@ -9,10 +9,7 @@ import { startGroupReplication } from './group-replication.ts';
 import { startSingle } from './single.ts';
 import type { RunningSystem, StartSystem } from './system.ts';
 
-/**
- * A proxy that a session passes on its way to the MySQL behind it; `node` is a limit
- * (`limits/pass-through.ts`).
- */
+/** A proxy in front of MySQL. `node` is the minimal proxy in `limits/pass-through.ts`. */
 export type FrontEnd = 'haproxy' | 'mysqlrouter' | 'node';
 
 const sessionsMax = 4096;
@@ -29,7 +26,7 @@ export function startGroupBehindRouter(turn: Turn): Promise<RunningSystem> {
   return withFrontEnd(turn, startGroupReplication, 'mysqlrouter');
 }
 
-/** Tables are made past the proxy, and the load goes through it. */
+/** Sends the load through the proxy. Tables are created directly on the server. */
 async function withFrontEnd(
   turn: Turn,
   start: StartSystem,
@@ -55,10 +52,7 @@ async function withFrontEnd(
   };
 }
 
-/**
- * Layer 4, two addresses and generous time-outs: what every guide for MySQL behind HAProxy begins
- * with.
- */
+/** Configures HAProxy as is usual for MySQL: TCP mode, one backend and long timeouts. */
 async function haproxyCommand(turn: Turn, server: SqlEndpoint): Promise<readonly string[]> {
   const path = join(turn.folder, 'haproxy.cfg');
   const lines = [
@@ -80,8 +74,8 @@ async function haproxyCommand(turn: Turn, server: SqlEndpoint): Promise<readonly
 }
 
 /**
- * A route to one fixed address without TLS, everything else by default. The Router finds its
- * folders by where its program is, which an unpacked tree is not.
+ * Configures one static route without TLS. The Router's directories are given explicitly, because
+ * it cannot derive them from its own path in an unpacked package.
  */
 async function routerCommand(turn: Turn, server: SqlEndpoint): Promise<readonly string[]> {
   const folder = join(turn.folder, 'router');
@@ -109,13 +103,12 @@ async function routerCommand(turn: Turn, server: SqlEndpoint): Promise<readonly 
   return [...command, '-c', path];
 }
 
-/** Bytes in, bytes out. */
 function nodeCommand(turn: Turn, server: SqlEndpoint): Promise<readonly string[]> {
   const ports = [turn.ports.frontEnd, server.port].map(String);
   return Promise.resolve([process.execPath, passThrough, ...ports]);
 }
 
-/** The proxy leads to the server that was meant, and to no other. */
+/** Checks that the proxy connects to the intended server. */
 async function requireBehind(
   turn: Turn,
   frontEnd: FrontEnd,

@@ -10,15 +10,15 @@ import { startNodeMember } from './raft-group.ts';
 import { requireLossless, sourceSettings, untilFollowed } from './semisync.ts';
 import type { RunningSystem } from './system.ts';
 
-// Limits: the hops and syncs that a put or a commit has in our design, in processes that do nothing
-// besides.
+// Lower bounds for latency: processes that do only the network hops and syncs of a binraft put or
+// commit.
 
 const putMember = fileURLToPath(new URL('../limits/put-member.ts', import.meta.url));
 const commitLeader = fileURLToPath(new URL('../limits/commit-leader.ts', import.meta.url));
 const memberCount = 3;
 const followers = 2;
 
-/** What no group of three members in Node is quicker than with one client. */
+/** Starts the lower bound for one client's puts to three members in Node.js. */
 export async function startPutHops(turn: PutTurn): Promise<PutSystem> {
   await using started = new AsyncDisposableStack();
   const { members } = started.use(await startFollowers(turn));
@@ -31,8 +31,8 @@ export async function startPutHops(turn: PutTurn): Promise<PutSystem> {
 }
 
 /**
- * What no server under such a group commits quicker than with one session. The first server of the
- * turn; followers take ports of the others.
+ * Starts the lower bound for one session's commits. MySQL uses the ports of server 1, and the
+ * followers use those of servers 2 and 3.
  */
 export async function startCommitHops(turn: Turn): Promise<RunningSystem> {
   await using started = new AsyncDisposableStack();

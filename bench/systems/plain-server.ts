@@ -25,16 +25,15 @@ import { durableSettings } from './system.ts';
 /** Has all privileges on every server of a peer; made with the template. */
 export const peerAccount = { user: 'bench', password: 'only-for-benchmarks' } as const;
 
-/** As a node of ours sets it for the 1000 sessions of its proxy; caches are sized by it. */
+/** The value that binraft sets for 1000 proxy sessions. MySQL sizes its caches by it. */
 const maxConnections = 2050;
 const startTimeoutMs = 60_000;
 const readyPollMs = 50;
 const lastLines = 5;
 
 /**
- * What of this project's own server configuration a server without it needs otherwise. Everything
- * that is not named here, from the buffer pool to the size of a binlog file, is the same line of
- * the same file as in our nodes.
+ * The overrides that a server needs to run without binraft. All other settings, from the buffer
+ * pool to the binlog file size, come from the option file of a binraft node.
  */
 const peerSettings: Readonly<Record<string, string>> = {
   ...durableSettings,
@@ -51,7 +50,7 @@ const peerSettings: Readonly<Record<string, string>> = {
 };
 
 export interface PlainServerOptions {
-  /** 1, 2, 3: its ports and its server id. */
+  /** 1, 2 or 3. It determines the ports and the server id. */
   readonly number: number;
   /** Plug-ins besides the one our nodes load. */
   readonly plugins?: readonly string[];
@@ -59,12 +58,10 @@ export interface PlainServerOptions {
   readonly settings?: Readonly<Record<string, string>>;
 }
 
-/**
- * One mysqld of a peer, on a copy of the template. Killed, and its folder removed, with its turn.
- */
+/** A peer's mysqld, on a copy of the template. It is killed and deleted at the end of the turn. */
 export class PlainServer implements AsyncDisposable {
   readonly endpoint: SqlEndpoint;
-  /** Its certificate comes from there, and those of clients must. */
+  /** The CA that signed the server's certificate, and that must sign client certificates. */
   readonly authority: Signer;
   readonly #child: ChildProcess;
   readonly #exited: Promise<unknown>;
@@ -109,7 +106,7 @@ export class PlainServer implements AsyncDisposable {
       dataDirectoryArgument(join(directory, 'data')),
     ];
     const log = await open(logPath, 'a', 0o600);
-    // A group of its own: Ctrl-C is for us, who end it when nothing uses it any more.
+    // A separate process group keeps Ctrl-C from mysqld, which is stopped after its clients.
     const child = spawn(program, args, { stdio: ['ignore', log.fd, log.fd], detached: true });
     await log.close();
     const port = turn.ports.server(options.number).mysql;
@@ -136,7 +133,7 @@ export class PlainServer implements AsyncDisposable {
     await this.#exited;
   }
 
-  /** What its error log says last, on one line. */
+  /** The end of the error log, on one line. */
   async lastLog(): Promise<string> {
     const words = await readFile(this.#logPath, 'utf8').catch(() => '');
     return words.trim().split('\n').slice(-lastLines).join(' / ');
@@ -161,7 +158,9 @@ export class PlainServer implements AsyncDisposable {
   }
 }
 
-/** The data folder that all servers of peers begin with, made by the same steps as our own. */
+/**
+ * Initialises the data directory that all peers' servers copy, in the same way as a binraft node.
+ */
 export async function makeTemplate(
   environment: Pick<Environment, 'installation' | 'launcher'>,
   directory: string,

@@ -3,17 +3,17 @@ import { BenchError } from '../errors.ts';
 import type { MemberStatus } from '../etcd-wire.ts';
 import { PutClient } from '../put-client.ts';
 
-/** What a turn without MySQL needs of its surroundings. */
+/** A turn that needs no MySQL. */
 export type PutTurn = Omit<Turn, 'installation' | 'templateData' | 'settings'>;
 
-/** A member of a group that takes puts, ours or etcd's: a process of its own. */
+/** The process of a binraft or etcd member that accepts puts. */
 export interface PutMember {
   readonly pid: number;
-  /** Where clients call it. */
+  /** The client port. */
   readonly port: number;
 }
 
-/** One that ends with its owner. */
+/** A member that is stopped on disposal. */
 export interface StartedMember extends PutMember, AsyncDisposable {}
 
 /** Members of one group. */
@@ -21,7 +21,7 @@ export interface PutSystem extends AsyncDisposable {
   readonly members: readonly PutMember[];
 }
 
-/** Who leads a group, as all of its members see it. */
+/** The leader on which all members agree. */
 export interface PutLeader extends PutMember {
   readonly status: MemberStatus;
 }
@@ -29,8 +29,8 @@ export interface PutLeader extends PutMember {
 export type StartPutSystem = (turn: PutTurn) => Promise<PutSystem>;
 
 /**
- * Starts members 1 to `count` together, since some wait for the others before they serve anybody.
- * When one fails, none is left.
+ * Starts members 1 to `count` concurrently, because a member may not serve until the others run. If
+ * one fails to start, all are stopped.
  */
 export async function startMembers(
   count: number,
@@ -78,9 +78,9 @@ const leadersMax = 20;
 const nextTermTimeoutMs = 5_000;
 
 /**
- * Work of which nothing is measured, begun again with the next leader when leadership changed under
- * it: a group that has just started may hand it to a member that has applied more. Rejects with
- * what the work said when it fails in a term that lasts, or too often.
+ * Runs unmeasured work on the leader, and retries it after a leader change: a new group may
+ * transfer leadership to a member that has applied more. Rejects with the work's error if it fails
+ * without a leader change, or too often.
  */
 export async function withWhoeverLeads(
   turn: PutTurn,
@@ -102,8 +102,8 @@ export async function withWhoeverLeads(
 }
 
 /**
- * Who leads after that term, or null when it lasts: a hand-over that has begun takes a moment until
- * others see its end.
+ * Returns the leader of a later term, or null if the term does not change. It waits briefly,
+ * because a transfer may still be in progress.
  */
 async function nextLeader(
   turn: PutTurn,
@@ -141,7 +141,7 @@ export async function requireSameLeader(
   throw new BenchError('BENCH_WRITES_LOST', message);
 }
 
-/** Null when there is none on which all of them agree. */
+/** Returns null unless all members agree on a leader. */
 async function leaderOf(members: readonly PutMember[]): Promise<PutLeader | null> {
   const statuses = await Promise.all(members.map(({ port }) => statusAt(port)));
   const [first] = statuses;

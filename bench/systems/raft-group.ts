@@ -9,14 +9,11 @@ const raftMember = fileURLToPath(new URL('../raft-member.ts', import.meta.url));
 
 export interface RaftGroupOptions {
   readonly count: number;
-  /** Raft timeouts are drawn from it: another one in each round. */
+  /** Seeds the Raft timeouts. Each round has a different seed. */
   readonly seed: number;
 }
 
-/**
- * Members of our Raft alone: the log store on this disk, TCP between them, timings as by default,
- * no MySQL.
- */
+/** Starts Raft members without MySQL, with the real log store, TCP and the default timings. */
 export async function startRaftGroup(
   turn: PutTurn,
   options: RaftGroupOptions = { count: 3, seed: turn.round },
@@ -27,8 +24,8 @@ export async function startRaftGroup(
 }
 
 /**
- * One of the members, on what is in its folder. Settles when it listens to clients; whether the
- * others are there is all the same.
+ * Starts one member on the data in its directory. Resolves when it listens for clients, whether or
+ * not the other members run.
  */
 export async function startRaftMember(
   turn: PutTurn,
@@ -37,7 +34,7 @@ export async function startRaftMember(
   return await startNodeMember(turn, { ...options, program: raftMember });
 }
 
-/** A process of this Node that is a member, run as our nodes are. */
+/** Starts a member process with the Node.js options of a binraft node. */
 export async function startNodeMember(
   turn: PutTurn,
   options: RaftGroupOptions & { readonly number: number; readonly program: string },

@@ -6,10 +6,7 @@ import { PlainServer, peerAccount } from './plain-server.ts';
 import { durableSettings, type RunningSystem, requireGlobals } from './system.ts';
 
 const replicaNumbers = [2, 3];
-/**
- * A source that waits an hour for an acknowledgement has not become asynchronous during a
- * benchmark.
- */
+/** With a timeout of an hour, the source cannot fall back to asynchronous replication in a run. */
 const ackTimeoutMs = 3_600_000;
 const readyTimeoutMs = 30_000;
 const readyPollMs = 50;
@@ -88,7 +85,7 @@ async function follow(turn: Turn, replica: SqlEndpoint, sourcePort: number): Pro
   });
 }
 
-/** Settles when so many acknowledge. Rejects with BENCH_START_FAILED. */
+/** Waits until `count` semisync replicas are connected. Rejects with BENCH_START_FAILED. */
 export async function untilFollowed(turn: Turn, source: SqlEndpoint, count: number): Promise<void> {
   const { clock, signal } = turn;
   const untilMs = clock.monotonicMs() + readyTimeoutMs;
@@ -131,7 +128,10 @@ async function check(parts: {
   }
 }
 
-/** Rejects with BENCH_MISCONFIGURED unless every commit waited for one of so many. */
+/**
+ * Rejects with BENCH_MISCONFIGURED unless all replicas are connected and every commit was
+ * acknowledged.
+ */
 export async function requireLossless(
   turn: Turn,
   source: SqlEndpoint,

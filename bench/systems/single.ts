@@ -5,7 +5,7 @@ import { writeClientFiles } from '../tls-files.ts';
 import { PlainServer } from './plain-server.ts';
 import { durableSettings, type RunningSystem, requireGlobals } from './system.ts';
 
-/** One MySQL that nobody replicates: what no replicated system can be faster than. */
+/** Starts one MySQL without replication, as the baseline. */
 export async function startSingle(turn: Turn): Promise<RunningSystem> {
   const server = await PlainServer.start(turn, { number: 1 });
   const { endpoint } = server;

@@ -4,26 +4,26 @@ import { type Query, readGlobals, type SqlEndpoint, withSql } from '../sql.ts';
 
 /** Servers that together take a load: one MySQL, a group of them, or a cluster of this project. */
 export interface RunningSystem extends AsyncDisposable {
-  /** Where the load goes. Several are used in turn, thread by thread. */
+  /** The targets of the load. Threads are assigned to them round-robin. */
   readonly endpoints: readonly [SqlEndpoint, ...SqlEndpoint[]];
-  /** Where tables are made, and whose GTIDs the followers must reach. */
+  /** The server on which tables are created, and whose GTIDs the followers must reach. */
   readonly primary: SqlEndpoint;
   readonly followers: readonly SqlEndpoint[];
-  /** The processes that would run on the primary's host: its server, and what stands in front. */
+  /** The processes that would run on the primary's host: its server and any proxy. */
   readonly leaderPids: readonly number[];
-  /** Of binraft: its nodes, without their servers. */
+  /** For binraft only: the node processes, without their MySQL servers. */
   readonly nodePids?: readonly number[];
-  /** What sysbench needs in its folder for TLS; only where a load uses that. */
+  /** Writes the files that sysbench needs for TLS. Only systems with a TLS load need this. */
   writeClientFiles?(folder: string): Promise<void>;
-  /** Rejects with BENCH_MISCONFIGURED when it is not, or no longer, what its name says. */
+  /** Rejects with BENCH_MISCONFIGURED if the system does not run in its intended configuration. */
   check(): Promise<void>;
 }
 
 export type StartSystem = (turn: Turn) => Promise<RunningSystem>;
 
 /**
- * What the primary of every peer must be set to: an acknowledged commit is on its disk, in the
- * binlog and in the engine.
+ * Every peer's primary needs these, so that an acknowledged commit is durable in both the binlog
+ * and InnoDB.
  */
 export const durableSettings: Readonly<Record<string, string>> = {
   sync_binlog: '1',
@@ -31,7 +31,7 @@ export const durableSettings: Readonly<Record<string, string>> = {
   innodb_doublewrite: 'ON',
 };
 
-/** Rejects with BENCH_MISCONFIGURED, naming each that is otherwise. */
+/** Rejects with BENCH_MISCONFIGURED, and names each variable that has an unexpected value. */
 export async function requireGlobals(
   who: string,
   query: Query,
