@@ -64,7 +64,7 @@ export class RankWatch {
   }
 
   /** Call this with the result of each poll. */
-  look(polled: ClusterStatus): void {
+  update(polled: ClusterStatus): void {
     const { askedNode: self, nodes } = withoutRelays(polled);
     const all = reachedOf({ nodes });
     const own = all.find(({ node }) => node === self);

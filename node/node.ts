@@ -125,7 +125,7 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
     before = now;
   });
   bridge.onState(publishView);
-  control.watch.subscribe((cluster) => ranks.look(cluster));
+  control.watch.subscribe((cluster) => ranks.update(cluster));
   control.watch.subscribe((cluster) => parts.flow.notePoll(cluster));
   return publishView;
 }

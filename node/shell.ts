@@ -252,9 +252,9 @@ export class NodeShell {
   /** Starts polling the status of all members, and the primary for the access of accounts. */
   startPolling({ watch, access }: ControlPlane): void {
     this.lifetime.defer(this.accessWatch.start(watch, access));
-    watch.subscribe((cluster) => void this.#halfOpen.look(cluster));
+    watch.subscribe((cluster) => void this.#halfOpen.update(cluster));
     watch.subscribe((cluster) => this.#dns.check(cluster));
-    watch.subscribe((cluster) => this.#monitor?.look(cluster));
+    watch.subscribe((cluster) => this.#monitor?.update(cluster));
     void this.lifetime.own(watch).run();
   }
 

@@ -37,14 +37,14 @@ export class ClusterMonitor {
   }
 
   /** Takes the result of a poll. */
-  look(cluster: ClusterStatus): void {
+  update(cluster: ClusterStatus): void {
     const { clock, local } = this.#options;
     const now = { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     const statuses = reachedOf(cluster);
     this.#summary = summarize(cluster, now.wallMs);
-    this.#observer.look(statuses, this.#summary, now.wallMs);
-    this.#exchange.look(statuses);
-    this.#sampler.look(statuses, () => local.latency().stages['propose-to-quorum'], now);
+    this.#observer.update(statuses, this.#summary, now.wallMs);
+    this.#exchange.update(statuses);
+    this.#sampler.update(statuses, () => local.latency().stages['propose-to-quorum'], now);
   }
 
   /** The events that this node has, without asking the others. */

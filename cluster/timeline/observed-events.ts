@@ -43,7 +43,7 @@ export class ChangeObserver {
     this.#hasHadWrites = latest.some(({ subject }) => subject === 'writes');
   }
 
-  look(statuses: readonly NodeStatus[], summary: ClusterSummary, nowMs: number): void {
+  update(statuses: readonly NodeStatus[], summary: ClusterSummary, nowMs: number): void {
     this.#hasHadWrites ||= summary.areWritesPossible;
     const found = [
       ...(this.#hasHadWrites ? [writesOf(summary, this.#self)] : []),

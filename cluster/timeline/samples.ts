@@ -44,7 +44,7 @@ export class Sampler {
   }
 
   /** `commits` reads the durations of all commits of this node since it started. */
-  look(
+  update(
     statuses: readonly NodeStatus[],
     commits: () => HistogramSnapshot,
     now: { readonly monotonicMs: number; readonly wallMs: number },

@@ -27,7 +27,7 @@ export class TimelineExchange {
   }
 
   /** Asks only the members whose status shows that they have new events. */
-  look(statuses: readonly NodeStatus[]): void {
+  update(statuses: readonly NodeStatus[]): void {
     for (const peer of this.#others) {
       const cursor = statuses.find(({ node }) => node === peer.id)?.historyCursor;
       if (cursor !== undefined && cursor !== this.#cursors.get(peer.id)) void this.#fetch(peer);

@@ -29,7 +29,7 @@ export class HalfOpenWatch {
   }
 
   /** Call this with the result of each poll. Never rejects. */
-  async look(cluster: ClusterStatus): Promise<void> {
+  async update(cluster: ClusterStatus): Promise<void> {
     const own = reachedOf(cluster).find(({ node }) => node === cluster.askedNode);
     if (own === undefined || this.#find === undefined || this.#isLooking) return;
     const { raft, ports } = own;

@@ -40,7 +40,7 @@ class Watched {
   /** Polls for so long, and finds these nodes each time. */
   async sees(seconds: number, ...nodes: readonly (NodeChange | string)[]): Promise<this> {
     for (const end = this.#seconds + seconds; this.#seconds < end; this.#seconds += pollSeconds) {
-      this.#watch.look({ ...clusterWith(...nodes), askedNode: this.#self });
+      this.#watch.update({ ...clusterWith(...nodes), askedNode: this.#self });
       await Promise.resolve();
       this.#clock.advance(1000 * pollSeconds);
     }

@@ -74,7 +74,7 @@ test('a node is asked only if it has new events, and passes on those of a third 
   // n3 runs an earlier version, whose status has no cursor.
   const statuses = [{ ...nodeStatus(), historyCursor: second.cursor }, nodeStatus({ node: 'n3' })];
   for (let polls = 0; polls < 3; polls += 1) {
-    exchange.look(statuses);
+    exchange.update(statuses);
     await new Promise(setImmediate);
   }
   expect([asked, texts(own)]).toEqual([['n2'], ['of n3']]);
@@ -100,16 +100,16 @@ test('an election is recorded by its winner, with the reason', () => {
 test('a problem is recorded once it lasts, and is not resolved by the silence of its node', () => {
   const timeline = timelineOf('n1');
   const observer = new ChangeObserver(timeline, 'n1');
-  const look = (nowMs: number, ...codes: ('disk-fills' | 'unreachable')[]): void => {
+  const update = (nowMs: number, ...codes: ('disk-fills' | 'unreachable')[]): void => {
     const problems = codes.map((code) => problemOf({ code, nodes: ['n3'], text: 'why' }));
-    observer.look([], { areWritesPossible: false, problems } as unknown as ClusterSummary, nowMs);
+    observer.update([], { areWritesPossible: false, problems } as unknown as ClusterSummary, nowMs);
   };
-  look(0, 'unreachable');
-  look(5000, 'disk-fills');
-  look(10_000, 'disk-fills');
-  look(15_000, 'unreachable');
-  look(20_000, 'unreachable');
-  look(25_000);
+  update(0, 'unreachable');
+  update(5000, 'disk-fills');
+  update(10_000, 'disk-fills');
+  update(15_000, 'unreachable');
+  update(20_000, 'unreachable');
+  update(25_000);
   expect(timeline.events.map(({ at, text }) => `${Date.parse(at)} ${text}`)).toEqual([
     '5000 Problem disk-fills on n3: why',
     '15000 Problem unreachable on n3: why',
@@ -120,12 +120,15 @@ test('a problem is recorded once it lasts, and is not resolved by the silence of
 
 test('the commit rate and latency are those since the sample before', () => {
   const sampler = new Sampler();
-  const look = (atMs: number, buckets: readonly (readonly [number, number])[]): void =>
-    sampler.look([], () => ({ count: 0, sumUs: 0, buckets }), { monotonicMs: atMs, wallMs: atMs });
+  const update = (atMs: number, buckets: readonly (readonly [number, number])[]): void =>
+    sampler.update([], () => ({ count: 0, sumUs: 0, buckets }), {
+      monotonicMs: atMs,
+      wallMs: atMs,
+    });
   const old = [900_000, 1000] as const;
-  look(0, [old]);
-  look(1000, [old]);
-  look(5000, [[2000, 90], [8000, 10], old]);
+  update(0, [old]);
+  update(1000, [old]);
+  update(5000, [[2000, 90], [8000, 10], old]);
   expect(sampler.commitRate).toEqual({ perSecond: 20, p50Ms: 2, p99Ms: 8 });
   expect(sampler.after(0).map(({ atMs }) => atMs)).toEqual([5000]);
 });
@@ -136,7 +139,7 @@ test('the commits of a sample do not drop to zero when the primary changes', () 
   const proxy = { ...former.proxy, isGateOpen: true };
   const primary = { ...former, proxy, recentCommits: { perSecond: 5, p50Ms: 1, p99Ms: 3 } };
   const none = { count: 0, sumUs: 0, buckets: [] };
-  sampler.look([primary, former], () => none, { monotonicMs: 1, wallMs: 1 });
+  sampler.update([primary, former], () => none, { monotonicMs: 1, wallMs: 1 });
   expect(sampler.after(0)).toMatchObject([{ commits: { perSecond: 35, p50Ms: 2, p99Ms: 8 } }]);
 });
 
