@@ -144,7 +144,10 @@ export function laterSettings(
   guests: readonly MemberConfig[],
 ): HostSettings {
   const self = now.members.filter(({ id }) => id === now.node);
-  const members = [...new Set([...self, ...guests, ...now.members])].slice(0, membersMax);
+  const members = [...new Set([...self, ...guests, ...now.members])]
+    .slice(0, membersMax)
+    // `binraft status` lists the nodes in this order.
+    .sort((left, right) => left.id.localeCompare(right.id, 'en', { numeric: true }));
   const witnesses = now.witnesses.filter((witness) => members.some(({ id }) => id === witness));
   return { ...input, members, witnesses, newcomer: true };
 }
