@@ -99,7 +99,7 @@ function assignmentsOf(tokens: readonly string[]): readonly (readonly string[])[
  */
 const gluedSet = /^\s*SET(?=\S)/i;
 
-/** The tokens in lower case. A string keeps quotes, so that it is never taken for a name or mark. */
+/** The tokens in lower case. A string keeps its quotes, so that it equals no other token. */
 function wordsOf(statement: string): readonly string[] {
   const bytes = fromLatin1(utf8(statement.replace(gluedSet, 'SET ')));
   return tokensOf(bytes).map(({ kind, text }) =>
