@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { createConnection, type RowDataPacket } from 'mysql2';
+import ZongJi from '@vlasky/zongji';
+import type { RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
@@ -225,23 +226,12 @@ async function executedOn(host: string): Promise<string> {
 /** Asks the binlog port for a file, as a consumer without GTIDs does, and returns the error. */
 async function refusalOfPosition(host: string, filename: string): Promise<string> {
   const password = readFileSync(hosts.path(host, 'binlog.password'), 'utf8').trim();
-  const client = createConnection({
-    host: hosts.address(host),
-    port: 7103,
-    user: 'binlog',
-    password,
-  });
+  const client = new ZongJi({ host: hosts.address(host), port: 7103, user: 'binlog', password });
   client.on('error', () => undefined);
-  await client.promise().query('SET @master_binlog_checksum = @@global.binlog_checksum');
-  // The public `createBinlogStream` does not pass errors on.
-  const dump = Reflect.get(client, '_binlogDump').call(client, {
-    filename,
-    binlogPos: 4,
-    serverId: 77,
-  });
-  return await once(dump, 'event')
+  client.start({ filename, position: 4, serverId: 77 });
+  return await once(client, 'binlog')
     .then(() => 'it was served', messageOf)
-    .finally(() => client.destroy());
+    .finally(() => client.stop());
 }
 
 /** One session inserts during `work`. No insert may fail, and the table must have exactly them. */
