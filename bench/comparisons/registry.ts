@@ -2,9 +2,11 @@ import { bulkComparison } from './bulk.ts';
 import { changesComparison } from './changes.ts';
 import { commitComparison } from './commit.ts';
 import type { MakeComparison } from './comparison.ts';
+import { cutoverComparison } from './cutover.ts';
 import { dataGrowthComparison } from './data-growth.ts';
 import { failoverComparison } from './failover.ts';
 import { flowComparison } from './flow.ts';
+import { followComparison } from './follow.ts';
 import { growthComparison } from './growth.ts';
 import { neighboursComparison } from './neighbours.ts';
 import { raftComparison } from './raft.ts';
@@ -26,9 +28,11 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['growth', growthComparison],
   ['data-growth', dataGrowthComparison],
   ['changes', changesComparison],
+  ['follow', followComparison],
+  ['cutover', cutoverComparison],
 ]);
 
-/** A run that names none has these, and takes an hour. `bulk` runs only if it is named. */
+/** A run that names none has these, and takes an hour. The others run only if they are named. */
 export const usualComparisons: readonly string[] = [...comparisons.keys()].filter(
-  (name) => name !== 'bulk',
+  (name) => !['bulk', 'follow', 'cutover'].includes(name),
 );

@@ -4,6 +4,7 @@ import { bulkMeasures } from './bulk-measures.ts';
 import { changesMeasures } from './changes-measures.ts';
 import { actionCosts, terabyteCosts } from './data-growth-tables.ts';
 import { flowContenders, flowMeasure } from './flow-plan.ts';
+import { cutoverMeasure, cutoverSizes, followMeasures } from './move-measures.ts';
 import {
   far,
   loopback,
@@ -108,6 +109,8 @@ export const pageTables: readonly PageTable[] = [
   { name: 'terabyte-costs', comparison: 'data-growth', make: terabyteCosts },
   { name: 'changes', comparison: 'changes', make: changeStreams },
   { name: 'consumer-cost', comparison: 'changes', make: consumerCost },
+  { name: 'follow', comparison: 'follow', make: followedBacklogs },
+  { name: 'cutover', comparison: 'cutover', make: cutoverPauses },
 ];
 
 /** A row for each contender that ran, and a column for each number of sessions. */
@@ -333,6 +336,25 @@ function consumerCost(samples: Samples): Table {
       ];
     }),
   };
+}
+
+function followedBacklogs(samples: Samples): Table {
+  const rows = Object.values(followMeasures).map((measure) => {
+    const text = (contender: string, name: Metric): string =>
+      medianText(samples, { contender, measure, x: 0 }, name);
+    const rates = ['binraft', 'replica'].map((contender) => `${text(contender, 'throughput')}/s`);
+    return [measure, ...rates, `${text('binraft', 'memoryMiB')} MiB`];
+  });
+  const headers = ['backlog', '**binraft**', 'stock replica', 'memory of the import'];
+  return { headers, rows: samples.length === 0 ? [] : rows };
+}
+
+function cutoverPauses(samples: Samples): Table {
+  const rows = Object.entries(cutoverSizes).map(([contender, megabytes]) => [
+    `${megabytes} MB`,
+    `${quantileText(samples, { contender, measure: cutoverMeasure, x: 0 }, 0.5)} ms`,
+  ]);
+  return { headers: ['largest table', 'pause of writes'], rows: samples.length === 0 ? [] : rows };
 }
 
 function sessionCounts(samples: Samples, measure: string): readonly number[] {
