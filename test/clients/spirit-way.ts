@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../base/assert.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { clientProgram } from '../../tools/import/dump-source.ts';
+import { clientProgram } from '../../tools/local/client-script.ts';
 import { eventually } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import type { ToolLogin } from './checks.ts';

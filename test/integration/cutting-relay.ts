@@ -24,7 +24,9 @@ export async function startRelay(serverPort: number): Promise<CuttingRelay> {
       if (lost === 'request') server.destroy();
       else server.write(bytes);
     });
-    server.on('data', (bytes) => (isAnswerLost || client.destroyed ? server.destroy() : client.write(bytes)));
+    server.on('data', (bytes) =>
+      isAnswerLost || client.destroyed ? server.destroy() : client.write(bytes),
+    );
     client.on('error', () => undefined).on('close', () => relay.awaitsAnswers || server.destroy());
     server.on('error', () => undefined).on('close', () => client.destroy());
   });

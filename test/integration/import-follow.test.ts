@@ -4,7 +4,14 @@ import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
 import type { Follower } from '../../tools/import/follow/follower.ts';
 import { database } from '../oracle/statement.ts';
 import { eventually } from '../support/eventually.ts';
-import { beginFollowing, binlogEnd, followSession, openFollower, runAt, wouldResume } from '../support/followed-source.ts';
+import {
+  beginFollowing,
+  binlogEnd,
+  followSession,
+  openFollower,
+  runAt,
+  wouldResume,
+} from '../support/followed-source.ts';
 import { addressOf, replicate, startSource } from '../support/source-server.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { tableContents } from '../support/table-contents.ts';
@@ -26,7 +33,13 @@ beforeAll(async () => {
     "CREATE USER importer IDENTIFIED BY 'importer' DEFAULT ROLE 'binraft-import'",
     'GRANT ALL ON *.* TO importer',
   );
-  target = { host: '127.0.0.1', port: plain.port, user: 'importer', password: 'importer', authority: null };
+  target = {
+    host: '127.0.0.1',
+    port: plain.port,
+    user: 'importer',
+    password: 'importer',
+    authority: null,
+  };
 });
 afterEach(() => follower?.[Symbol.asyncDispose]());
 afterAll(() => plain?.[Symbol.asyncDispose]());
@@ -52,7 +65,8 @@ async function beginWithTable(): Promise<void> {
 async function contentsOf(server: StockMySql): Promise<unknown> {
   const connection = await server.connect();
   const rows = await tableContents(connection, [database, 'later']);
-  const [columns] = await connection.query(`SELECT table_name AS t, column_name AS c, is_nullable AS n,
+  const [columns] =
+    await connection.query(`SELECT table_name AS t, column_name AS c, is_nullable AS n,
     REPLACE(collation_name, 'utf8_', 'utf8mb3_') AS o FROM information_schema.columns
     WHERE table_schema IN ('${database}', 'later') ORDER BY table_schema, table_name, ordinal_position`);
   connection.destroy();
@@ -101,7 +115,13 @@ describe.each([
     const xa = await source.connect();
     await xa.query('CREATE DATABASE held');
     await xa.query('CREATE TABLE held.t (n INT)');
-    for (const sql of ["XA START 'x'", 'INSERT INTO held.t VALUES (1)', "XA END 'x'", "XA PREPARE 'x'"]) await xa.query(sql);
+    for (const sql of [
+      "XA START 'x'",
+      'INSERT INTO held.t VALUES (1)',
+      "XA END 'x'",
+      "XA PREPARE 'x'",
+    ])
+      await xa.query(sql);
     await beginWithTable();
     await xa.query("XA COMMIT 'x'");
     xa.destroy();
@@ -111,15 +131,27 @@ describe.each([
   test('each skipped transaction is counted under its rule, also after a restart', async () => {
     const before = follower.skipped['not imported'] ?? 0;
     await follow(
-      ...['CREATE USER late', 'GRANT SELECT ON t TO late', 'DROP USER late'],
-      ...['ANALYZE TABLE t', 'FLUSH PRIVILEGES'],
-      ...["CREATE TABLESPACE s ADD DATAFILE 's.ibd'", 'DROP TABLESPACE s'],
-      ...['CREATE TABLE void (n INT) ENGINE = BLACKHOLE'],
+      'CREATE USER late',
+      'GRANT SELECT ON t TO late',
+      'DROP USER late',
+      'ANALYZE TABLE t',
+      'FLUSH PRIVILEGES',
+      "CREATE TABLESPACE s ADD DATAFILE 's.ibd'",
+      'DROP TABLESPACE s',
+      'CREATE TABLE void (n INT) ENGINE = BLACKHOLE',
     );
     await restartImport();
     await follow('INSERT INTO void VALUES (1)');
-    expect(follower.skipped).toEqual({ accounts: 3, maintenance: 2, 'server objects': 2, 'not imported': before + 2 });
-    expect(follower.findings.all.map(({ what }) => what)).toEqual([`table ${database}.void`, 'accounts']);
+    expect(follower.skipped).toEqual({
+      accounts: 3,
+      maintenance: 2,
+      'server objects': 2,
+      'not imported': before + 2,
+    });
+    expect(follower.findings.all.map(({ what }) => what)).toEqual([
+      `table ${database}.void`,
+      'accounts',
+    ]);
   });
 
   test('scheduled events do not run in the cluster', async () => {
@@ -139,7 +171,7 @@ describe.each([
     await runAt(source, ...others);
     const { file, position } = await binlogEnd(source);
     await expect(follow('UPDATE t SET n = n * 2', ...others)).rejects.toThrow(
-      `stopped at ${file}:${position}: the cluster refused a row with error 1032`,
+      `stopped at ${file}:${position}: the cluster refused a row of ${table} with error 1032`,
     );
     await runAt(plain, `INSERT INTO ${table} VALUES (2, 20)`);
     expect(await wouldResume(source, target)).toBe(true);
@@ -148,14 +180,19 @@ describe.each([
     await expectEqual();
   });
 
-  test.each(['ADD more INT', 'MODIFY n BIGINT'])('rows are not applied to a table after %s in the cluster alone', async (change) => {
-    await runAt(plain, `ALTER TABLE ${table} ${change}`);
-    await restartImport();
-    await expect(follow('UPDATE t SET n = 0')).rejects.toThrow('following stopped at');
-  });
+  test.each(['ADD more INT', 'MODIFY n BIGINT'])(
+    'rows are not applied to a table after %s in the cluster alone',
+    async (change) => {
+      await runAt(plain, `ALTER TABLE ${table} ${change}`);
+      await restartImport();
+      await expect(follow('UPDATE t SET n = 0')).rejects.toThrow('following stopped at');
+    },
+  );
 
   test('following resumes after the operator has replaced refused DDL', async () => {
-    await expect(follow('CREATE TABLE u LIKE outside.t', 'INSERT INTO u VALUES (1, 1)')).rejects.toThrow('make this change in the cluster yourself');
+    await expect(
+      follow('CREATE TABLE u LIKE outside.t', 'INSERT INTO u VALUES (1, 1)'),
+    ).rejects.toThrow('Make this change in the cluster yourself');
     await runAt(plain, `CREATE TABLE ${database}.u LIKE ${table}`);
     await restartImport();
     await follow();
@@ -175,7 +212,9 @@ describe.each([
     await runAt(source, `UPDATE ${table} SET n = 2`);
     expect(await follower.applyUntil(middle)).toBe(true);
     expect(await contentsOf(plain)).toEqual(contents);
-    expect((await follower.lag())?.bytes).toBe((await binlogEnd(source)).position - middle.position);
+    expect((await follower.lag())?.bytes).toBe(
+      (await binlogEnd(source)).position - middle.position,
+    );
     await follow();
     expect(await follower.lag()).toEqual({ seconds: 0, bytes: 0 });
     expect(await follower.applyUntil(middle)).toBe(false);
@@ -200,8 +239,17 @@ describe('interruptions', () => {
   describe.each(['request', 'answer'] as const)('when the %s is lost', (lost) => {
     test.each([
       ['t TO x', 'CREATE TABLE u LIKE t', 'RENAME TABLE t TO x, u TO t, x TO u'],
-      ['EXCHANGE', 'CREATE TABLE u (id INT PRIMARY KEY, n INT) PARTITION BY KEY ()', 'ALTER TABLE u EXCHANGE PARTITION p0 WITH TABLE t'],
-      ['CHANGE', 'ALTER TABLE t ADD m INT', 'UPDATE t SET m = id', 'ALTER TABLE t DROP n, CHANGE m n INT, ADD m INT'],
+      [
+        'EXCHANGE',
+        'CREATE TABLE u (id INT PRIMARY KEY, n INT) PARTITION BY KEY ()',
+        'ALTER TABLE u EXCHANGE PARTITION p0 WITH TABLE t',
+      ],
+      [
+        'CHANGE',
+        'ALTER TABLE t ADD m INT',
+        'UPDATE t SET m = id',
+        'ALTER TABLE t DROP n, CHANGE m n INT, ADD m INT',
+      ],
       ['ADD m', 'ALTER TABLE t ADD m INT'],
       ['TRUNCATE', 'TRUNCATE t'],
       ['CREATE TABLE `u`', 'CREATE TABLE u SELECT * FROM t'],
@@ -256,7 +304,12 @@ describe('interruptions', () => {
     await runAt(plain, `REPLACE INTO binraft_import.followed VALUES (1, 7, '${place}')`);
     expect(await wouldResume(source, target)).toBe(true);
     await restartImport({ schemas: [database] });
-    await follow('INSERT INTO t VALUES (3, 30)', `SET gtid_next = '${randomUUID()}:tag:1'`, 'BEGIN', 'COMMIT');
+    await follow(
+      'INSERT INTO t VALUES (3, 30)',
+      `SET gtid_next = '${randomUUID()}:tag:1'`,
+      'BEGIN',
+      'COMMIT',
+    );
     await expectEqual();
     const [row] = await runAt(source, 'SELECT @@gtid_executed AS gtids');
     expect(follower.position.gtids?.replaceAll('\n', '')).toBe(row?.['gtids'].replaceAll('\n', ''));
@@ -279,7 +332,9 @@ describe.each(['5.7', '8.0'] as const)('replicas of MySQL %s', (series) => {
     using relay = await startRelay(primary.port);
     await restartImport({ address: { ...addressOf(primary, 'managed'), port: relay.port } });
     await follow('INSERT INTO t VALUES (3, 30)');
-    await expect(wouldResume(replica, target)).rejects.toThrow('lacks transactions that the cluster has applied');
+    await expect(wouldResume(replica, target)).rejects.toThrow(
+      'lacks transactions that the cluster has applied',
+    );
 
     await runAt(primary, `INSERT INTO ${table} VALUES (4, 40)`);
     await catchUp();

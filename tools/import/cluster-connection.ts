@@ -42,11 +42,8 @@ export async function connectToCluster(
   statements: 'bytes' | 'text' = 'bytes',
 ): Promise<Connection> {
   let failure: unknown;
-  for (const node of new Set([
-    lastReached.get(target) ?? target,
-    target,
-    ...(target.others ?? []),
-  ])) {
+  const nodes = new Set([lastReached.get(target) ?? target, target, ...(target.others ?? [])]);
+  for (const node of nodes) {
     try {
       const connection = await connectToNode({ ...target, ...node }, statements);
       lastReached.set(target, node);

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { assert } from '../../base/assert.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { clientProgram } from '../import/dump-source.ts';
 import { shortPath } from '../text/shell-words.ts';
 
 /**
@@ -25,4 +25,13 @@ export function writeClientScript(
     { mode: 0o700 },
   );
   return shortPath(path);
+}
+
+/** The command of a client program that is installed beside `mysql`. */
+export function clientProgram(
+  { mysqlCommand }: MySqlInstallation,
+  name: 'mysql' | 'mysqldump' | 'mysqlbinlog',
+): readonly string[] {
+  assert(mysqlCommand !== null, 'the client programs of MySQL are installed');
+  return [...mysqlCommand.slice(0, -1), (mysqlCommand.at(-1) ?? '').replace(/mysql$/, name)];
 }

@@ -12,7 +12,7 @@ import { startOverHint } from './interruptions.ts';
 
 // Asks a source whether, and from where, it can be followed.
 
-export interface SourceFacts {
+export interface BinlogFacts {
   readonly uuid: string;
   readonly hasGtids: boolean;
   readonly executed: GtidSet;
@@ -51,7 +51,7 @@ async function whyNotFollowable(server: OldServer): Promise<string | null> {
   return `it is a replica whose binlog lacks the changes that it receives; turn ${logsUpdates} on, or import from its source`;
 }
 
-export async function readSourceFacts(server: OldServer): Promise<SourceFacts> {
+export async function readBinlogFacts(server: OldServer): Promise<BinlogFacts> {
   const [row = {}] = await server.query(`SELECT @@server_uuid AS uuid, @@gtid_mode AS mode,
     @@GLOBAL.gtid_executed AS executed, @@GLOBAL.gtid_purged AS purged, @@GLOBAL.time_zone AS zone,
     @@lower_case_table_names AS lowered, @@GLOBAL.explicit_defaults_for_timestamp AS explicit`);
@@ -72,7 +72,7 @@ export async function readSourceFacts(server: OldServer): Promise<SourceFacts> {
  */
 export async function findStart(
   server: OldServer,
-  { uuid, hasGtids, executed, purged }: SourceFacts,
+  { uuid, hasGtids, executed, purged }: BinlogFacts,
   state: SourcePosition & Pick<FollowState, 'server' | 'pending'>,
 ): Promise<BinlogPosition | GtidSet | null> {
   const applied = GtidSet.parse(state.gtids ?? '');

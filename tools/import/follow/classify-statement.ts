@@ -2,18 +2,15 @@ import { type DdlStatement, type DdlToken, readDdl } from '../../../changes/deco
 import { tokensOf, withoutTransaction } from '../../../changes/decode/statements.ts';
 import { usedSchemas } from '../../../mysql-bridge/formats/binlog/query-status.ts';
 import { characterSetOf } from '../../../mysql-bridge/formats/charsets/character-sets.ts';
-import { doubleByteSetOf } from '../../../mysql-bridge/formats/sql/double-byte-sets.ts';
-import { usualDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { TableName } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { queryOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import {
-  hasMode,
   type LoggedSql,
   readLoggedSql,
-  SqlMode,
 } from '../../../mysql-bridge/replication/replay/statements/logged-sql.ts';
 import {
   edited,
+  loggedDialect,
   type TextEdit,
 } from '../../../mysql-bridge/replication/replay/statements/statement-text.ts';
 import { ParsedSql } from '../core/parsed-sql.ts';
@@ -79,13 +76,7 @@ export function classifyStatement(event: Buffer, scope: ImportScope): FollowedDd
 }
 
 function parseLogged(logged: LoggedSql): ParsedSql {
-  const dialect = {
-    ...usualDialect,
-    hasEscapes: !hasMode(logged, SqlMode.noBackslashEscapes),
-    hasAnsiQuotes: hasMode(logged, SqlMode.ansiQuotes),
-    characterSet: doubleByteSetOf(logged.clientCollation),
-    encoding: characterSetOf(logged.clientCollation),
-  };
+  const dialect = { ...loggedDialect(logged), encoding: characterSetOf(logged.clientCollation) };
   return new ParsedSql(Buffer.from(logged.text, 'latin1'), dialect);
 }
 

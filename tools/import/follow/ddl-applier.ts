@@ -11,8 +11,8 @@ import { wireText } from '../cluster-connection.ts';
 import { decodeText } from '../core/parsed-sql.ts';
 import { neutralSchema } from '../core/planner.ts';
 import { recordSchema } from '../import-record.ts';
+import type { AttemptSession } from './attempt-session.ts';
 import type { FollowedDdl } from './classify-statement.ts';
-import type { ClusterLink } from './cluster-link.ts';
 import { addsUnrepeatableValues, maySwapValues } from './ddl-effects.ts';
 import type { ImportScope } from './import-scope.ts';
 import { FollowStop } from './interruptions.ts';
@@ -22,8 +22,8 @@ import { FollowStop } from './interruptions.ts';
 // and the same one shows that running it now is harmless.
 
 export interface DdlContext {
-  readonly writer: ClusterLink;
-  readonly reader: ClusterLink;
+  readonly writer: AttemptSession;
+  readonly reader: AttemptSession;
   readonly scope: ImportScope;
   readonly sessionSql: string;
   /** The fingerprint that an earlier attempt has committed for this statement. */
@@ -95,7 +95,7 @@ async function checkRepeatable(ddl: FollowedDdl, { reader, scope }: DdlContext):
 }
 
 /** The fingerprint is the same on every node, so it still counts after a failover. */
-async function fingerprintOf(ddl: FollowedDdl, reader: ClusterLink): Promise<string> {
+async function fingerprintOf(ddl: FollowedDdl, reader: AttemptSession): Promise<string> {
   const objects = [...ddl.objects, { schema: recordSchema, name: marker.after }];
   const names = [ddl.target.name, ...objects.flatMap(({ schema, name }) => [schema, name])];
   const mentions = {

@@ -50,10 +50,19 @@ const gtidTypes: readonly number[] = [
 ];
 /** These events change nothing. Some carry values for the next statement, which then decides. */
 const passiveTypes: ReadonlySet<number> = new Set([
-  ...[EventType.rotate, EventType.stop, EventType.heartbeat, EventType.heartbeatV2],
-  ...[EventType.rowsQuery, EventType.transactionContext, EventType.viewChange],
-  ...[EventType.intvar, EventType.rand, EventType.userVar],
-  ...[EventType.beginLoadQuery, EventType.appendBlock, EventType.deleteFile],
+  EventType.rotate,
+  EventType.stop,
+  EventType.heartbeat,
+  EventType.heartbeatV2,
+  EventType.rowsQuery,
+  EventType.transactionContext,
+  EventType.viewChange,
+  EventType.intvar,
+  EventType.rand,
+  EventType.userVar,
+  EventType.beginLoadQuery,
+  EventType.appendBlock,
+  EventType.deleteFile,
 ]);
 const controlStatement =
   /^(BEGIN$|COMMIT$|ROLLBACK$|SAVEPOINT|ROLLBACK TO|XA (?:START|END|COMMIT|ROLLBACK)) ?(.*)/s;
@@ -90,7 +99,8 @@ export class EventApplier {
     else throw unexpected(type);
   }
 
-  #begin({ header: { type }, event }: SourceEvent): void {
+  #begin({ header, event }: SourceEvent): void {
+    const { type } = header;
     const { position } = this.#parts.progress;
     const read = type === EventType.gtid ? readGtidHead : readGtidTaggedEvent;
     const gtid = type === EventType.anonymousGtid ? null : read(new ByteReader(bodyOf(event))).gtid;
@@ -133,10 +143,8 @@ export class EventApplier {
   }
 
   async #takeInside(source: SourceEvent, open: OpenTransaction): Promise<void> {
-    const {
-      event,
-      header: { type },
-    } = source;
+    const { event } = source;
+    const { type } = source.header;
     if (open.held !== null) await this.#applyHeld(open, type === EventType.tableMap ? event : null);
     if (type === EventType.query) await this.#takeQuery(event, open);
     else if (type === EventType.xid) this.#end(open);
@@ -192,11 +200,8 @@ export class EventApplier {
   }
 
   async #takeTableMap(source: SourceEvent, open: OpenTransaction): Promise<void> {
-    const {
-      rows,
-      progress: { scope },
-      systemZone,
-    } = this.#parts;
+    const { rows, progress, systemZone } = this.#parts;
+    const { scope } = progress;
     if (open.begin === null) throw unexpected(source.header.type);
     const body = bodyOf(source.event);
     const { schema, name } = mappedName(body);

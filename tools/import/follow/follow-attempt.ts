@@ -12,9 +12,9 @@ import type { FindingList, ImportFinding } from '../core/findings.ts';
 import type { PlannerOptions } from '../core/planner.ts';
 import { ImportError } from '../errors.ts';
 import type { OldServer, OldServerAddress } from '../old-server.ts';
+import { AttemptSession } from './attempt-session.ts';
 import type { BatchForms } from './batch-forms.ts';
-import { checkFollowable, findStart, readSourceFacts } from './check-source.ts';
-import { ClusterLink } from './cluster-link.ts';
+import { checkFollowable, findStart, readBinlogFacts } from './check-source.ts';
 import { EventApplier } from './event-applier.ts';
 import { FollowProgress } from './follow-progress.ts';
 import { type FollowState, transactionText } from './follow-state.ts';
@@ -25,7 +25,7 @@ import { RowApplier } from './row-applier.ts';
 import { type SourceEvent, SourceEvents } from './source-events.ts';
 import { askSource, openDump } from './source-link.ts';
 import type { ApplierParts } from './statement-applier.ts';
-import { readState, type StoredState } from './stored-position.ts';
+import { readState, type StoredPosition } from './stored-position.ts';
 import { findSystemZone } from './system-zone.ts';
 
 export interface FollowOptions {
@@ -81,8 +81,8 @@ export class FollowAttempt {
   ): Promise<FollowAttempt> {
     const { target, clock, plannerOptions, claimSchema } = options;
     const { forms, hints, findings, systemZones } = memory;
-    const writer = connections.use(new ClusterLink(target, 'bytes'));
-    const reader = connections.use(new ClusterLink(target, 'text'));
+    const writer = connections.use(new AttemptSession(target, 'bytes'));
+    const reader = connections.use(new AttemptSession(target, 'text'));
     const { batches, state } = await takeOver(writer, options);
     memory.stored = state;
     const [row] = await writer.run('SELECT VERSION() AS version');
@@ -95,8 +95,13 @@ export class FollowAttempt {
       if (hints.all.length === 0)
         hints.note(0, facts.zone === 'SYSTEM' ? (systemZone ?? '') : facts.zone);
       const rows = new RowApplier({
-        ...{ writer, batches, forms, hints, clock, progress },
-        reader: connections.use(new ClusterLink(target, 'text')),
+        writer,
+        batches,
+        forms,
+        hints,
+        clock,
+        progress,
+        reader: connections.use(new AttemptSession(target, 'text')),
         onCommit: (committed) => {
           memory.stored = committed;
         },
@@ -105,9 +110,19 @@ export class FollowAttempt {
       if (connections.disposed) await client.close();
       connections.defer(() => void client.close());
       const source = new SourceEvents(client, progress.position.from, clock);
-      const { definers } = plannerOptions;
-      const known = { facts, systemZone, applierVersion, definers, findings, claimSchema };
-      return new FollowAttempt(source, { writer, reader, rows, progress, ...known }, memory);
+      const parts = {
+        writer,
+        reader,
+        rows,
+        progress,
+        facts,
+        systemZone,
+        applierVersion,
+        definers: plannerOptions.definers,
+        findings,
+        claimSchema,
+      };
+      return new FollowAttempt(source, parts, memory);
     });
   }
 
@@ -148,9 +163,9 @@ export class FollowAttempt {
 
 /** Waits until the session of an earlier attempt has ended. It may still be running DDL. */
 async function takeOver(
-  writer: ClusterLink,
+  writer: AttemptSession,
   { schemas, terminal }: FollowOptions,
-): Promise<StoredState> {
+): Promise<StoredPosition> {
   const sql = `SELECT GET_LOCK(${writerLock}, ${lockSeconds}) AS got, IS_USED_LOCK(${writerLock}) AS holder`;
   for (let tries = 0; ; tries += 1) {
     const [row] = await writer.run(sql);
@@ -167,10 +182,10 @@ async function takeOver(
 async function resumeAt(
   server: OldServer,
   state: FollowState,
-  { plannerOptions: { only }, missing: notCopied }: FollowOptions,
+  options: FollowOptions,
 ): Promise<Pick<ApplierParts, 'facts' | 'progress'>> {
   await checkFollowable(server);
-  const facts = await readSourceFacts(server);
+  const facts = await readBinlogFacts(server);
   const start = await findStart(server, facts, state);
   if (start === null) {
     const why =
@@ -181,7 +196,12 @@ async function resumeAt(
     throw new ImportError('IMPORT_SOURCE_FAILED', message);
   }
   const scopeOf = ({ schemas, missing }: FollowState): ImportScope =>
-    new ImportScope({ ...facts, only, schemas, missing: [...notCopied, ...missing] });
+    new ImportScope({
+      ...facts,
+      only: options.plannerOptions.only,
+      schemas,
+      missing: [...options.missing, ...missing],
+    });
   return {
     facts,
     progress: new FollowProgress(state, new ReadPosition(state, start, facts), scopeOf),

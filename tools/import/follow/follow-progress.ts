@@ -1,5 +1,6 @@
 import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import {
+  binlogPositionOf,
   type FollowState,
   isSameTransaction,
   type SkipRule,
@@ -39,10 +40,7 @@ export class FollowProgress {
   }
 
   get positionText(): string {
-    const { file, offset } = this.position.current ?? {
-      ...this.#state,
-      offset: this.#state.position,
-    };
+    const { file, offset } = this.position.current ?? binlogPositionOf(this.#state);
     return `${file}:${offset}`;
   }
 

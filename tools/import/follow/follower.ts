@@ -203,9 +203,9 @@ export class Follower implements AsyncDisposable {
     if (thrown instanceof ConnectionLost) return await this.#waitAfter(thrown);
     if (thrown instanceof RowsRefused) {
       if (this.#memory.forms.retry(thrown)) return;
-      const reason = `the cluster refused a row with ${thrown.message}`;
-      const remedy = 'If somebody has changed that table in the cluster, undo the change';
-      throw new FollowStop(reason, remedy, 'resume').at(
+      const remedy =
+        'Make the table in the cluster what it was at the source before this transaction';
+      throw new FollowStop(thrown.message, remedy, 'resume').at(
         thrown.transactions.map(transactionText).join(),
       );
     }

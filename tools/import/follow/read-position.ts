@@ -6,7 +6,7 @@ import {
 } from '../../../mysql-bridge/formats/binlog/position.ts';
 import { firstBinlogOffset } from '../../../mysql-bridge/formats/protocol/commands.ts';
 import type { SourcePosition } from '../core/source-position.ts';
-import type { SourceFacts } from './check-source.ts';
+import type { BinlogFacts } from './check-source.ts';
 import { binlogPositionOf, type FollowState } from './follow-state.ts';
 
 /** A dump cannot be asked to begin at a higher offset. */
@@ -16,13 +16,13 @@ const dumpOffsetMax = 0xffff_ffffn;
 export class ReadPosition {
   /** What the dump must ask for. */
   readonly from: BinlogPosition | GtidSet;
-  readonly #facts: SourceFacts;
+  readonly #facts: BinlogFacts;
   /** Everything before this position is applied. Null if the dump goes by GTIDs. */
   readonly #applied: BinlogPosition | null;
   #current: BinlogPosition | null = null;
   #gtids: GtidSet | null;
 
-  constructor(stored: SourcePosition, start: BinlogPosition | GtidSet, facts: SourceFacts) {
+  constructor(stored: SourcePosition, start: BinlogPosition | GtidSet, facts: BinlogFacts) {
     this.#facts = facts;
     this.#gtids = typeof stored.gtids === 'string' ? GtidSet.parse(stored.gtids) : null;
     this.#applied = start instanceof GtidSet ? null : start;

@@ -5,13 +5,14 @@ import { readQueryStatus } from '../../../mysql-bridge/formats/binlog/query-stat
 import { mappedName } from '../../../mysql-bridge/formats/rows/table-map.ts';
 import { ApplierCatalog } from '../../../mysql-bridge/replication/replay/applier-catalog.ts';
 import { bodyOf, queryOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
+import type { FedTable } from '../../../mysql-bridge/replication/replay/fed-table.ts';
 import { FedTransaction } from '../../../mysql-bridge/replication/replay/fed-transaction.ts';
 import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/row-settings.ts';
 import { SettingsFinder } from '../../../mysql-bridge/replication/replay/settings/settings-finder.ts';
 import type { ZoneHints } from '../../../mysql-bridge/replication/replay/settings/zone-hints.ts';
 import { recordSchema } from '../import-record.ts';
+import type { AttemptSession } from './attempt-session.ts';
 import type { BatchForms } from './batch-forms.ts';
-import type { ClusterLink } from './cluster-link.ts';
 import type { FollowProgress } from './follow-progress.ts';
 import type { FollowState, SourceTransaction } from './follow-state.ts';
 import { FollowStop } from './interruptions.ts';
@@ -20,9 +21,9 @@ import { rowSessionSql } from './session-sql.ts';
 import type { SourceEvent } from './source-events.ts';
 
 export interface RowApplierOptions {
-  readonly writer: ClusterLink;
+  readonly writer: AttemptSession;
   /** Reads definitions and tries settings while the writer is busy. */
-  readonly reader: ClusterLink;
+  readonly reader: AttemptSession;
   /** The number of batches that are committed. */
   readonly batches: number;
   readonly forms: BatchForms;
@@ -105,8 +106,10 @@ export class RowApplier {
 
   /** Takes a table map or a row event of an imported table. */
   async take({ header, event }: SourceEvent): Promise<void> {
-    const isNew = header.type === EventType.tableMap && this.#catalog.cached(event) === null;
-    if (isNew) await this.#loadTable(event);
+    if (header.type === EventType.tableMap) {
+      const { schema, name } = this.#catalog.cached(event) ?? (await this.#loadTable(event));
+      this.#batch?.rows.tables.add(`${schema}.${name}`);
+    }
     if (this.#fed?.needsWhole(header, event)) await this.#fed.take(header, event);
     else await this.#fed?.pass(header, event);
     if (this.#batch?.rows.isFull()) await this.#batch.rows.flush();
@@ -167,15 +170,20 @@ export class RowApplier {
   }
 
   #newBatch(setup: readonly string[]): RowBatch {
-    const { writer: link, forms } = this.#options;
-    return new RowBatch({ link, number: this.#batches, setup, isCareful: forms.careful !== null });
+    const { writer, forms } = this.#options;
+    return new RowBatch({
+      writer,
+      number: this.#batches,
+      setup,
+      isCareful: forms.careful !== null,
+    });
   }
 
   /** MySQL would apply rows to a table with more or fewer columns, and say nothing. */
-  async #loadTable(map: Buffer): Promise<void> {
-    const { definition, computed } = await this.#catalog.load(map);
-    if (computed?.hasHiddenValues) this.#options.forms.require('zones');
-    if (definition !== null) return;
+  async #loadTable(map: Buffer): Promise<FedTable> {
+    const table = await this.#catalog.load(map);
+    if (table.computed?.hasHiddenValues) this.#options.forms.require('zones');
+    if (table.definition !== null) return table;
     const { schema, name } = mappedName(bodyOf(map));
     const reason = `the cluster has no table ${schema}.${name} with the columns that the source has logged`;
     const remedy =

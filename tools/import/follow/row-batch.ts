@@ -1,14 +1,14 @@
 import type { RowRefusal } from '../../../mysql-bridge/replication/replay/careful-form.ts';
 import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
 import type { FeedOutput } from '../../../mysql-bridge/replication/source/event-feed.ts';
-import type { ClusterLink } from './cluster-link.ts';
+import type { AttemptSession } from './attempt-session.ts';
 import type { FollowState, SourceTransaction } from './follow-state.ts';
 import { ConnectionLost } from './interruptions.ts';
 import { type RowCommand, RowStatements } from './row-statements.ts';
 import { claimSql, stateSql } from './stored-position.ts';
 
 export interface RowBatchOptions {
-  readonly link: ClusterLink;
+  readonly writer: AttemptSession;
   /** The number of batches that were committed before this one. */
   readonly number: number;
   /** Statements that run before the transaction. */
@@ -16,25 +16,28 @@ export interface RowBatchOptions {
   readonly isCareful: boolean;
 }
 
+const commandBytes = 256 * 1024;
+const namedTablesMax = 5;
+const unknownError = 1105;
+
 /** The cluster has refused a row of one of these transactions. */
 export class RowsRefused extends Error implements RowRefusal {
   readonly number: number;
   readonly position: number;
   readonly transactions: readonly SourceTransaction[];
 
-  constructor(
-    cause: MySqlServerError,
-    position: number,
-    transactions: readonly SourceTransaction[],
-  ) {
-    super(cause.message, { cause });
+  constructor(cause: MySqlServerError, position: number, { transactions, tables }: RowBatch) {
+    const hint =
+      cause.serverErrorNumber === unknownError
+        ? ', as it does for a column of another type or character set'
+        : '';
+    const names = [...tables].slice(0, namedTablesMax).join(' or ');
+    super(`the cluster refused a row of ${names} with ${cause.message}${hint}`, { cause });
     this.number = cause.serverErrorNumber ?? 0;
     this.position = position;
     this.transactions = transactions;
   }
 }
-
-const commandBytes = 256 * 1024;
 
 /**
  * One transaction of the cluster, with the rows of many source transactions and the position after
@@ -42,6 +45,7 @@ const commandBytes = 256 * 1024;
  */
 export class RowBatch implements FeedOutput {
   readonly transactions: SourceTransaction[] = [];
+  readonly tables = new Set<string>();
   readonly #options: RowBatchOptions;
   readonly #statements: RowStatements;
   /** The commands that were sent last; null before the transaction has begun. */
@@ -97,22 +101,22 @@ export class RowBatch implements FeedOutput {
     await this.flush();
     await this.#running;
     // Row events have set the session's clock to their own time.
-    await this.#options.link.change(['SET timestamp = DEFAULT', stateSql(state), 'COMMIT']);
+    await this.#options.writer.change(['SET timestamp = DEFAULT', stateSql(state), 'COMMIT']);
   }
 
   async #begin(): Promise<void> {
-    const { link, number, setup } = this.#options;
-    if ((await link.change([...setup, 'BEGIN', claimSql(number)])) !== 1)
+    const { writer, number, setup } = this.#options;
+    if ((await writer.change([...setup, 'BEGIN', claimSql(number)])) !== 1)
       throw new ConnectionLost('cluster', 'another session has changed the stored position');
   }
 
   async #send(commands: readonly RowCommand[]): Promise<void> {
     for (const { sql, position } of commands) {
       try {
-        await this.#options.link.run(sql);
+        await this.#options.writer.run(sql);
       } catch (thrown) {
         if (!(thrown instanceof MySqlServerError)) throw thrown;
-        throw new RowsRefused(thrown, position, this.transactions);
+        throw new RowsRefused(thrown, position, this);
       }
     }
   }

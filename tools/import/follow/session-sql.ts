@@ -12,7 +12,7 @@ import {
 // A replica takes its session settings from each QUERY event. A client needs SET statements.
 
 const noForeignKeyChecks = 1 << 26;
-/** The SQL modes that MySQL 8.0 has removed, such as NO_AUTO_CREATE_USER. A replica ignores them. */
+/** The SQL modes that MySQL 8.0 has removed, such as NO_AUTO_CREATE_USER. */
 const removedModes = 0x1003_ff00n;
 
 /** The settings that can change what is stored for a row. Without a zone, UTC applies. */

@@ -4,9 +4,9 @@ import { prepareStatement } from '../../../mysql-bridge/replication/replay/state
 import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
 import type { FindingList } from '../core/findings.ts';
 import { adaptDdl } from './adapt-ddl.ts';
-import type { SourceFacts } from './check-source.ts';
+import type { AttemptSession } from './attempt-session.ts';
+import type { BinlogFacts } from './check-source.ts';
 import { classifyStatement, type FollowedDdl } from './classify-statement.ts';
-import type { ClusterLink } from './cluster-link.ts';
 import { applyDdlOnce } from './ddl-applier.ts';
 import type { FollowProgress } from './follow-progress.ts';
 import { isSameTransaction, type SkipRule, type SourceTransaction } from './follow-state.ts';
@@ -17,12 +17,12 @@ import { inClusterZone } from './system-zone.ts';
 
 /** What one attempt applies events with. */
 export interface ApplierParts {
-  readonly writer: ClusterLink;
+  readonly writer: AttemptSession;
   /** Reads the definitions around a DDL statement. */
-  readonly reader: ClusterLink;
+  readonly reader: AttemptSession;
   readonly rows: RowApplier;
   readonly progress: FollowProgress;
-  readonly facts: SourceFacts;
+  readonly facts: BinlogFacts;
   /** The result of `findSystemZone`. */
   readonly systemZone: string | null;
   readonly applierVersion: number;
@@ -81,10 +81,8 @@ async function define(
   parts: ApplierParts,
 ): Promise<void> {
   const { writer, reader, rows, progress, facts, systemZone } = parts;
-  const {
-    scope,
-    state: { pending },
-  } = progress;
+  const { scope } = progress;
+  const { pending } = progress.state;
   if (rows.isInTransaction || (pending !== null && !isSameTransaction(pending, transaction))) {
     const reason = `the source has changed ${ddl.what} while another change was unfinished`;
     throw new FollowStop(reason, 'Wait until its schema changes are complete', 'copy');

@@ -3,14 +3,14 @@ import type { SourcePosition } from '../core/source-position.ts';
 import { ImportError } from '../errors.ts';
 import { blobOf, recordSchema } from '../import-record.ts';
 import type { OldServer } from '../old-server.ts';
-import { findStart, readSourceFacts } from './check-source.ts';
+import { findStart, readBinlogFacts } from './check-source.ts';
 import type { FollowState } from './follow-state.ts';
 
 // The row in the cluster that says how far the source has been followed.
 
 type Session = Pick<ClusterSession, 'run'>;
 
-export interface StoredState {
+export interface StoredPosition {
   /** The number of commits so far. Each commit requires the number that it has read. */
   readonly batches: number;
   readonly state: FollowState;
@@ -24,7 +24,7 @@ export async function storePosition(
   server: OldServer,
   from: SourcePosition,
 ): Promise<void> {
-  const { uuid } = await readSourceFacts(server);
+  const { uuid } = await readBinlogFacts(server);
   await session.run(`REPLACE INTO ${table} VALUES (1, 0, ${blobOf({ ...from, server: uuid })})`);
 }
 
@@ -41,11 +41,14 @@ export async function canResume(
   if (row === null) return false;
   const state = { server: copiedUuid, pending: null, ...row.stored };
   if (row.stored.server === undefined) await session.run(stateSql(state));
-  return (await findStart(server, await readSourceFacts(server), state)) !== null;
+  return (await findStart(server, await readBinlogFacts(server), state)) !== null;
 }
 
 /** `copied` has the schemas of the copy, which count until the first batch has stored its own. */
-export async function readState(session: Session, copied: readonly string[]): Promise<StoredState> {
+export async function readState(
+  session: Session,
+  copied: readonly string[],
+): Promise<StoredPosition> {
   const row = await readRow(session);
   if (row === null) {
     const message = `${table} has lost the position in the source's binlog; run the same command again to make a new copy`;

@@ -1,7 +1,7 @@
 import { queryOf, withZone } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/row-settings.ts';
 import type { OldServer } from '../old-server.ts';
-import type { ClusterLink } from './cluster-link.ts';
+import type { AttemptSession } from './attempt-session.ts';
 
 // The binlog calls the time zone of the source's host SYSTEM, and in a cluster that name means UTC.
 // MySQL tells only an abbreviation of that zone, so it is recognized by its offsets.
@@ -13,7 +13,7 @@ const digits = `(${Array.from({ length: 60 }, (_, n) => `SELECT ${n} AS n`).join
 /** The name or offset by which the cluster knows the source's zone SYSTEM; null if it has none. */
 export async function findSystemZone(
   server: OldServer,
-  cluster: ClusterLink,
+  cluster: AttemptSession,
 ): Promise<string | null> {
   const rows = await server.query(`SELECT utc, ${offsetSql('utc', "'SYSTEM'")} AS offset FROM
     (SELECT TIMESTAMP '1970-01-08 00:00:00' + INTERVAL a.n * 60 + b.n WEEK AS utc

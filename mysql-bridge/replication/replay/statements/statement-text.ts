@@ -1,6 +1,11 @@
 import { encodeText } from '../../../formats/charsets/character-sets.ts';
 import { doubleByteSetOf } from '../../../formats/sql/double-byte-sets.ts';
-import { SqlLexer, type SqlToken, usualDialect } from '../../../formats/sql/sql-lexer.ts';
+import {
+  type SqlDialect,
+  SqlLexer,
+  type SqlToken,
+  usualDialect,
+} from '../../../formats/sql/sql-lexer.ts';
 import { hasMode, type LoggedSql, SqlMode } from './logged-sql.ts';
 
 // Finds and replaces parts of a logged statement. All texts have one character for each byte.
@@ -28,6 +33,15 @@ export function readPrintedName(printed: string): string {
   return Buffer.from(printed.slice(1, -1).replaceAll(quote + quote, quote), 'latin1').toString();
 }
 
+export function loggedDialect(statement: LoggedSql): SqlDialect {
+  return {
+    ...usualDialect,
+    hasEscapes: !hasMode(statement, SqlMode.noBackslashEscapes),
+    hasAnsiQuotes: hasMode(statement, SqlMode.ansiQuotes),
+    characterSet: doubleByteSetOf(statement.clientCollation),
+  };
+}
+
 export function loggedTokens(
   statement: Pick<LoggedSql, 'text' | 'sqlMode' | 'clientCollation'>,
 ): readonly LoggedToken[] {
@@ -38,12 +52,7 @@ export function loggedTokens(
     tokens.push({ ...token, start, end, depth });
     if (isToken(token, '(')) depth += 1;
   });
-  lexer.dialect = {
-    ...usualDialect,
-    hasEscapes: !hasMode(statement, SqlMode.noBackslashEscapes),
-    hasAnsiQuotes: hasMode(statement, SqlMode.ansiQuotes),
-    characterSet: doubleByteSetOf(statement.clientCollation),
-  };
+  lexer.dialect = loggedDialect(statement);
   lexer.push(Buffer.from(statement.text, 'latin1'));
   lexer.end();
   return tokens;

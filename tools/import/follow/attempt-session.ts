@@ -20,7 +20,7 @@ const queryKilled = 1317;
  * repeats nothing. A statement rejects with `ConnectionLost`, or with `MySqlServerError` if the
  * server has refused it.
  */
-export class ClusterLink implements Disposable {
+export class AttemptSession implements Disposable {
   readonly #target: ImportTarget;
   readonly #statements: 'bytes' | 'text';
   #connection: Promise<Connection> | null = null;
