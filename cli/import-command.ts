@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { collectBuffersYoung } from '../node/heap-growth.ts';
+import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import { findPorts } from '../tools/changes/find-ports.ts';
 import { ImportError } from '../tools/import/errors.ts';
 import { sqlFileName } from '../tools/import/input/open-inputs.ts';
@@ -51,7 +51,7 @@ async function importCommand(
     AskingArguments & { readonly from: string; readonly more: readonly string[] },
   shell: Pick<ImportShell, 'terminal' | 'clock'>,
 ): Promise<void> {
-  collectBuffersYoung();
+  tuneHeapForCopying();
   const characterSet = options.defaultCharacterSet ?? null;
   if (characterSet !== null && !/^\w+$/.test(characterSet)) {
     const message = `--default-character-set takes MySQL's name of one, such as latin1 or cp1251, not ${characterSet}`;

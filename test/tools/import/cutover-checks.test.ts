@@ -15,6 +15,7 @@ const source: SourceState = {
     'CREATE USER',
   ]),
   role: 'primary',
+  canPersist: true,
   hasGtids: true,
   isReadOnly: false,
   isSuperReadOnly: false,

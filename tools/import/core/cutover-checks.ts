@@ -8,6 +8,8 @@ export interface SourceState {
   readonly privileges: ReadonlySet<string>;
   /** `replica`: it has a replication channel. `group`: it is in Group Replication or Galera. */
   readonly role: 'lone' | 'primary' | 'replica' | 'group';
+  /** A setting made with SET PERSIST survives a restart. */
+  readonly canPersist: boolean;
   readonly hasGtids: boolean;
   readonly isReadOnly: boolean;
   readonly isSuperReadOnly: boolean;
@@ -24,6 +26,7 @@ export interface WayBackNodes {
 
 /** From this version on, a replica changes its source by itself, and has today's statements. */
 const wayBackSince = 80_026;
+const dynamicPrivilegesSince = 80_000;
 
 /** Why the cutover cannot stop writes at the source; null if it can. */
 export function fenceObstacle(source: SourceState): string | null {
@@ -51,13 +54,9 @@ export function wayBackObstacle(source: SourceState, nodes: WayBackNodes): strin
     : null;
 }
 
-export function canPersist({ version }: SourceState): boolean {
-  return version >= 80_000;
-}
-
 function lacks(source: SourceState, privilege: string): string | null {
   if (has(source, 'SUPER') || has(source, privilege)) return null;
-  return `the account needs ${canPersist(source) ? `${privilege} or ` : ''}SUPER at the source`;
+  return `the account needs ${source.version >= dynamicPrivilegesSince ? `${privilege} or ` : ''}SUPER at the source`;
 }
 
 function has({ privileges }: SourceState, name: string): boolean {

@@ -91,7 +91,9 @@ export async function carryOutCutover(
   print(
     `${details.wayBack === null ? '' : 'To return to the source, run binraft cutover --back. '}To end the move, run binraft cutover --finish.`,
   );
-  return data;
+  const later =
+    'the rows were counted and compared before the cutover, and later changes were applied';
+  return { ...data, evidence: [...data.evidence, later] };
 }
 
 async function printPlan(
@@ -166,6 +168,8 @@ async function planDetails(
   });
   const addresses = await addressesOf(target);
   const hosts = hostFindings(toUnlock, (host) => isOutOfReach(host, addresses));
+  const skipped = Object.entries(follower.skipped).map(([rule, count]) => `${rule} ${count}`);
+  if (skipped.length > 0) report.field('Skipped', skipped.join(', '));
   const missing = follower.findings.all.filter(({ kind }) => kind === 'missing');
   report.findings([...notes, ...hosts, ...missing], 'Not imported');
   const events = await enabledEvents((sql) => server.query(sql), follower.schemas);

@@ -17,6 +17,8 @@ export interface ClusterFence {
   readonly schemas: readonly string[];
 }
 
+const readOnlyCondition = "options LIKE '%READ ONLY=1%'";
+
 /** Lists only what is open now, so that lifting the fence opens nothing else. */
 export async function planClusterFence(
   run: RunSql,
@@ -35,10 +37,9 @@ export async function writableSchemas(
   run: RunSql,
   moved: MovedSchemas,
 ): Promise<readonly string[]> {
-  const rows = await run(
-    "SELECT schema_name AS name FROM information_schema.schemata_extensions WHERE options NOT LIKE '%READ ONLY=1%'",
+  return (await listSchemas(run, `NOT (${readOnlyCondition})`)).filter((name) =>
+    isMoved(name, moved),
   );
-  return rows.map(({ name }) => String(name)).filter((name) => isMoved(name, moved));
 }
 
 /** A read-only schema refuses every account, and MySQL first waits for its open transactions. */
@@ -50,8 +51,9 @@ export async function fenceCluster(run: RunSql, fence: ClusterFence): Promise<vo
 }
 
 export async function openCluster(run: RunSql, fence: ClusterFence): Promise<void> {
-  const existing = await listSchemas(run);
-  for (const schema of fence.schemas.filter((name) => existing.includes(name)))
+  // For a schema that is still writable, the statement would wait for whatever has blocked the fence.
+  const closed = await listSchemas(run, readOnlyCondition);
+  for (const schema of fence.schemas.filter((name) => closed.includes(name)))
     await run(forClusterOnly(readOnlySql(schema, false)));
   await setAccounts(run, fence.accounts, 'UNLOCK');
   await setEvents(run, fence.events, 'ENABLE');
@@ -73,8 +75,10 @@ export function readOnlySql(schema: string, isReadOnly: boolean): string {
   return `ALTER SCHEMA ${quoteName(schema)} READ ONLY = ${Number(isReadOnly)}`;
 }
 
-export async function listSchemas(run: RunSql): Promise<readonly string[]> {
-  const rows = await run('SELECT schema_name AS name FROM information_schema.schemata');
+export async function listSchemas(run: RunSql, condition = 'TRUE'): Promise<readonly string[]> {
+  const rows = await run(
+    `SELECT schema_name AS name FROM information_schema.schemata_extensions WHERE ${condition}`,
+  );
   return rows.map(({ name }) => String(name));
 }
 

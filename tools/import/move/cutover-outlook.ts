@@ -2,12 +2,7 @@ import { readAddress } from '../../../base/host.ts';
 import { reachedOf } from '../../../cluster/status/node-status.ts';
 import type { FoundPorts } from '../../changes/find-ports.ts';
 import { isThisMachine } from '../../client/administrator.ts';
-import {
-  canPersist,
-  fenceObstacle,
-  type SourceState,
-  wayBackObstacle,
-} from '../core/cutover-checks.ts';
+import { fenceObstacle, type SourceState, wayBackObstacle } from '../core/cutover-checks.ts';
 import type { OldServer } from '../old-server.ts';
 import type { ImportReport } from '../report.ts';
 import { readSourceState } from './source-state.ts';
@@ -61,7 +56,7 @@ export function printOutlook(
   else
     report.field(
       'Fence',
-      `super_read_only at the source, which ${canPersist(source) ? 'survives a restart' : 'ends with a restart unless my.cnf has it too'}`,
+      `super_read_only at the source, which ${source.canPersist ? 'survives a restart' : 'ends with a restart unless my.cnf has it too'}`,
     );
   report.field(
     'Way back',

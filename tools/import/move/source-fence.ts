@@ -1,4 +1,4 @@
-import { canPersist, type SourceState } from '../core/cutover-checks.ts';
+import type { SourceState } from '../core/cutover-checks.ts';
 import { type RunSql, readValue } from './sql.ts';
 
 /** How the source is made read-only, and the settings that it gets back afterwards. */
@@ -10,7 +10,7 @@ export interface SourceFence {
 
 export function planSourceFence(source: SourceState): SourceFence {
   return {
-    isPersisted: canPersist(source),
+    isPersisted: source.canPersist,
     wasReadOnly: source.isReadOnly,
     ranEvents: source.runsEvents,
   };

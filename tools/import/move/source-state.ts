@@ -9,7 +9,8 @@ const replicaWordsSince = 80_022;
 export async function readSourceState(run: RunSql): Promise<SourceState> {
   const rows = await run(
     `SHOW GLOBAL VARIABLES WHERE variable_name IN ('server_uuid', 'version', 'gtid_mode', 'read_only',
-       'super_read_only', 'event_scheduler', 'group_replication_group_name', 'wsrep_provider')`,
+       'super_read_only', 'event_scheduler', 'group_replication_group_name', 'wsrep_provider',
+       'persisted_globals_load')`,
   );
   const variable = (name: string): string =>
     String(rows.find((row) => row['Variable_name'] === name)?.['Value'] ?? '');
@@ -23,6 +24,7 @@ export async function readSourceState(run: RunSql): Promise<SourceState> {
     version,
     privileges: grantablePrivileges(grants.flatMap((row) => Object.values(row).map(String))),
     role: isInGroup ? 'group' : await readRole(run, version),
+    canPersist: variable('persisted_globals_load') === 'ON',
     hasGtids: variable('gtid_mode') === 'ON',
     isReadOnly: variable('read_only') === 'ON',
     isSuperReadOnly: variable('super_read_only') === 'ON',

@@ -29,8 +29,11 @@ export const monitorUser = 'binraft-monitor';
 const channel = 'binraft';
 export const forChannel: string = `FOR CHANNEL '${channel}'`;
 const account = `'${wayBackUser}'@'%'`;
+const connectPollMs = 50;
+/** The channel tries each port for about this long. */
+const connectMsMax = 3000;
 
-/** Creates the accounts and the channel, without starting it. The source must still be writable. */
+/** Creates the accounts and a stopped channel. The source must still be writable. */
 export async function prepareWayBack(
   { source, cluster }: BothSides,
   sourceAddress: Address,
@@ -56,7 +59,22 @@ export async function prepareWayBack(
         `SELECT asynchronous_connection_failover_add_source('${channel}', ${quote(host)}, ${port}, '')`,
       );
   });
+  await tryChannel(source, binlogPorts.length);
   return await createMonitor(source, sourceAddress);
+}
+
+/** Finds a firewall before writes are paused. The applier does not run, so nothing is applied. */
+async function tryChannel(source: RunSql, portCount: number): Promise<void> {
+  await source(`START REPLICA IO_THREAD ${forChannel}`);
+  for (let failingMs = 0; ; await source(`DO SLEEP(${connectPollMs / 1000})`)) {
+    const status = await channelStatus(source);
+    if (status?.['Source_UUID']) break;
+    if (status?.['Last_IO_Error']) failingMs += connectPollMs;
+    if (failingMs > portCount * connectMsMax)
+      throw new Error(`the source cannot connect to a binlog port: ${status?.['Last_IO_Error']}`);
+  }
+  await source(`STOP REPLICA ${forChannel}`);
+  await source(`RESET REPLICA ${forChannel}`);
 }
 
 async function createMonitor(source: RunSql, { host, port }: Address): Promise<WayBack['monitor']> {
