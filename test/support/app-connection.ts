@@ -30,10 +30,7 @@ export async function connectApp(
   });
 }
 
-/**
- * Runs statements that may be repeated, all of them on one primary: the leader may change in
- * between.
- */
+/** Runs idempotent statements on one primary. They are all retried if the leader changes. */
 export async function runAsApp(
   cluster: BinraftCluster,
   statements: readonly string[],

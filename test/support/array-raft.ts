@@ -11,7 +11,7 @@ export class ArrayRaft implements Raft {
   readonly #entries: Entry[] = [];
   readonly #listeners = new Set<(status: RaftStatus) => void>();
   #status: RaftStatus;
-  /** How many entries were handed out by `read`. */
+  /** The number of entries that `read` has returned. */
   readCount = 0;
 
   constructor(entries: readonly Entry[] = [], overrides: Partial<RaftStatus> = {}) {

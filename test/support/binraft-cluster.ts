@@ -38,16 +38,14 @@ export interface TestNode {
 
 export interface TestClusterOptions {
   readonly nodeCount?: number;
-  /**
-   * Nodes use `basePort + 101` and on. Test files that run beside each other take different ones.
-   */
+  /** Nodes use the ports from `basePort + 101`. Concurrent test files need different values. */
   readonly basePort: number;
-  /** Kept when given; otherwise a temporary folder that is removed in the end. */
+  /** A given directory is kept. The default is a temporary one, which is removed at the end. */
   readonly directory?: string;
   readonly args?: readonly string[];
   /** The `main.ts` of another version of binraft; see `ReleasedProgram`. */
   readonly main?: string;
-  /** In front of the command, such as `setpriv --pdeathsig KILL`. */
+  /** A command prefix, such as `setpriv --pdeathsig KILL`. */
   readonly launcher?: readonly string[];
   /** Ends `binraft up` when it aborts; a start under way rejects then. */
   readonly signal?: AbortSignal;
@@ -57,17 +55,17 @@ export interface TestClusterOptions {
    */
   readonly isPatient?: boolean;
   /**
-   * For tests of the first start itself: its nodes initialise their servers and load time zones,
-   * which takes seconds. Otherwise they find the first done, and leave out the second.
+   * Makes the nodes initialise their servers and load the time zones, which takes seconds. Without
+   * it, they start on initialised data directories and load no time zones.
    */
   readonly isFirstStart?: boolean;
-  /** What somebody has written into each `node.yaml`, as YAML. */
+  /** YAML that is added to each `node.yaml`. */
   readonly settings?: string;
 }
 
 /**
- * A whole cluster as a user starts it: `binraft up` and its processes, in a folder of its own.
- * Disposal kills every process of it. What `up` printed is in `output`.
+ * A cluster that is started with `binraft up`, in its own directory. Disposal kills all its
+ * processes. `output` has the output of `up`.
  */
 export class BinraftCluster implements AsyncDisposable {
   readonly directory: string;
@@ -126,7 +124,7 @@ export class BinraftCluster implements AsyncDisposable {
     return readFileSync(join(this.directory, 'app.password'), 'utf8').trim();
   }
 
-  /** What an order at an admin port carries. */
+  /** The password for administrative requests at an admin port. */
   get administrator(): string {
     const password = readFileSync(join(this.directory, 'administrator.password'), 'utf8').trim();
     return basicAuthorization('administrator', password);
@@ -184,7 +182,7 @@ export class BinraftCluster implements AsyncDisposable {
     await promise;
   }
 
-  /** As Ctrl-C; settles with the exit status when `up` is gone. */
+  /** Stops `binraft up` as Ctrl-C does, and resolves with its exit status. */
   async stop(): Promise<number | null> {
     const child = this.#up;
     if (child === null || child.exitCode !== null) return child?.exitCode ?? null;
@@ -201,7 +199,7 @@ export class BinraftCluster implements AsyncDisposable {
   }
 
   /**
-   * SIGKILL to every process of the cluster at once: `up`, sidecars, servers. Their ports and files
+   * Sends SIGKILL to `binraft up`, all nodes and all MySQL servers at once. Their ports and files
    * are free afterwards.
    */
   async killEverything(): Promise<void> {
@@ -216,7 +214,7 @@ export class BinraftCluster implements AsyncDisposable {
     await gone;
     this.#up = null;
     await until(() => {
-      // Started by one that was about to be killed.
+      // A process may have started a child just before it was killed.
       for (const pid of this.processIds()) {
         dying.push(lifeOf(pid));
         kill(pid, 'SIGKILL');
@@ -226,8 +224,8 @@ export class BinraftCluster implements AsyncDisposable {
   }
 
   /**
-   * Live processes whose command line names this cluster's folder: sidecars, servers and their
-   * wrappers.
+   * The live processes whose command line names this cluster's directory: nodes, MySQL servers and
+   * their wrappers.
    */
   processIds(): number[] {
     return processesNaming(this.directory).filter(
@@ -235,7 +233,7 @@ export class BinraftCluster implements AsyncDisposable {
     );
   }
 
-  /** As any node that answers sees it; rejects when none does. */
+  /** Returns the cluster status from any node that responds. Rejects if none does. */
   async status(): Promise<ClusterStatus> {
     const attempts = this.nodes.map((node) =>
       fetchCluster({ host: loopback, port: node.adminPort }),
@@ -250,10 +248,10 @@ export class BinraftCluster implements AsyncDisposable {
     return (await response.json()) as NodeStatus;
   }
 
-  /** What a node wrote to its log in all its lives, oldest first. */
+  /** The events in a node's log, across all its restarts, oldest first. */
   logOf(id: string): readonly unknown[] {
     const text = this.#logText(id);
-    // What node itself prints is no event, and the last line may not be complete.
+    // Skip the output of Node.js itself, and an incomplete last line.
     const lines = text.split('\n').filter((line) => line.startsWith('{') && line.endsWith('}'));
     return lines.map((line): unknown => JSON.parse(line));
   }
@@ -287,7 +285,7 @@ export class BinraftCluster implements AsyncDisposable {
     }, 'all nodes are settled');
   }
 
-  /** Asked of the first node, whoever leads; waits until that one knows who does. */
+  /** Requests a switchover through the first node, once that node knows the leader. */
   async transfer(target: string | null): ReturnType<typeof requestTransfer> {
     const [first] = this.nodes;
     if (first === undefined) throw new Error('a cluster has nodes');
@@ -302,7 +300,7 @@ export class BinraftCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#endReports();
     await this.killEverything();
-    // Kept for a look at its logs when asked for.
+    // BINRAFT_TEST_KEEP keeps the directory, so that its logs can be inspected.
     if (this.#isTemporary && process.env['BINRAFT_TEST_KEEP'] === undefined)
       rmSync(this.directory, { recursive: true, force: true });
   }

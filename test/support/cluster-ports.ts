@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 
-// Where the clusters of test files have their ports. All are below the range that the system gives
-// to outgoing connections (from 32768 on Linux): a connection of anything else could have one of
-// theirs when they start.
+// Assigns ports to the clusters of test files. All are below the ephemeral range (from 32768 on
+// Linux), where an unrelated outgoing connection could occupy one.
 
 const lowest = 4_000;
 /** The ports of `binraft up` stay free. */
@@ -81,10 +80,7 @@ export function basePortOf(user: ClusterUser): number {
   return base < usual ? base : base + portsEach;
 }
 
-/**
- * What is wrong with the ports of the test files: a number of its own in one, or a list that grew
- * into the range above.
- */
+/** Reports test files with a hard-coded base port, and a list that reaches the ephemeral range. */
 export function portsOutOfList(): readonly string[] {
   const highest = lowest + portsEach * (users.length + 1) + 10;
   const folder = new URL('../e2e/', import.meta.url).pathname;

@@ -3,13 +3,13 @@ import type { Clock } from '../../base/clock.ts';
 interface Timer {
   atMs: number;
   readonly fire: () => void;
-  /** Null: once. */
+  /** Null for a timer that fires once. */
   readonly everyMs: number | null;
 }
 
 /**
- * Time that moves only by `advance`. Timers fire in the order of their moments; the one set first
- * fires first.
+ * A clock that moves only when the test advances it. Timers fire in order of their due times, and
+ * in creation order if these are equal.
  */
 export class FakeClock implements Clock {
   #nowMs = 1000;
@@ -41,7 +41,7 @@ export class FakeClock implements Clock {
     return () => this.#timers.delete(timer);
   }
 
-  /** Lets `ms` pass; each timer fires at its own moment. */
+  /** Advances the clock by `ms`, and fires each timer at its due time. */
   advance(ms: number): void {
     const endMs = this.#nowMs + ms;
     for (let timer = this.#next(endMs); timer !== null; timer = this.#next(endMs)) {
@@ -51,7 +51,7 @@ export class FakeClock implements Clock {
     this.#nowMs = endMs;
   }
 
-  /** As a stopped process sees it: the time is gone, then each timer that is due fires once. */
+  /** Imitates a paused process: the time jumps, and then each overdue timer fires once. */
   jump(ms: number): void {
     this.#nowMs += ms;
     for (const timer of [...this.#timers]) {

@@ -6,19 +6,19 @@ import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { SnapshotGoneError } from '../../raft/errors.ts';
 import type { SnapshotOffer, SnapshotStore } from '../../raft/snapshot-store.ts';
 
-/** Takes the state of a snapshot. */
+/** Loads a snapshot into the state machine. */
 type Restore = (meta: SnapshotMeta, state: string) => void;
 
 /**
- * The newest snapshot of a member whose state is a text, in `<directory>/snapshot`. The folders of
- * the other members are beside `directory`, and their snapshots are read from there.
+ * Stores the newest snapshot of a member's text state in `<directory>/snapshot`. The snapshots of
+ * other members are read from the sibling directories.
  */
 export class FileSnapshots implements SnapshotStore {
   readonly #directory: string;
   readonly #restore: Restore;
   #meta: SnapshotMeta | null = null;
 
-  /** Restores what is there. */
+  /** Restores the existing snapshot, if there is one. */
   constructor(directory: string, restore: Restore) {
     this.#directory = directory;
     this.#restore = restore;

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { eventually } from './eventually.ts';
 
-/** Lets the log grow by so many MiB, and the tables by one at most. */
+/** Grows the log by `mebibytes`, and the tables by at most 1 MiB. */
 export async function fillLog(app: Connection, mebibytes: number): Promise<void> {
   const row = 1;
   await makeRow(app, row);
@@ -35,7 +35,7 @@ async function logOneMiB(app: Connection, row: number): Promise<void> {
   await app.query(`UPDATE filler.t SET n = n + 1 WHERE id = ${row}`);
 }
 
-/** Lets the log grow at a rate, or as fast as the machine can, through whatever happens. */
+/** Grows the log at a given rate, or as fast as possible, and continues through faults. */
 export class LogFlood {
   readonly #stop = new AbortController();
   readonly #flowing: Promise<unknown>;
@@ -47,13 +47,13 @@ export class LogFlood {
     this.#flowing = Promise.all(
       Array.from({ length: sessions }, (_, session) => this.#flow(connect, eachMs, session + 1)),
     );
-    // Whoever stops it hears why it ended.
+    // The error is reported when the flood is stopped.
     this.#flowing.catch(() => undefined);
   }
 
   /**
-   * From now on until it is asked: the rate, in words. A cluster without a quorum takes no writes,
-   * so the rate is also given without the longest gap.
+   * Starts measuring, and returns a function that describes the rate so far. A cluster without a
+   * quorum accepts no writes, so the rate is also given without the longest gap.
    */
   meter(): () => string {
     const [fromMs, from] = [performance.now(), this.#writtenAtMs.length];
@@ -72,7 +72,7 @@ export class LogFlood {
     await this.#flowing;
   }
 
-  /** What an outage has held up is made up for afterwards. */
+  /** After an outage, the flood writes faster until it is back on schedule. */
   async #flow(connect: () => Promise<Connection>, eachMs: number, row: number): Promise<void> {
     let app: Connection | null = null;
     const write = async (): Promise<true> => {

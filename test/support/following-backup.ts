@@ -6,7 +6,7 @@ import { WriteHistory } from './workload.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
-/** What a backup that follows may lack. */
+/** The maximum lag of a continuous backup. */
 export const behindMsMax = 2000;
 
 /** `binraft backup --follow`; `asking` are the options that name a node. */
@@ -20,13 +20,13 @@ export function followWithBackup(
   });
 }
 
-/** By the wall clock: the archive says it has all that was acknowledged until then. */
+/** The wall-clock time up to which the backup claims to have every acknowledged write. */
 export async function completeUntilMs(archive: string): Promise<number> {
   const { pieces } = await openArchive(folderStore(archive));
   return Date.parse(pieces.at(-1)?.completeUntil ?? '');
 }
 
-/** What was acknowledged later may be there or not. */
+/** Limits a history to what a backup must contain. Later writes may be present or absent. */
 export function promisedUntil(
   { outcomes, ackTimesMs }: WriteHistory,
   wallMs: number,

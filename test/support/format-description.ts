@@ -10,10 +10,10 @@ import { MySqlConnectionError } from '../../mysql-bridge/replication/client/erro
 const packetBytesMax = 64 * 1024;
 
 /**
- * The FORMAT_DESCRIPTION event of a running server, for `SourceServerOptions.formatDescription`. It
- * depends on the server's version and checksum setting alone, so asking once per start of the
- * server is enough. Nothing else is read: the dump excludes all that the server has, and is no
- * semisync one, so that no commit ever counts on it.
+ * Captures the FORMAT_DESCRIPTION event of a running server, for
+ * `SourceServerOptions.formatDescription`. It depends only on the server's version and checksum
+ * setting, so once per start is enough. The dump excludes all transactions, and does not use
+ * semisync, so no commit depends on it.
  */
 export async function captureFormatDescription(
   options: Omit<DumpOptions, 'isSemisync'>,

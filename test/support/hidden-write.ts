@@ -3,12 +3,12 @@ import type { TestNode } from './binraft-cluster.ts';
 import { whilePaused } from './processes.ts';
 import { connectRoot } from './root-connection.ts';
 
-/** What a server remembers of statements; see `StatementTraces`. */
-const memories = ['events_statements_summary_by_digest', 'events_statements_history_long'];
+/** The Performance Schema tables that record statements; see `StatementTraces`. */
+const historyTables = ['events_statements_summary_by_digest', 'events_statements_history_long'];
 
 /**
- * Changes data on one server so that nobody notices: its node stands still meanwhile, the binlog is
- * off, and the server is made to forget. Only a comparison of rows can find that.
+ * Changes data on one server without leaving a trace: its node is paused, the binlog is off, and
+ * the statement history is cleared afterwards. Only a row comparison can detect the change.
  */
 export async function writeHidden(
   node: Pick<TestNode, 'directory'>,
@@ -23,6 +23,6 @@ export async function writeHidden(
     for (const sql of statements) await root.query(sql);
     await root.query('SET SESSION sql_log_bin = 1');
     if (isReplica) await root.query('SET GLOBAL super_read_only = ON');
-    for (const name of memories) await root.query(`TRUNCATE TABLE performance_schema.${name}`);
+    for (const name of historyTables) await root.query(`TRUNCATE TABLE performance_schema.${name}`);
   });
 }

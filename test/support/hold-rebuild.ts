@@ -1,7 +1,8 @@
 import { plantOnLoad } from './planted-source.ts';
 
-// Loaded before a node, by `--import`: its rebuild waits as long as `hold-rebuild` is in the folder
-// of its MySQL. So a test can end the node between the condemnation and the rebuild.
+// When a node preloads this with `--import`, its rebuild waits while the file `hold-rebuild` exists
+// in its MySQL directory. A test can then kill a node whose server is marked for rebuild, but not
+// yet rebuilt.
 
 const rebuilding = '    await moveDataFolderAside(this.#options.directory);\n';
 const held = `    while (await (await import('node:fs/promises')).stat(join(this.#options.directory, 'hold-rebuild')).catch(() => null))

@@ -16,7 +16,7 @@ export class HostNetwork implements AsyncDisposable {
     this.#switch = keeper;
   }
 
-  /** `addresses`: IPv4, all of one network of 24 bits. */
+  /** `addresses` are IPv4 addresses in one /24 network. */
   static async make(addresses: readonly string[]): Promise<HostNetwork> {
     const user = isRoot() ? [] : ['--user', '--map-root-user'];
     const bridge = 'ip link add br0 type bridge && ip link set br0 up';
@@ -30,7 +30,7 @@ export class HostNetwork implements AsyncDisposable {
     }
   }
 
-  /** In front of a command that shall run on that host. */
+  /** The command prefix that runs a program on this host. */
   launcher(address: string): readonly string[] {
     return enter(this.#hosts.get(address));
   }
@@ -46,7 +46,7 @@ export class HostNetwork implements AsyncDisposable {
     run(enter(host), [`ip addr add ${address}/24 dev eth0`, 'ip link set eth0 up']);
   }
 
-  /** Ends all that runs on that host, as when its power goes. The host itself stays. */
+  /** Kills all processes of a host, as a power cut would. Its namespace remains. */
   async crash(address: string): Promise<void> {
     const keeper = this.#hosts.get(address)?.pid ?? 0;
     const place = networkOf(keeper);
@@ -62,7 +62,7 @@ export class HostNetwork implements AsyncDisposable {
   }
 }
 
-/** Null: gone, or of somebody else. */
+/** Returns null if the process has exited, or belongs to another user. */
 function networkOf(pid: number): string | null {
   try {
     return readlinkSync(`/proc/${pid}/ns/net`);

@@ -10,7 +10,7 @@ import { kill } from './processes.ts';
 // the bytes, so that the client is not what is measured.
 
 const mebibyte = 1024 * 1024;
-/** A leader's log has grown by so many entries: the transaction is in the middle of its way. */
+/** Once the leader's log has grown by this many entries, the transaction is partly replicated. */
 const entriesUnderWay = 40;
 
 export const largeDatabase = 'large';
@@ -48,7 +48,7 @@ export async function prepareLarge(cluster: BinraftCluster): Promise<void> {
   await cluster.settled();
 }
 
-/** One statement, so many rows of so many MiB, no two equal. */
+/** One INSERT of `rows` distinct rows, each of `mebibytes` MiB. */
 export function insertBlobs(table: string, rows: number, mebibytes: number): string {
   const values = Array.from(
     { length: rows },
@@ -57,7 +57,7 @@ export function insertBlobs(table: string, rows: number, mebibytes: number): str
   return `INSERT INTO ${largeDatabase}.${table} (value) VALUES ${values.join(', ')}`;
 }
 
-/** One statement, so many small rows. */
+/** One INSERT of `rows` small rows. */
 export function insertMany(rows: number): string {
   return (
     `SET SESSION cte_max_recursion_depth = ${rows + 1}; INSERT INTO ${largeDatabase}.many (value) ` +
@@ -65,7 +65,7 @@ export function insertMany(rows: number): string {
   );
 }
 
-/** Runs it at the leader and waits until every node has applied it. */
+/** Runs a transaction on the primary, and waits until every node has applied it. */
 export async function runLarge(
   cluster: BinraftCluster,
   what: string,
@@ -89,17 +89,17 @@ export async function runLarge(
   };
 }
 
-/** A transaction whose leader was killed while it was on its way. */
+/** A transaction whose leader was killed while it was being replicated. */
 export interface KilledTransaction {
-  /** What its client was told. */
+  /** The outcome that the client saw. */
   readonly told: 'acked' | 'not-acked';
-  /** Of its table. */
+  /** The table's row count before the transaction. */
   readonly rowsBefore: number;
 }
 
 /**
- * Runs an insert into `killed` again and again until the leader's sidecar was killed while one was
- * on its way. How long one takes is up to the machine, so it may end before that.
+ * Kills the leader's node process while an insert into `killed` is being replicated. On a fast
+ * machine the insert may finish first, and is then repeated.
  */
 export async function killInTheMiddle(
   cluster: BinraftCluster,
@@ -113,8 +113,8 @@ export async function killInTheMiddle(
 }
 
 /**
- * Acts once the leader's log holds a part of the transaction, and answers what its client was told.
- * Null when it ended first, and nothing was done.
+ * Runs an action once the leader's log has a part of the transaction, and returns the outcome that
+ * the client saw. Returns null, without running the action, if the transaction finished first.
  */
 export async function whileUnderWay(
   cluster: BinraftCluster,
@@ -165,7 +165,7 @@ export async function digests(
   );
 }
 
-/** What is wrong with a large transaction that went through; empty when nothing is. */
+/** Lists the guarantees that a committed large transaction violated. */
 export function largeViolations(report: LargeReport, growthMiBMax: number): readonly string[] {
   const { what, rises, termsBefore, termsAfter } = report;
   const grown = rises

@@ -3,7 +3,7 @@ import type { LatencyReport } from '../../cluster/status/latency-report.ts';
 
 export const nothingCounted: HistogramSnapshot = { count: 0, sumUs: 0, buckets: [] };
 
-/** A follower that has counted nothing, but for what a test says. */
+/** The report of a follower without samples, with `fields` overridden. */
 export function latencyReport(fields: Partial<LatencyReport> = {}): LatencyReport {
   return {
     node: 'n1',

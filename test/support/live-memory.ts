@@ -4,8 +4,8 @@ import { runInNewContext } from 'node:vm';
 const sampleEveryMs = 50;
 
 /**
- * Bytes that are really held: garbage is collected first, so that a starved machine does not count
- * what it had no time to free.
+ * The bytes in use after a full garbage collection. Without the collection, a busy machine would
+ * count garbage that it had no time to free.
  */
 export function liveBytes(): number {
   collectGarbage();
@@ -13,10 +13,7 @@ export function liveBytes(): number {
   return heapUsed + arrayBuffers;
 }
 
-/**
- * Watches how far this process's live memory rises until it is stopped; `stop` answers the highest
- * rise in bytes.
- */
+/** Watches this process's live memory. `stop` returns its largest increase in bytes. */
 export function watchLiveMemory(): { stop(): number } {
   const before = liveBytes();
   let peak = 0;
@@ -31,7 +28,6 @@ export function watchLiveMemory(): { stop(): number } {
   };
 }
 
-/** A full collection, now. */
 export function collectGarbage(): void {
   setFlagsFromString('--expose-gc');
   const collect: unknown = runInNewContext('gc');

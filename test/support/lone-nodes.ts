@@ -24,9 +24,9 @@ import { isDead, kill, lifeOf, processesNaming } from './processes.ts';
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
 /**
- * Nodes as on hosts of their own: each is `binraft node` with a `node.yaml` that a person may edit,
- * and nobody starts it again. Five are laid out; the files of the first three name these alone.
- * Their deadlines are those of a patient cluster.
+ * Unsupervised `binraft node` processes, as on separate hosts, each with an editable `node.yaml`.
+ * Five nodes are configured, and the first three list only each other as members. Their deadlines
+ * are multiplied by the deadline scale.
  */
 export class LoneNodes implements AsyncDisposable {
   readonly directory: string = mkdtempSync(join(tmpdir(), 'binraft-nodes-'));
@@ -41,7 +41,7 @@ export class LoneNodes implements AsyncDisposable {
     })),
   );
 
-  /** `hostOf`: where each is known to the others, an address of this machine's loopback. */
+  /** `hostOf` returns the loopback address at which the other nodes reach a node. */
   constructor(basePort: number, hostOf: (id: string) => string = () => '127.0.0.1') {
     this.#basePort = basePort;
     this.#hostOf = hostOf;
@@ -58,14 +58,14 @@ export class LoneNodes implements AsyncDisposable {
     for (const id of ['n1', 'n2', 'n3']) this.editMembers(id, ['n1', 'n2', 'n3']);
   }
 
-  /** Their servers are initialised already, which takes a first start seconds. */
+  /** Creates nodes with initialised data directories, which saves seconds at their first start. */
   static async prepared(basePort: number): Promise<LoneNodes> {
     const nodes = new LoneNodes(basePort);
     await prepareServers(nodes.directory, ['n1', 'n2', 'n3', 'n4', 'n5']);
     return nodes;
   }
 
-  /** What it has printed since its last start. */
+  /** The node's output since its last start. */
   outputOf(id: string): string {
     return this.#processes.get(id)?.output ?? '';
   }
@@ -78,12 +78,12 @@ export class LoneNodes implements AsyncDisposable {
     return localPorts(this.#basePort, Number(id.slice(1)));
   }
 
-  /** As `--admin` takes it. */
+  /** The value for `--admin`. */
   adminAddress(id: string): string {
     return addressText(this.#hostOf(id), this.ports(id).admin);
   }
 
-  /** As somebody who opens the file and changes the list. */
+  /** Replaces the member list in a node's `node.yaml`. */
   editMembers(id: string, ids: readonly string[]): void {
     const path = join(this.folder(id), 'node.yaml');
     const config = parse(readFileSync(path, 'utf8'));
@@ -110,7 +110,7 @@ export class LoneNodes implements AsyncDisposable {
     writeFileSync(path, stringify({ ...config, members }));
   }
 
-  /** As somebody who adds to the file, or changes a value. */
+  /** Adds or changes settings in a node's `node.yaml`. */
   configure(id: string, settings: Record<string, unknown>): void {
     const path = join(this.folder(id), 'node.yaml');
     writeFileSync(path, stringify(joined(settings, parse(readFileSync(path, 'utf8')))));
@@ -149,7 +149,7 @@ export class LoneNodes implements AsyncDisposable {
     await eventually(async () => (left.every(isDead) ? true : null), `all of ${id} is gone`);
   }
 
-  /** Moves all away but the settings, as docs/operating/rebuild-node.md says. */
+  /** Moves away everything but the configuration, as docs/operating/rebuild-node.md describes. */
   empty(id: string): void {
     for (const name of readdirSync(this.folder(id))) {
       if (name !== 'node.yaml') rmSync(join(this.folder(id), name), { recursive: true });
@@ -163,7 +163,7 @@ export class LoneNodes implements AsyncDisposable {
     return (await response.json()) as NodeStatus;
   }
 
-  /** Those with an open gate, of the nodes that answer. */
+  /** The reachable nodes that accept writes. */
   async primaries(): Promise<readonly string[]> {
     const statuses = await Promise.allSettled(
       [...this.#processes.keys()].map((id) => this.status(id)),

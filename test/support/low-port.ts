@@ -1,8 +1,8 @@
 import { createServer } from 'node:net';
 
 /**
- * Ports that nothing else of this project uses. Below the range that outgoing connections are
- * given, so that none of them takes one between two lives of its owner.
+ * The start of the port range for tests. It is below the ephemeral range, so that no outgoing
+ * connection takes a port while its owner restarts.
  */
 const lowest = 4_000;
 const portsPerWorker = 125;
@@ -10,11 +10,11 @@ const workersMax = 16;
 /** The ports of this range that `fetch` and browsers refuse to connect to. */
 const blocked: readonly number[] = [4045, 4190, 5060, 5061];
 
-/** Tests that run beside each other never look at the same port. */
+/** Each vitest worker has its own ports, so concurrent tests never probe the same one. */
 const worker = Number(process.env['VITEST_POOL_ID'] ?? 0) % workersMax;
 let taken = Math.floor(Math.random() * portsPerWorker);
 
-/** A free loopback port; the same one is not given again until all others were. */
+/** Returns a free loopback port. A port is reused only after all others have been returned. */
 export async function lowPort(): Promise<number> {
   for (let attempt = 0; attempt < portsPerWorker; attempt += 1) {
     taken = (taken + 1) % portsPerWorker;

@@ -15,22 +15,22 @@ import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 
 export interface MemberNodeOptions {
   readonly id: string;
-  /** Of the Raft log. */
+  /** The directory of the Raft log. */
   readonly directory: string;
   /** Where each voter listens on this machine, itself included. */
   readonly ports: Readonly<Record<string, number>>;
   readonly seed: number;
-  /** A long one where no leader is to be missed by mistake. */
+  /** A long tick prevents spurious elections. */
   readonly tickMs?: number;
   readonly snapshots?: SnapshotStore;
 }
 
 /**
- * A Raft member on a real disk and real sockets, open, for a process that is nothing else: what
- * ends the member ends the process.
+ * Opens a Raft member on a real disk and real sockets, in a process that does nothing else. A
+ * failure of the member ends the process.
  */
 export async function openMemberNode(options: MemberNodeOptions): Promise<RaftNode> {
-  // Killed, it would leave it to the next one to compile all again.
+  // Save the compile cache now, because a killed process never writes it.
   flushCompileCache();
   const { id, directory, ports, seed, snapshots } = options;
   const clock = new SystemClock();

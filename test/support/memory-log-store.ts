@@ -9,9 +9,7 @@ import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { type HardState, type LogIndex, logIndex, term } from '../../raft/core/types.ts';
 import type { LogBatch, LogStore, LogStoreState } from '../../raft/log-store.ts';
 
-/**
- * The content of a memory store's "disk": what a store that opens it finds, whoever crashed before.
- */
+/** The simulated disk of a memory store. It survives a crash of the store. */
 export class MemoryLogDisk {
   hardState: HardState = { term: term(0), votedFor: null };
   snapshot: SnapshotMeta | null = null;
@@ -29,7 +27,7 @@ export class MemoryLogDisk {
     this.damage.set(index, reason);
   }
 
-  /** All of the batch, at once. */
+  /** Applies the batch atomically. */
   apply(batch: LogBatch): void {
     if (batch.hardState !== null) this.hardState = batch.hardState;
     if (batch.truncateFrom !== null) {
@@ -50,7 +48,7 @@ export class MemoryLogDisk {
     }
   }
 
-  /** What a store finds when it opens this disk. */
+  /** The state that a store reads when it opens this disk. */
   state(): LogStoreState {
     const { snapshot, firstIndex } = this;
     const lastIndex = logIndex(firstIndex - 1);
@@ -103,7 +101,7 @@ export class MemoryLogStore implements LogStore {
     return this.#log.close();
   }
 
-  /** From now on a write stays under way, not durable, until `releaseWrites`: a disk that hangs. */
+  /** Imitates a hung disk: writes stay pending, and not durable, until `releaseWrites`. */
   holdWrites(): void {
     this.#held ??= Promise.withResolvers<void>();
   }
@@ -118,14 +116,14 @@ export class MemoryLogStore implements LogStore {
     this.#nextFailure = cause;
   }
 
-  /** Ends the store as damage found behind the reader's back does. */
+  /** Fails the store, as when it detects damage in the background. */
   fail(cause: OperationalError): void {
     this.#log.fail(cause);
   }
 
   /**
-   * A crash: what is not durable is gone, the calls that wait are rejected, the store takes no
-   * more. The disk can be opened by a new store.
+   * Imitates a crash: unsynced writes are lost, and pending and later calls are rejected. A new
+   * store can then open the disk.
    */
   loseUnsynced(): void {
     this.#isCrashed = true;

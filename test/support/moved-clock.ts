@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-// The wall clock of programs under test, as binraft reads it. Loaded by `--import` in front of a
-// program, it is wrong by what the file in `BINRAFT_TEST_CLOCK` says. OpenSSL and other processes
-// keep the clock of the machine.
+// Shifts the wall clock that binraft reads. A program that preloads this with `--import` adds the
+// offset in the file that `BINRAFT_TEST_CLOCK` names. OpenSSL and other processes keep the
+// machine's clock.
 
 const variable = 'BINRAFT_TEST_CLOCK';
 const lookMs = 100;

@@ -5,8 +5,8 @@ import { testInstallation } from './mysql-server.ts';
 import type { Ended } from './run-command.ts';
 
 /**
- * A client program that lies beside the server of the tests, as a person runs it in a shell, with
- * `<` and `>`.
+ * Runs a client program of the tested MySQL installation, with optional redirection from and to
+ * files.
  */
 export async function runMySqlClient(
   name: 'mysql' | 'mysqldump' | 'mysqlbinlog',

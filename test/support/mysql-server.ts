@@ -30,8 +30,8 @@ import { defaultCacheDirectory, findMySql } from '../../tools/install/find-mysql
 import { withLockFile } from '../../tools/install/lock-file.ts';
 import { lowPort } from './low-port.ts';
 
-// A real mysqld for a test in about a second: the first test of a machine makes an initialised data
-// folder, all copy it; so do whole clusters.
+// Starts a real mysqld for a test in about a second. The first test on a machine initialises a data
+// directory, and all later servers and clusters copy it.
 
 export interface TestMySqlOptions {
   readonly serverId?: number;
@@ -39,7 +39,7 @@ export interface TestMySqlOptions {
   readonly logger?: Logger;
   /** False: prepared but not started. */
   readonly isStarted?: boolean;
-  /** Where its folder is made; among temporary files when left out. */
+  /** The parent of the server's directory. The default is the temporary directory. */
   readonly parent?: string;
 }
 
@@ -48,11 +48,11 @@ export interface TestMySql extends AsyncDisposable {
   /** All privileges, over the socket and both ports. */
   readonly account: InternalAccount;
   readonly server: MysqldProcess;
-  /** The server's own folder, with `data`, `log` and `my.cnf` below it. */
+  /** The server's directory, which contains `data`, `log` and `my.cnf`. */
   readonly directory: string;
   /** An ordinary connection over the unix socket; closed with the server. */
   connect(): Promise<Connection>;
-  /** What a node gives its proxy for logins. */
+  /** The login settings that a node passes to its proxy. */
   readonly logins: {
     readonly readAccounts: (users: readonly string[]) => Promise<readonly AccountRow[]>;
     readonly readPasswordKey: () => Promise<string | null>;
@@ -60,16 +60,16 @@ export interface TestMySql extends AsyncDisposable {
   };
 }
 
-/** Of clusters whose servers were initialised beforehand. */
+/** The secret of clusters that start on initialised data directories. */
 export const testClusterSecret = 'only-for-tests';
 
-/** The one that nodes with this secret have on their servers. */
+/** The internal MySQL account of nodes that have `testClusterSecret`. */
 export const testAccount: InternalAccount = {
   user: internalUser,
   password: derivePassword(testClusterSecret, 'mysqld'),
 };
 
-/** Of every server that tests start. */
+/** All test servers share this identity. */
 export const testServerIdentity: ServerIdentity = makeServerIdentity();
 
 /** What `--mysql` chose, or empty. `binraft node` takes it only from `node.yaml`. */
@@ -115,14 +115,14 @@ export async function startTestMySql(options: TestMySqlOptions = {}): Promise<Te
   }
 }
 
-/** Puts what a first start would make into the folder of a server with `testAccount`. */
+/** Copies an initialised data directory, which has `testAccount`, into a server's directory. */
 export async function copyInitialised(directory: string): Promise<void> {
   const template = await initialisedTemplate(await testInstallation());
   for (const name of ['data', 'root.password'])
     await cp(join(template, name), join(directory, name), {
       recursive: true,
       mode: constants.COPYFILE_FICLONE,
-      // Spare redo log files are half of the bytes, and a server makes them anew at its start.
+      // Spare redo log files are half of the bytes, and a server recreates them when it starts.
       filter: (source) => !/#ib_redo\d+_tmp$/.test(source),
     });
 }
@@ -159,7 +159,7 @@ function handle(parts: {
       for (const connection of connections) connection.destroy();
       control.close();
       await parts.server.kill();
-      // A bridge that was just starting it anew may still be at work on its files.
+      // A bridge that was just restarting the server may still be writing to its directory.
       await rm(parts.directory, { recursive: true, force: true, maxRetries: 20 });
     },
   };

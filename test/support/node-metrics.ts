@@ -3,9 +3,7 @@ import { join } from 'node:path';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { memoryOf, openHandlesOf } from './process-memory.ts';
 
-/**
- * One look at a running node from outside: what its process uses and how its main thread keeps up.
- */
+/** A sample of a running node's resource usage and event-loop delay, taken from outside. */
 export interface NodeSample {
   readonly node: string;
   readonly role: string;
@@ -18,14 +16,14 @@ export interface NodeSample {
   readonly delayMs: EventLoopDelay;
 }
 
-/** How late the main thread came to its timers since the last look. */
+/** How late the main thread's timers fired since the last sample. */
 export interface EventLoopDelay {
   readonly p50: number;
   readonly p99: number;
   readonly max: number;
 }
 
-/** The histogram holds the time between two timers of 10 ms; what is more is the delay. */
+/** The histogram records the intervals of a 10 ms timer. The delay is the excess over 10 ms. */
 const samplingMs = 10;
 const mebibyte = 1024 * 1024;
 
@@ -62,7 +60,7 @@ export async function fetchMetrics(adminPort: number): Promise<ReadonlyMap<strin
   );
 }
 
-/** What a node's folder holds, in MiB, by what may grow. */
+/** The size in MiB of each part of a node's directory that can grow. */
 export function diskUseOf(directory: string): ReadonlyMap<string, number> {
   const data = join(directory, 'mysql', 'data');
   return new Map([

@@ -3,7 +3,7 @@ import { emptyMembership } from '../../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 
-/** A follower of `n1` that has nothing to do, except for what a test is about. */
+/** The status of an idle follower of `n1`, with the given overrides. */
 export function raftStatus(change: Partial<RaftStatus> = {}): RaftStatus {
   return {
     id: nodeId('n2'),
@@ -29,7 +29,7 @@ export function raftStatus(change: Partial<RaftStatus> = {}): RaftStatus {
   };
 }
 
-/** A healthy replica, except for what a test is about. */
+/** The status of a healthy replica, with the given overrides. */
 export function nodeStatus(
   change: {
     readonly node?: string;

@@ -2,13 +2,13 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 
 export interface OtherHost extends Disposable {
-  /** In front of a command that shall run there. */
+  /** The command prefix that runs a program on the other host. */
   readonly launcher: readonly string[];
 }
 
 /**
- * Another machine, as far as a network tells: for a program in a network of its own
- * (`own-network.ts`). The two have these addresses, such as 10.77.0.1/24.
+ * Creates a second host in a network namespace, for a program that `own-network.ts` has started.
+ * `own` and `other` are the addresses of the two hosts, such as 10.77.0.1/24.
  */
 export async function makeOtherHost(own: string, other: string): Promise<OtherHost> {
   const keeper = spawn('unshare', ['--net', 'sh', '-c', 'echo made && exec cat'], {

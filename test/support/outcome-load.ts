@@ -3,12 +3,13 @@ import { type Connection, createConnection, type RowDataPacket } from 'mysql2/pr
 import { messageOf } from '../../base/errors.ts';
 import { eventually } from './eventually.ts';
 
-// Sessions that write down what they were told about each command, to be held against the table.
+// Sessions that record the reported outcome of each command, which is later checked against the
+// table.
 
 const commandKinds = ['COMMIT', 'write', 'prepared write', 'read', 'CALL'] as const;
 export type CommandKind = (typeof commandKinds)[number];
 
-/** `lost`: the connection ended without a word, because the client's own node died. */
+/** `lost` means that the connection closed without a response, because the client's node died. */
 export type Told = 'OK' | 'committed' | 'not kept' | 'unknown' | 'lost';
 
 /** The nodes that the sessions connect to. */
@@ -38,7 +39,7 @@ const toldByCode: Readonly<Record<string, Told>> = {
   PROXY_OUTCOME_UNKNOWN: 'unknown',
 };
 /** How long the sessions run at full speed after a call of `progress`. */
-const hasteMs = 1000;
+const fullSpeedMs = 1000;
 
 export class OutcomeLoad implements AsyncDisposable {
   static readonly kinds: readonly CommandKind[] = commandKinds;
@@ -78,7 +79,7 @@ export class OutcomeLoad implements AsyncDisposable {
   async progress(count: number): Promise<void> {
     const from = this.#operations.length;
     await eventually(() => {
-      this.#hastyUntilMs = performance.now() + hasteMs;
+      this.#hastyUntilMs = performance.now() + fullSpeedMs;
       const done = this.#operations.slice(from).filter(({ told }) => told === 'OK');
       return Promise.resolve(done.length >= count ? true : null);
     }, `${count} more operations succeed`);

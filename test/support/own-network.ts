@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 
 /**
- * Runs a program in a network of its own, where this machine has these addresses and no other
- * machine is. Needs no root. Answers what the program prints.
+ * Runs a program in an isolated network namespace with these addresses, and returns its output.
+ * Needs no root.
  */
 export function runInOwnNetwork(program: string, addresses: readonly string[]): string {
   const user = process.getuid?.() === 0 ? [] : ['--map-root-user'];

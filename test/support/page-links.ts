@@ -24,7 +24,7 @@ function withoutCodeBlocks(page: string): string {
   return readFileSync(page, 'utf8').replaceAll(/^ *```[\s\S]*?^ *```/gm, '');
 }
 
-/** As GitHub makes them of headings. */
+/** The anchors that GitHub generates for a page's headings. */
 function anchorsOf(page: string): string[] {
   const headings = withoutCodeBlocks(page).matchAll(/^#+ (.*)$/gm);
   return [...headings].map(([, heading = '']) =>

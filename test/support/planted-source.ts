@@ -1,8 +1,8 @@
 import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-// Bugs and waits that a test plants into the product. The product is not told: its sources change
-// on their way from the disk.
+// Injects bugs and delays into the product by editing its sources as they are loaded, so the
+// product needs no test hooks.
 
 /**
  * A change of a source text. `find` must occur in it exactly once; line breaks, indentation,
@@ -21,8 +21,8 @@ export interface SourceEdit extends TextEdit {
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
 /**
- * Throws where a text is gone or not unique: a bug that is not planted would pass for one that
- * does no harm.
+ * Throws if a text is missing or not unique. Otherwise a bug that was never injected would look
+ * harmless.
  */
 export function withEdits(source: string, edits: readonly TextEdit[], file: string): string {
   return edits.reduce((text, { find, replace }) => {
@@ -54,8 +54,8 @@ function inAnyLayout(code: string): RegExp {
 }
 
 /**
- * For a module that is loaded first, by `--import`. Tells which of the files have been loaded, and
- * so changed.
+ * Call this from a module that is preloaded with `--import`. The returned set lists the files that
+ * have been loaded and edited.
  */
 export function plantOnLoad(edits: readonly SourceEdit[]): ReadonlySet<string> {
   const planted = new Set<string>();

@@ -5,8 +5,8 @@ import { isClaimed } from '../../node/directory/data-folder.ts';
 import { copyInitialised, testClusterSecret } from './mysql-server.ts';
 
 /**
- * Gives the nodes of a new cluster initialised data folders, and the cluster the secret that these
- * were made with. One that was started before stays as it is.
+ * Gives a new cluster initialised data directories, and the secret that they were created with. A
+ * cluster that has run before is left unchanged.
  */
 export async function prepareServers(directory: string, ids: readonly string[]): Promise<void> {
   if (ids.some((id) => isClaimed(join(directory, id)))) return;

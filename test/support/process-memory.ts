@@ -5,8 +5,8 @@ export interface ProcessMemory {
   /** Everything resident. */
   readonly residentMiB: number;
   /**
-   * Of that, what no file is behind: heap, buffers, stacks. Mapped tables of the log can be dropped
-   * by the kernel at any time.
+   * The resident memory that no file backs: heap, buffers and stacks. It excludes the log's mapped
+   * tables, which the kernel can drop at any time.
    */
   readonly privateMiB: number;
 }

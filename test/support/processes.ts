@@ -18,7 +18,6 @@ export {
   standsStill,
 } from '../../tools/scratch/processes.ts';
 
-/** Its children, theirs, and so on. */
 export function descendantsOf(ancestor: number): number[] {
   const children = Map.groupBy(readdirProc(), (pid) =>
     Number(statOf(`/proc/${pid}/stat`)?.[parentField]),
@@ -28,7 +27,7 @@ export function descendantsOf(ancestor: number): number[] {
   return below(ancestor);
 }
 
-/** SIGSTOP that has taken effect: none of its threads runs any more. */
+/** Sends SIGSTOP, and waits until all threads have stopped. */
 export async function pause(pid: number): Promise<void> {
   kill(pid, 'SIGSTOP');
   await eventually(async () => (standsStill(pid) ? true : null), `${pid} stands still`);
@@ -44,14 +43,14 @@ export async function whilePaused(pid: number, work: () => Promise<void>): Promi
   }
 }
 
-/** SIGKILL that has taken effect. */
+/** Sends SIGKILL, and waits until it has taken effect. */
 export async function killAndAwait(pid: number): Promise<void> {
   const life = lifeOf(pid);
   kill(pid, 'SIGKILL');
   await eventually(async () => (isDead(life) ? true : null), `${pid} is dead`);
 }
 
-/** What its threads have used so far, in user and kernel mode; null when it is gone. */
+/** The user and kernel CPU time of a process; null if it has exited. */
 export function processorSecondsOf(pid: number): number | null {
   const fields = statOf(`/proc/${pid}/stat`);
   if (fields === null) return null;
@@ -61,5 +60,5 @@ export function processorSecondsOf(pid: number): number | null {
 const parentField = 1;
 const userTicksField = 11;
 const kernelTicksField = 12;
-/** `USER_HZ`: what proc(5) counts in on every architecture of Linux that Node runs on. */
+/** `USER_HZ`, the time unit of proc(5) on every Linux architecture that Node.js supports. */
 const ticksPerSecond = 100;

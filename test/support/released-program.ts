@@ -7,10 +7,7 @@ import { promisify } from 'node:util';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
-/**
- * The program of an earlier release, as the history of this project has it, with the packages of
- * today.
- */
+/** The source of an earlier release from the Git history, which runs with today's dependencies. */
 export class ReleasedProgram implements Disposable {
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'binraft-released-'));
 

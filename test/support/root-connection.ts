@@ -4,10 +4,7 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { socketPathFor } from '../../mysql-bridge/replication/server/socket-path.ts';
 import type { TestNode } from './binraft-cluster.ts';
 
-/**
- * A session of root on a node's own server, past the proxy, as an operator on that machine could
- * have one.
- */
+/** Connects as root directly to a node's MySQL, bypassing the proxy. */
 export async function connectRoot(
   node: Pick<TestNode, 'directory'>,
 ): Promise<Connection & AsyncDisposable> {

@@ -6,7 +6,7 @@ import { deadlineScale } from './deadline-scale.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
-/** Commands end by themselves. */
+/** Limits a command that hangs. */
 const lastResortMs = 60_000 * deadlineScale;
 
 /** How a command ended, and all it printed on both outputs. */
@@ -15,7 +15,7 @@ export interface Ended {
   readonly output: string;
 }
 
-/** `binraft` with arguments, to its end, as a person types it. */
+/** Runs `binraft` with these arguments until it exits. */
 export async function runCommand(args: readonly string[]): Promise<Ended> {
   const child = spawn(process.execPath, [main, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -31,14 +31,14 @@ export async function runCommand(args: readonly string[]): Promise<Ended> {
   return { status, output };
 }
 
-/** What it printed; throws that when it fails. */
+/** Returns the command's output. If the command fails, the error includes its output. */
 export async function mustSucceed(args: readonly string[]): Promise<string> {
   const { status, output } = await runCommand(args);
   assert(status === 0, `binraft ${args[0]} ended with ${status}: ${output}`);
   return output;
 }
 
-/** `binraft` with arguments, as a person watches it: until it has said something, then Ctrl-C. */
+/** Runs `binraft` until it has printed the expected output, and then stops it as Ctrl-C does. */
 export async function whileRunning(
   args: readonly string[],
   said: RegExp,

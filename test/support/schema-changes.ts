@@ -6,7 +6,7 @@ import { eventually } from './eventually.ts';
 import { connectRoot } from './root-connection.ts';
 import type { Outcome } from './workload.ts';
 
-/** Someone who may change schemas and accounts through the read-write ports. */
+/** An account that may change schemas and accounts through the read-write ports. */
 export const schemaChanger = { user: 'dba', password: 'changes-schemas' } as const;
 
 /** Makes the account, and an empty schema, on the present primary, as an operator would. */
@@ -32,13 +32,13 @@ async function prepareOn(cluster: BinraftCluster): Promise<void> {
   await root.query(`GRANT CREATE USER ON *.* TO ${user}`);
 }
 
-/** What one object must look like in the end, as far as the answers tell. */
+/** Whether an object must exist at the end, according to the responses that clients got. */
 type Presence = 'there' | 'gone' | 'either';
 
 /**
- * Creates, alters and drops tables and creates accounts until stopped, each object by one loop, and
- * keeps what must be there. Every statement is one atomic DDL (MySQL manual, "Atomic Data
- * Definition Statement Support").
+ * Creates, alters and drops tables and creates accounts until stopped, and records which objects
+ * must exist. Only one loop changes each object. Every statement is atomic (MySQL manual, "Atomic
+ * Data Definition Statement Support").
  */
 export class SchemaChanges implements AsyncDisposable {
   readonly presences: Map<string, Presence> = new Map();
@@ -89,8 +89,8 @@ export class SchemaChanges implements AsyncDisposable {
 
   #note(object: string, presence: Presence, outcome: Outcome): void {
     if (outcome === 'failed') {
-      // A definite failure changed nothing: what was said before stands, and a new object is not
-      // there.
+      // A definite failure changed nothing: a known object keeps its state, and a new one is
+      // absent.
       if (!this.presences.has(object)) this.presences.set(object, 'gone');
       return;
     }
@@ -125,11 +125,11 @@ async function execute(connection: Connection, sql: string): Promise<Outcome> {
   }
 }
 
-/** Of every node, once all have applied everything. */
+/** Returns the schema of each node, once all nodes have applied everything. */
 export async function schemasOf(cluster: BinraftCluster): Promise<readonly (readonly string[])[]> {
   return await eventually(async () => {
     await cluster.settled();
-    // Fails where the leader changes meanwhile.
+    // This fails if the leader changes meanwhile.
     return await Promise.all(cluster.nodes.map(schemaOf));
   }, 'all schemas can be read');
 }
@@ -151,7 +151,7 @@ async function schemaOf(node: TestNode): Promise<readonly string[]> {
   return [...columns, ...accounts].map((row) => String(row['line'])).sort();
 }
 
-/** Objects whose presence contradicts what their creator was told. */
+/** Lists the objects whose presence contradicts the responses that clients got. */
 export function schemaViolations(
   presences: ReadonlyMap<string, Presence>,
   schema: readonly string[],

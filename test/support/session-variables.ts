@@ -1,7 +1,7 @@
 /**
- * Session variables of MySQL up to 9.7 of which is known what a change of tables does elsewhere
- * while they are set. One that is not here needs a look, and a row in
- * docs/concepts/replica-consistency.md if it makes a difference that the binlog does not tell of.
+ * The session variables of MySQL up to 9.7 whose effect on replicated table changes has been
+ * examined. Examine each new variable, and add a row to docs/concepts/replica-consistency.md if it
+ * has an effect that the binlog does not record.
  */
 export const triedSessionVariables: ReadonlySet<string> = new Set(
   `

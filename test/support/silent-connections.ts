@@ -9,7 +9,7 @@ const openings: readonly string[] = [
   '\x00\x10\x00\x01',
 ];
 
-/** Connections to a port on loopback that never log in. Those that have begun to speak trickle. */
+/** Loopback connections that never log in. Those that have sent an opening keep sending slowly. */
 export class SilentConnections implements Disposable {
   readonly #open = new Set<Socket>();
 
@@ -17,7 +17,7 @@ export class SilentConnections implements Disposable {
     return this.#open.size;
   }
 
-  /** The last few speak, because a port may close those at once. */
+  /** Only the last few send an opening, because a port may close those at once. */
   async open(port: number, count: number): Promise<void> {
     for (let left = count - 1; left >= 0; left -= 1) {
       const socket = connect({ host: '127.0.0.1', port });

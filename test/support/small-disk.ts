@@ -4,8 +4,8 @@ import { mkdirSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * A folder with a disk of its own, in memory, that only processes see which are started by its
- * `launcher`: it needs no root, and is gone with this process, however that ends.
+ * Mounts a small in-memory file system on a directory. Only processes started with `launcher` see
+ * it. It needs no root, and disappears however this process ends.
  */
 export class SmallDisk implements Disposable {
   readonly launcher: readonly string[];
@@ -34,12 +34,12 @@ export class SmallDisk implements Disposable {
     return new SmallDisk(keeper, folder);
   }
 
-  /** How this process reaches a path that lies on the disk, or beside it. */
+  /** Translates a path in the disk's mount namespace into one that this process can open. */
   reach(path: string): string {
     return join(`/proc/${this.#keeper.pid}/root`, path);
   }
 
-  /** Leaves so much room, and answers the path of the file that takes the rest. */
+  /** Fills the disk except for `leftMebibytes`, and returns the path of the filler file. */
   fill(leftMebibytes: number): string {
     const filler = this.reach(join(this.#folder, 'filler'));
     const { bavail, bsize } = statfsSync(this.reach(this.#folder));

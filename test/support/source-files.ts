@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 
 const root = new URL('../../', import.meta.url).pathname;
 
-/** The folders of what is installed. */
+/** The directories of the shipped code. */
 export const productFolders: readonly string[] = [
   'base',
   'raft',
@@ -20,7 +20,7 @@ export const productFolders: readonly string[] = [
   'checker',
 ];
 
-/** The source below a folder of this project, by paths from its root. */
+/** Lists the source files under a directory, relative to the project's root. */
 export function sourceFiles(folder: string): string[] {
   return readdirSync(root + folder, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts'))

@@ -4,12 +4,15 @@ import type { BinraftCluster } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { kill, pause } from './processes.ts';
 
-/** What is done to the leader while clients write; `transfer` is the planned hand-over (N3, N5). */
+/**
+ * A fault that is injected into the leader under load (N3, N5). `sidecar` kills the node process,
+ * and `transfer` is a planned switchover.
+ */
 export type LeaderFault = 'sidecar' | 'mysqld' | 'both' | 'pause' | 'transfer';
 
 const pauseMs = 10_000;
 
-/** Hits the present leader; settles when the fault itself is over. */
+/** Injects a fault into the current leader, and resolves when the fault itself is over. */
 export async function strikeLeader(cluster: BinraftCluster, fault: LeaderFault): Promise<void> {
   const leader = await cluster.leader();
   const { pid: mysqldPid } = leader.mysql;
@@ -39,7 +42,7 @@ export async function strikeLeader(cluster: BinraftCluster, fault: LeaderFault):
   }
 }
 
-/** The next fault shall hit a whole cluster: one primary, the others replicas, all answering. */
+/** Waits until all nodes respond, with one primary and all others as replicas. */
 export async function allNodesBack(cluster: BinraftCluster): Promise<void> {
   await eventually(async () => {
     const { nodes } = await cluster.status();

@@ -21,7 +21,7 @@ export interface SysbenchTarget {
   readonly port: number;
   readonly user: string;
   readonly password: string;
-  /** Made by the caller. */
+  /** The caller creates this database. */
   readonly database: string;
 }
 

@@ -6,7 +6,7 @@ import { statusDifferences } from '../../fault-test/checks/convergence.ts';
 import { eventually } from './eventually.ts';
 import type { WriteHistory } from './workload.ts';
 
-/** What a finished run proves, or what is wrong with it. */
+/** The result of checking a finished run. */
 export interface Verdict {
   readonly acked: number;
   readonly failed: number;
@@ -16,7 +16,7 @@ export interface Verdict {
   readonly violations: readonly string[];
 }
 
-/** What `verify` asks of a cluster. */
+/** The part of a cluster that `verify` uses. */
 export interface VerifiedCluster {
   readonly appPassword: string;
   /** Every node's status, once all have applied everything. */
@@ -26,9 +26,8 @@ export interface VerifiedCluster {
 const shownMax = 5;
 
 /**
- * After quiesce: nothing acknowledged is missing (G3), nothing is there that nobody sent or that
- * was answered with a definite failure (G4), and every node holds the same rows, GTIDs and log (G2,
- * G5, G8).
+ * Checks an idle cluster: every acknowledged write is present (G3), no unsent or definitely failed
+ * write is present (G4), and all nodes have the same rows, GTIDs and log (G2, G5, G8).
  */
 export async function verify(
   cluster: VerifiedCluster,
@@ -37,7 +36,7 @@ export async function verify(
 ): Promise<Verdict> {
   const { statuses, contents } = await eventually(async () => {
     const settled = await cluster.settled();
-    // Fails where the leader changes meanwhile.
+    // This fails if the leader changes meanwhile.
     const rows = await Promise.all(settled.map((status) => rowsOf(cluster, status, table)));
     return { statuses: settled, contents: rows };
   }, 'all nodes can be read');
@@ -45,7 +44,7 @@ export async function verify(
   return { ...verdict, violations: [...verdict.violations, ...differences(statuses, contents)] };
 }
 
-/** Compares the ids in one server's table with what the writers were told. */
+/** Compares the ids in one server's table with the outcomes that the writers saw. */
 export function verifyRows(ids: ReadonlySet<string>, histories: readonly WriteHistory[]): Verdict {
   const outcomes = new Map(histories.flatMap((history) => [...history.outcomes]));
   const acked = [...outcomes].filter(([, outcome]) => outcome === 'acked').map(([id]) => id);
@@ -73,7 +72,7 @@ export function verifyRows(ids: ReadonlySet<string>, histories: readonly WriteHi
   };
 }
 
-/** What differs between nodes that must be equal. */
+/** Lists the differences between nodes that must be equal. */
 function differences(
   statuses: readonly NodeStatus[],
   contents: readonly ReadonlySet<string>[],

@@ -8,7 +8,7 @@ import { eventually } from './eventually.ts';
 const shutDown =
   'open(my $folder, "<", $ARGV[0]) or die $!; my $flags = pack("L", 2); ioctl($folder, 0x8004587D, $flags) or die $!';
 
-/** In a container, even root may be unable to. */
+/** In a container, even root may be unable to mount a volume. */
 export function canMountVolumes(): boolean {
   return existsSync('/dev/loop-control') && spawnSync('unshare', ['--mount', 'true']).status === 0;
 }

@@ -6,31 +6,29 @@ import { runAsApp } from './app-connection.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { until } from './eventually.ts';
 
-/** What became of one insert, as its client was told. */
+/** The outcome of one insert, as its client saw it. */
 export type Outcome = 'acked' | 'failed' | 'unknown';
 
 export interface WorkloadOptions {
   readonly ports: readonly number[];
-  /** Where each port is; loopback when left out. */
+  /** The host of each port. The default is loopback. */
   readonly hosts?: readonly string[];
   readonly user: string;
   readonly password: string;
   readonly writers: number;
   readonly table: string;
-  /** In front of every id, where several workloads write one table. */
+  /** Keeps ids distinct when several workloads write to one table. */
   readonly idPrefix?: string;
-  /** See `usualRestMs`; 0 for as many writes as there can be, all the time. */
+  /** See `usualRestMs`. With 0, the writers always run at full speed. */
   readonly restMs?: number;
 }
 
-/**
- * The history of one run, in memory: enough to tell what must, may and must not be in the table.
- */
+/** Records the writes of one run, to decide which rows must, may and must not be in the table. */
 export class WriteHistory {
   readonly outcomes: Map<string, Outcome> = new Map();
   /** Monotonic times of acknowledged writes, ascending by writer only. */
   readonly ackTimesMs: number[] = [];
-  /** How often each error message came. */
+  /** The count of each error message. */
   readonly errors: Map<string, number> = new Map();
 
   record(id: string, outcome: Outcome): void {
@@ -71,32 +69,32 @@ export async function createWritesTable(cluster: BinraftCluster, table: string):
 }
 
 /**
- * A paused node accepts connections and says nothing: an application would give up and try another
+ * A paused node accepts connections but never responds, so a writer gives up and tries another
  * address.
  */
 const connectTimeoutMs = 2_000;
 const retryPauseMs = 10;
 /**
- * Each writer writes as fast as it can while a test waits for progress, and so long after it: what
- * the test does next meets every writer in the middle of a write.
+ * Writers run at full speed while a test waits for progress, and for this long afterwards. The
+ * test's next action therefore hits every writer in the middle of a write.
  */
-const hasteMs = 1_000;
+const fullSpeedMs = 1_000;
 /**
- * Later a writer rests so long after each write, so that nodes that start again have the processor,
- * and those that are rebuilt not ever more to apply.
+ * At other times a writer pauses this long after each write. That leaves CPU time for restarting
+ * nodes, and limits the backlog of rebuilt ones.
  */
 const usualRestMs = 50;
 
 /**
- * Writers that insert unique rows through the read-write ports until stopped, and write down what
- * they were told.
+ * Writers that insert unique rows through the read-write ports until stopped, and record each
+ * outcome.
  */
 export class Workload implements AsyncDisposable {
   readonly history: WriteHistory = new WriteHistory();
   readonly #options: WorkloadOptions;
   readonly #stop = new AbortController();
   readonly #writers: Promise<void>[];
-  #hastyUntilMs = performance.now() + hasteMs;
+  #hastyUntilMs = performance.now() + fullSpeedMs;
 
   constructor(options: WorkloadOptions) {
     this.#options = options;
@@ -118,7 +116,7 @@ export class Workload implements AsyncDisposable {
     const wanted = this.history.ackTimesMs.length + writes;
     await until(() => {
       if (this.history.ackTimesMs.length >= wanted) return true;
-      this.#hastyUntilMs = performance.now() + hasteMs;
+      this.#hastyUntilMs = performance.now() + fullSpeedMs;
       return false;
     }, `${writes} more writes are acknowledged`);
   }
@@ -155,12 +153,12 @@ export class Workload implements AsyncDisposable {
 
   async #connect(): Promise<Connection | null> {
     const { ports, hosts, user, password } = this.#options;
-    // Not the next one: all writers would gather on the same node.
-    const place = Math.floor(Math.random() * ports.length);
+    // Choose at random: with the next port, all writers would gather on the same node.
+    const index = Math.floor(Math.random() * ports.length);
     try {
       const connection = await createConnection({
-        host: hosts?.[place] ?? '127.0.0.1',
-        port: ports[place] ?? 0,
+        host: hosts?.[index] ?? '127.0.0.1',
+        port: ports[index] ?? 0,
         user,
         password,
         connectTimeout: connectTimeoutMs,
