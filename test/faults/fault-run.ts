@@ -39,42 +39,45 @@ import { type Possible, possibleHere } from './site/possible-here.ts';
 import { ownIdentity, type RunIdentity } from './site/run-identity.ts';
 import { type RunningSite, startSite } from './site/start-site.ts';
 
-// One run from its beginning to its verdict. What it makes outside its folder is gone when it ends,
-// however that is.
+// One fault run, from the start of the cluster to the verdict. Everything that it creates outside
+// its directory is removed, however it ends.
 
 export interface RunControls {
-  /** Aborts when a person wants no more of it. */
+  /** Aborts when the user interrupts the run. */
   readonly signal: AbortSignal;
-  /** From now on there is nothing to be removed: what follows is computation, and files. */
+  /** Called once nothing needs cleaning up. After that, the run only checks and writes files. */
   onNothingLeft(): void;
 }
 
-interface RunPlace {
+interface RunContext {
   readonly run: RunIdentity;
   readonly out: string;
   readonly cluster: string;
 }
 
-/** How long the load runs at least when the last fault is over. */
+/** The minimum time that the load continues after the last fault. */
 const quietMs = 15_000;
-/** Whoever interrupts does not wait for leadership to be handed over. */
-const hurryMs = 500;
+/** The shutdown deadline of an interrupted run, which does not wait for a leadership transfer. */
+const interruptedStopMs = 500;
 
-/** Answers the exit status. Rejects when there is no verdict. */
+/** Returns the exit status. Rejects if the run reaches no verdict. */
 export async function runFaults(given: FaultOptions, controls: RunControls): Promise<number> {
   const run = ownIdentity();
   const made = given.out === null ? mkdtempSync(join(tmpdir(), 'faults-')) : resolve(given.out);
   mkdirSync(made, { recursive: true });
-  // As the kernel names it in its list of mounts.
+  // The kernel's mount table lists the real path.
   const out = realpathSync(made);
-  const place: RunPlace = { run, out, cluster: join(out, 'cluster') };
-  const folders = [place.cluster, ...['control', 'probe', 'backup'].map((name) => join(out, name))];
+  const context: RunContext = { run, out, cluster: join(out, 'cluster') };
+  const folders = [
+    context.cluster,
+    ...['control', 'probe', 'backup'].map((name) => join(out, name)),
+  ];
   noteRun(run, { folders, temporary: given.out === null ? out : null });
   const dismissGuard = startGuard(run);
   try {
-    return await runIn(place, given, controls);
+    return await runIn(context, given, controls);
   } finally {
-    // An interrupted run may have tools under way, so its guard looks again when it is gone.
+    // An interrupted run may still have tools running, so its guard cleans up again after the exit.
     if (controls.signal.aborted) await removeRun(run);
     else {
       await forgetRun(run, { hasVerdict: true });
@@ -83,8 +86,12 @@ export async function runFaults(given: FaultOptions, controls: RunControls): Pro
   }
 }
 
-async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls): Promise<number> {
-  const { run, out } = place;
+async function runIn(
+  context: RunContext,
+  given: FaultOptions,
+  controls: RunControls,
+): Promise<number> {
+  const { run, out } = context;
   for (const name of await removeDeadRuns()) print(`removed what ${name} left behind`);
   const possible = await possibleHere(given, { run, probeFolder: join(out, 'probe') });
   for (const why of possible.missing) print(why);
@@ -111,7 +118,7 @@ async function runIn(place: RunPlace, given: FaultOptions, controls: RunControls
     given.rounds === null
       ? planFaults({ ...drawn, durationMs: given.minutes * 60_000 })
       : planRounds(drawn, given.rounds);
-  const record = await observe(place, { given, possible, plan }, signal);
+  const record = await observe(context, { given, possible, plan }, signal);
   const remains = await remainsOf(run);
   if (remains.length > 0) print(`left behind: ${remains.join(', ')}`);
   controls.onNothingLeft();
@@ -125,32 +132,32 @@ interface Asked {
   readonly plan: readonly PlannedFault[];
 }
 
-/** Faults and load on a cluster that is gone when this settles. */
-async function observe(place: RunPlace, asked: Asked, signal: AbortSignal): Promise<RunRecord> {
+/** Starts a cluster, runs the load and the faults, and stops the cluster. */
+async function observe(context: RunContext, asked: Asked, signal: AbortSignal): Promise<RunRecord> {
   const { given, possible, plan } = asked;
   const has = (family: string): boolean =>
     possible.nemeses.some((entry) => entry.family === family);
   print(`starting ${given.nodes} nodes`);
   const site = await startSite(
     {
-      run: place.run,
+      run: context.run,
       nodeCount: given.nodes,
       withSpare: plan.some(({ nemesis }) => nemesis === 'replace'),
-      directory: place.cluster,
+      directory: context.cluster,
       basePort: given.basePort,
       tickMs: given.tickMs,
       confirmsOnce: given.confirmsOnce,
       network: possible.network,
       withDisks: has('disk'),
       withClocks: has('clock'),
-      onLine: (line) => log(place.out, line),
+      onLine: (line) => log(context.out, line),
     },
     signal,
   );
   try {
-    return await strikeAndRecord(site, asked, { out: place.out, signal });
+    return await strikeAndRecord(site, asked, { out: context.out, signal });
   } finally {
-    if (signal.aborted) await site.close(hurryMs);
+    if (signal.aborted) await site.close(interruptedStopMs);
     else await site[Symbol.asyncDispose]();
   }
 }
@@ -200,7 +207,7 @@ async function strikeAndRecord(
   };
   const record = await recordRun(isTimed ? { ...run, timedBy } : run, signal);
   const contents = await unlessAborted(signal, checkContents(site.nodes));
-  // Before the backup's trial, which destroys the cluster.
+  // This must precede the backup check, which destroys the cluster.
   const rebuilt = changes === null ? [] : [await unlessAborted(signal, changes.conclude())];
   const restored = backup === null ? [] : [await unlessAborted(signal, backup.conclude())];
   return {

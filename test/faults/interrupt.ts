@@ -1,7 +1,7 @@
 import { interruptRun, laterMoments, startUpMoments } from './interrupted-run.ts';
 
-// Interrupts real runs at every moment known: `node test/faults/interrupt.ts`. Exit status 1 when
-// one of them left something behind.
+// `node test/faults/interrupt.ts` interrupts real runs at each known point. It exits with status 1
+// if one of them leaves something behind.
 
 const basePort = 26_500;
 

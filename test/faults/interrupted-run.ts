@@ -8,11 +8,11 @@ import { identityIn } from './site/run-identity.ts';
 
 const program = fileURLToPath(new URL('./run.ts', import.meta.url));
 
-/** When a run is interrupted: by what it has printed last, and how often it is told. */
+/** A point at which a run is interrupted: the output to wait for, and the signals to send. */
 export interface Moment {
   readonly name: string;
   readonly after: RegExp;
-  /** Of the command. */
+  /** The arguments of the run. */
   readonly args: readonly string[];
   readonly signals: readonly ('SIGINT' | 'SIGTERM' | 'SIGKILL')[];
 }
@@ -21,11 +21,11 @@ export interface Interrupted {
   readonly status: number | null;
   readonly signal: string | null;
   readonly output: string;
-  /** What stayed, in words. */
+  /** Descriptions of what the run left behind. */
   readonly remains: readonly string[];
 }
 
-/** Of what a person may meet while it starts; cheap. */
+/** Points during the start of a run. These are quick to test. */
 export function startUpMoments(basePort: number): readonly Moment[] {
   const set = ['--workload', 'set', '--base-port', String(basePort)];
   const compared = ['--workload', 'list-append-rr', '--base-port', String(basePort)];
@@ -44,7 +44,7 @@ export function startUpMoments(basePort: number): readonly Moment[] {
   ];
 }
 
-/** While it strikes; each takes as long as a whole start. */
+/** Points during fault injection. Each needs a full cluster start. */
 export function laterMoments(basePort: number): readonly Moment[] {
   const during = (nemesis: string, signals: Moment['signals']): Moment => ({
     name: `${nemesis} is on, ${signals.join(' ')}`,
@@ -64,8 +64,8 @@ export function laterMoments(basePort: number): readonly Moment[] {
 }
 
 /**
- * Starts a run, interrupts it, and looks for what it left: processes, namespaces, mounts, its note
- * and its folder.
+ * Starts a run, interrupts it, and lists the processes, namespaces, mounts, state file and
+ * directory that it left behind.
  */
 export async function interruptRun({ after, args, signals }: Moment): Promise<Interrupted> {
   const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
@@ -91,7 +91,7 @@ export async function interruptRun({ after, args, signals }: Moment): Promise<In
       ...(isNoted(run) ? ['its note'] : []),
       ...(out === '' || existsSync(out) ? [`its folder ${out}`] : []),
     ];
-    // What is left when it died at once goes a moment later.
+    // If the run died at once, its guard cleans up shortly afterwards.
     await eventually(async () => (await left()).length === 0 || null, 'nothing is left').catch(
       () => null,
     );

@@ -8,7 +8,7 @@ function parsed(...args: string[]): FaultOptions {
   return options;
 }
 
-test('nothing given is three nodes, every workload and every nemesis', () => {
+test('the defaults are three nodes, every workload and every nemesis', () => {
   const { nodes, workloads, nemeses, ratePerSecond } = parsed();
 
   expect({ nodes, workloads, ratePerSecond }).toEqual({
@@ -19,7 +19,7 @@ test('nothing given is three nodes, every workload and every nemesis', () => {
   expect(nemeses.map(({ name }) => name)).toContain('partition');
 });
 
-test('nemeses are chosen by name, and one variant alone behind a colon', () => {
+test('nemeses are chosen by name, and a single variant after a colon', () => {
   expect(parsed('--nemesis', 'none').nemeses).toEqual([]);
   const { nemeses } = parsed('--nemesis', 'kill,partition:ring');
 
@@ -28,7 +28,7 @@ test('nemeses are chosen by name, and one variant alone behind a colon', () => {
   expect(parsed('--nemesis', 'kills').nemeses.map(({ name }) => name)).toContain('lag');
 });
 
-test('everything that is wrong is said at once', () => {
+test('all invalid options are reported together', () => {
   const faults = parseOptions(
     ['--nodes', '4', '--minutes', '0', '--workload', 'bonk', '--nemesis', 'partition:cube,rain'],
     ['set'],
@@ -53,7 +53,7 @@ test('an unknown option is refused', () => {
   expect(parseOptions(['--rats', '3'], ['set'])).toEqual([expect.stringContaining('--rats')]);
 });
 
-test('the command to repeat a run asks for the same', () => {
+test('the printed command repeats a run with the same options', () => {
   const asked = ['--nemesis', 'kill,disk:leader-log-full,disk:leader-mysql-full', '--seed', '7'];
   for (const args of [
     [],

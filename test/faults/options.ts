@@ -4,27 +4,24 @@ import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import { workloadNames } from './load/workloads/registry.ts';
 import { catalogue, killNemeses } from './nemesis/catalogue.ts';
 
-/** What `npm run test:faults` was asked for. */
+/** The options of `npm run test:faults`. */
 export interface FaultOptions {
   readonly nodes: 3 | 5;
-  /** Of a timed run. Ignored if there are `rounds`. */
+  /** The duration of a timed run. Ignored if `rounds` is set. */
   readonly minutes: number;
   /**
-   * How often the list of nemeses is run to its end, however long that takes. Such a run judges no
-   * rates or durations. Null: a timed run.
+   * How often the whole list of nemeses runs, however long that takes. Such a run checks no rates
+   * or durations. Null means a timed run.
    */
   readonly rounds: number | null;
   readonly workloads: readonly string[];
   readonly nemeses: readonly NemesisEntry[];
   readonly ratePerSecond: number;
   readonly seed: number;
-  /** Null: a temporary folder, told at the end. */
+  /** Null means a temporary directory, which is printed at the end. */
   readonly out: string | null;
   readonly basePort: number;
-  /**
-   * Of the nodes' Raft; null: as nodes come. A machine that is busy with other things needs longer
-   * ones.
-   */
+  /** The Raft tick; null for the default. A busy machine needs a longer one. */
   readonly tickMs: number | null;
   /** Transactions are confirmed once, at their end: `proxy.confirmOnce`. */
   readonly confirmsOnce: boolean;
@@ -47,7 +44,7 @@ const roundsMax = 100;
 const rateMax = 10_000;
 const basePortMax = 31_000;
 
-/** The options, or everything that is wrong with them, a line each. Pure. */
+/** Returns the options, or one line for each invalid one. */
 export function parseOptions(
   args: readonly string[],
   knownWorkloads: readonly string[],
@@ -103,7 +100,7 @@ export function parseOptions(
   return faults.length > 0 ? faults : options;
 }
 
-/** The command that asks for the same once more. */
+/** The command that repeats this run. */
 export function commandLine(options: FaultOptions): string {
   const { nodes, minutes, workloads, nemeses, ratePerSecond, seed, network, tickMs } = options;
   const named = nemeses.map(({ name, variants }) => {

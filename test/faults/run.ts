@@ -3,8 +3,8 @@ import { runFaults } from './fault-run.ts';
 import { workloadNames } from './load/workloads/registry.ts';
 import { type FaultOptions, parseOptions, usage } from './options.ts';
 
-// Exit status: 0 every promise was kept and every fault really happened; 1 not so; 2 the command is
-// wrong; 130 interrupted.
+// The exit status is 0 if all guarantees held and all faults took effect, 1 if not, 2 for invalid
+// arguments, and 130 after an interruption.
 
 const interruptions = ['SIGINT', 'SIGTERM'] as const;
 const stop = new AbortController();
@@ -14,10 +14,10 @@ if ('length' in options) {
   process.stderr.write(`${options.join('\n')}\n${usage}\n`);
   process.exitCode = 2;
 } else {
-  // Only once: the second time the process ends at once, and its guard cleans up.
+  // A second signal ends the process at once, and its guard cleans up.
   for (const signal of interruptions) process.once(signal, interrupt);
   process.exitCode = await run(options);
-  // What was given up in the middle may still wait for something.
+  // Abandoned work may still keep the event loop alive.
   if (stop.signal.aborted) process.exit();
 }
 
@@ -26,7 +26,7 @@ async function run(asked: FaultOptions): Promise<number> {
     return await runFaults(asked, {
       signal: stop.signal,
       onNothingLeft: () => {
-        // A checker that is busy hears no signal.
+        // A busy checker blocks signal handlers, so restore the default action.
         for (const signal of interruptions) process.removeListener(signal, interrupt);
       },
     });

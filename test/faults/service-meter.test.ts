@@ -6,7 +6,7 @@ import { ServiceMeter } from './service-meter.ts';
 
 const needed = { okPerSecond: 10, writesPerSecond: 5 };
 
-/** What clients had done by then, from what they do per second. */
+/** Feeds the meter with these rates, and returns the second at which it stops waiting. */
 function served(
   perSecond: (second: number) => { readonly ok: number; readonly writes: number },
 ): Promise<number> {
@@ -39,22 +39,22 @@ async function secondsUntil(meter: ServiceMeter, clock: FakeClock): Promise<numb
   return Math.round((clock.monotonicMs() - begunMs) / 1000);
 }
 
-test('service is what is acknowledged for some seconds on end', async () => {
+test('service means acknowledged operations for several consecutive seconds', async () => {
   expect(await served(() => ({ ok: 20, writes: 10 }))).toBe(4);
 });
 
-test('service that comes late is waited for', async () => {
+test('the meter waits for service that starts late', async () => {
   const late = await served((second) => ({ ok: 20, writes: second < 20 ? 0 : 10 }));
   expect(late).toBeGreaterThanOrEqual(22);
   expect(late).toBeLessThanOrEqual(25);
 });
 
-test('service that never comes is given up, and so are reads alone', async () => {
+test('the meter times out without operations, and with reads only', async () => {
   expect(await served(() => ({ ok: 0, writes: 0 }))).toBe(60);
   expect(await served(() => ({ ok: 100, writes: 0 }))).toBe(60);
 });
 
-test('whoever has had enough waits no longer', async () => {
+test('an abort ends the wait', async () => {
   const stop = new AbortController();
   stop.abort();
   const none = { ok: 0, writes: 0, failed: 0, unknown: 0 };

@@ -11,14 +11,14 @@ interface Sample {
 
 const everyMs = 250;
 /**
- * Clients tell what they did twice a second, so this is seen a little late; whoever judges the
- * history later shall see no less.
+ * A margin on the required rates. Clients report only twice a second, and the later check of the
+ * history must not find less service than the meter did.
  */
 const reserve = 1.5;
 
 /**
- * Watches what clients are acknowledged, so that a fault begins when there is service, and lasts
- * until there is service again.
+ * Watches the clients' successful operations, so that a fault begins only while there is service,
+ * and lasts until service has resumed.
  */
 export class ServiceMeter {
   readonly #counts: () => LoadCounts;
@@ -35,8 +35,8 @@ export class ServiceMeter {
   }
 
   /**
-   * Settles when there was service for long enough, from now on; or when that took too long, which
-   * the judge will see.
+   * Resolves once service has been sustained, or after a timeout, which the final checks then
+   * report.
    */
   async served(signal: AbortSignal): Promise<void> {
     const begunMs = this.#clock.monotonicMs();

@@ -3,46 +3,37 @@ import type { NemesisSite } from '../../fault-test/nemesis/site.ts';
 /** A node of the cluster under test, as its clients and an operator on its machine reach it. */
 export interface FaultNode {
   readonly id: string;
-  /**
-   * Where clients reach it, and an operator its admin port. No fault between nodes comes in
-   * between.
-   */
+  /** The address for clients and the admin port. Network faults between nodes do not affect it. */
   readonly host: string;
   readonly readWritePort: number;
   readonly readOnlyPort: number;
   readonly adminPort: number;
   /** Where the other nodes reach it, as `--host` takes it. */
   readonly raftAddress: string;
-  /**
-   * Its data and its log, as `binraft node` keeps them; the socket and the password of root are
-   * found from here.
-   */
+  /** The data directory of `binraft node`. MySQL's socket and root password are found from it. */
   readonly directory: string;
 }
 
 /**
- * A real cluster that faults are done to. Disposal heals, ends every process and leaves nothing
- * behind but files.
+ * A real cluster into which faults are injected. Disposal removes the faults, ends every process,
+ * and leaves only files behind.
  */
 export interface FaultSite extends NemesisSite, AsyncDisposable {
-  /** The members of the moment. */
+  /** The current members. */
   readonly nodes: readonly FaultNode[];
   readonly appUser: string;
   readonly appPassword: string;
-  /** Of whoever may change the members. */
+  /** The password for membership changes. */
   readonly adminPassword: string;
   /** Null where nodes have no disks of their own. */
   readonly disks: FaultDisks | null;
   /** Null where the clocks of nodes cannot be changed. */
   readonly clocks: FaultClocks | null;
-  /**
-   * Of nodes that died of what does not pass by itself, or were stopped: they stay down until
-   * `revive`.
-   */
+  /** The nodes that were stopped or had a permanent failure. They stay down until `revive`. */
   readonly givenUp: readonly string[];
   /**
-   * Why each life of the node's sidecar so far ended, oldest first: a code of
-   * docs/reference/errors.md where it gave one.
+   * The reason for each exit of the node process, oldest first. It is a code of
+   * docs/reference/errors.md if the node gave one.
    */
   exits(id: string): readonly string[];
   /** Stops a node, as an operator would, whatever its supervisor is about to do. */
@@ -50,35 +41,32 @@ export interface FaultSite extends NemesisSite, AsyncDisposable {
   /** Starts a node that has given up or was stopped, as an operator would. */
   revive(id: string): void;
   /**
-   * Kills a node and empties its disks, and starts one with a new name on the spare machine. Its
-   * `snapshots` are those of the others, but for these. Nobody has added it yet.
+   * Kills a node, empties its disks, and starts a node with a new name on the spare machine.
+   * `snapshots` overrides its snapshot settings. The new node is not a member yet.
    */
   replaceMachine(id: string, snapshots: Readonly<Record<string, number>>): Promise<FaultNode>;
-  /** The options by which a command asks this node, as an administrator on another host. */
+  /** The options with which a command reaches this node as a remote administrator. */
   asking(id: string): readonly string[];
   /** All that a node has logged. */
   logOf(id: string): string;
 }
 
-/** What a node keeps on a disk of its own: its Raft log, or its MySQL server. */
+/** The parts of a node that have separate disks: the Raft log, and MySQL. */
 export type DiskPart = 'log' | 'mysql';
 
-/** Disks that fill up, hang or fail. Each says whether it was seen to have happened. */
+/** Disks that fill up, hang or fail. Each method returns whether its effect was confirmed. */
 export interface FaultDisks {
-  /** No byte is free any more. */
+  /** Uses up all free space. */
   fill(id: string, part: DiskPart): Promise<boolean>;
   free(id: string, part: DiskPart): Promise<boolean>;
-  /** Whoever writes or syncs waits until the thaw. */
+  /** Blocks writes and syncs until the disk is thawed. */
   freeze(id: string, part: DiskPart): Promise<boolean>;
   thaw(id: string, part: DiskPart): Promise<boolean>;
-  /**
-   * Every write is answered with EIO, mostly when it is synced. What was read before can be read
-   * still.
-   */
+  /** Makes every write fail with EIO, usually at its sync. Cached data can still be read. */
   fail(id: string, part: DiskPart): Promise<boolean>;
   /**
-   * Takes the disk out, checks it and puts it back in, without what it did not take. Nobody may use
-   * it meanwhile.
+   * Unmounts, checks and remounts the disk, which loses the failed writes. No process may use it
+   * meanwhile.
    */
   mend(id: string, part: DiskPart): Promise<boolean>;
 }
@@ -86,11 +74,13 @@ export interface FaultDisks {
 /** How a wall clock differs from the true one. */
 export interface ClockFault {
   readonly offsetSeconds: number;
-  /** 1: seconds are seconds. */
+  /** 1 is the normal speed. */
   readonly rate: number;
 }
 
-/** The wall clocks of sidecars. Each change says whether the node itself told the changed time. */
+/**
+ * The wall clocks of node processes. Each change returns whether the node reported the new time.
+ */
 export interface FaultClocks {
   set(id: string, fault: ClockFault): Promise<boolean>;
   reset(id: string): Promise<boolean>;

@@ -27,7 +27,7 @@ export interface MadeFault {
   readonly detail: string;
   /** Resolves with what the cluster did by itself, and rejects if it should have done more. */
   readonly reaction?: Promise<string>;
-  /** A command in front of the suggested one, so that it suffers from the fault too. */
+  /** A prefix for the suggested command, so that the fault affects that command too. */
   readonly launcher?: readonly string[];
   /** Removes a cause that no command can remove, such as a firewall rule. */
   readonly removeCause?: () => Promise<unknown>;

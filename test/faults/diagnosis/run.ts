@@ -22,10 +22,10 @@ import { adminOf, healthyPrimary, within } from './observers.ts';
 import { tryRollingRestart } from './rolling-restart.ts';
 import { healedMsMax, Trial, type TrialSetting } from './trial.ts';
 
-// `npm run test:alerts -- [--pictures DIRECTORY] [FAULT…]` makes faults on a real cluster, one
-// after the other. For each it checks what `binraft status` and the page say on every node, which
-// alerts fire, and whether the suggested command helps. It needs root, Prometheus, Chromium,
-// strace, and the programs of the other fault tests.
+// `npm run test:alerts -- [--pictures DIRECTORY] [FAULT…]` injects faults into a real cluster, one
+// at a time. For each it checks what `binraft status` and the page say on every node, which alerts
+// fire, and whether the suggested command helps. It needs root, Prometheus, Chromium, strace, and
+// the programs of the other fault tests.
 
 /** No duration in an alert rule is longer than this during the faults. */
 const ruleSecondsMax = 30;

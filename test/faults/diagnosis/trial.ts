@@ -35,7 +35,7 @@ export interface TrialResult {
   readonly named: string;
   readonly alerts: readonly string[];
   readonly repair: string;
-  /** What did not go as it should. */
+  /** The expectations that were not met. */
   readonly failures: readonly string[];
 }
 
@@ -73,7 +73,7 @@ export class Trial {
     await this.#awaitAlerts(begunMs);
     const repair = await this.#repair(made);
     const alerts = await this.#firedSince(begunMs);
-    this.#judgeAlerts(alerts);
+    this.#checkAlerts(alerts);
     print(`Repair: ${repair}.\nAlerts: ${alerts.join(', ')}`);
     print(`Longest pause between commits: ${(load.takeLongestPauseMs() / 1000).toFixed(1)} s`);
     return { named, alerts, repair, failures: this.#failures };
@@ -134,12 +134,12 @@ export class Trial {
   }
 
   /** Other warnings may fire, but nobody must be woken up for a wrong reason. */
-  #judgeAlerts(fired: readonly string[]): void {
+  #checkAlerts(fired: readonly string[]): void {
     const { alerts: expected, stopsWrites } = this.#fault;
     for (const { alert, labels } of alertRules()) {
       const isExpected = expected.includes(alert);
       if (isExpected && !fired.includes(alert)) this.#fail(`${alert} did not fire`);
-      // The nodes of a lost majority come back one after the other.
+      // The nodes of a lost majority come back one at a time.
       const isTrue = isExpected || (stopsWrites === true && alert === 'BinraftNoFailureToSpare');
       if (!isTrue && labels.severity === 'critical' && fired.includes(alert))
         this.#fail(`${alert} fired`);

@@ -21,8 +21,9 @@ import { appSession, nodeOf } from '../nemesis/sql-faults.ts';
 import type { RunningSite } from '../site/start-site.ts';
 import { contentDifferences, contentsOf } from './node-contents.ts';
 
-// A backup follows the cluster through all faults. In the end a table is dropped, the leader dies,
-// and all nodes are destroyed while clients write: the backup alone must bring both moments back.
+// A backup follows the cluster through all faults. At the end a table is dropped, the leader dies,
+// and all nodes are destroyed under load. The backup alone must restore both the state before the
+// drop and the final state.
 
 const lastWrites = `${faultsDatabase}.last_writes`;
 
@@ -34,7 +35,7 @@ export class BackupTrial implements Disposable {
   readonly #isTimed: boolean;
   readonly #following: ChildProcess;
 
-  /** `port` and the next one are for restored servers. Only a timed run judges the backup's lag. */
+  /** `port` and the next one are for restored servers. Only a timed run checks the backup's lag. */
   constructor(
     site: RunningSite,
     { folder, port, isTimed }: { folder: string; port: number; isTimed: boolean },
@@ -50,7 +51,7 @@ export class BackupTrial implements Disposable {
     closeSync(log);
   }
 
-  /** Of a cluster at rest, which does not outlive it. */
+  /** The cluster must be idle, and is destroyed. */
   async conclude(): Promise<Check> {
     const found = await this.#destroyAndRestore().catch((thrown: unknown) => ({
       summary: 'it could not be tried',
@@ -96,7 +97,7 @@ export class BackupTrial implements Disposable {
     };
   }
 
-  /** One that no workload drops: it was made before the load began. Answers its name. */
+  /** Drops a table that predates the load and that no workload drops. Returns its name. */
   async #dropTable(leader: string): Promise<string> {
     const app = await appSession(this.#site, leader);
     try {

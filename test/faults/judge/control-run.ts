@@ -10,16 +10,18 @@ import type { Terminal } from '../../../tools/text/terminal.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../../support/mysql-server.ts';
 import { allWorkloadsProgram, listAppendRepeatableRead } from '../load/workloads/registry.ts';
 
-/** What one plain server shows at REPEATABLE READ, under the same transactions (HAZARDS C3). */
+/**
+ * The anomalies of one plain server at REPEATABLE READ, with the same transactions (HAZARDS C3).
+ */
 export interface ControlRun {
   readonly anomalies: readonly string[];
   readonly operations: number;
 }
 
 /**
- * What a server that shows the first shows too, only much more seldom: a cycle of several `rw`, no
- * two side by side, is made of the same steps as one with a single `rw`, by two transactions at a
- * time (Elle counts the second among the first). A short control misses it.
+ * Maps an anomaly to a rarer form, which a short control run would miss. A cycle with several
+ * non-adjacent `rw` edges consists of the same steps as a cycle with a single one, and Elle counts
+ * G-single as a case of G-nonadjacent.
  */
 const rarerForms: ReadonlyMap<string, string> = new Map([['G-single', 'G-nonadjacent']]);
 
@@ -37,13 +39,13 @@ export function toleratedBy(
 
 const roundMs = 15_000;
 const ratePerSecond = 200;
-/** A round that shows nothing new ends the control; so many at most. */
+/** The control run ends earlier if a round shows no new anomaly. */
 const roundsMax = 4;
 
 /**
- * The same workload on one server without replication. Anomalies are a matter of luck, so it runs,
- * at a rate of its own, until a whole round showed no kind that was not known: what it never shows
- * then, its isolation level does not let happen easily.
+ * Runs the same workload on one server without replication. Anomalies occur at random, so it runs
+ * at its own rate until a whole round shows no new kind. A kind that has not appeared by then is
+ * unlikely at this isolation level.
  */
 export async function runControl(options: {
   readonly out: string;

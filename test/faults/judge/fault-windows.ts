@@ -1,13 +1,14 @@
 import type { SeenFault } from '../../../fault-test/checks/faults.ts';
 import { serviceMs } from './minima.ts';
 
-// The stretches of a run in which service is judged. Pure. Times in milliseconds since the origin.
+// Computes the time windows of a run in which availability is checked. Times are in milliseconds
+// since the run's origin.
 
 export type WindowKind = 'calm' | 'before' | 'during' | 'after';
 
 export interface FaultWindow {
   readonly kind: WindowKind;
-  /** Which it is, in words. */
+  /** A description for the report. */
   readonly what: string;
   readonly fromMs: number;
   readonly toMs: number;
@@ -15,24 +16,24 @@ export interface FaultWindow {
 
 export interface WindowInput {
   readonly faults: readonly SeenFault[];
-  /** The load ran from the first to the second. */
+  /** The load ran from `startedMs` to `stoppedMs`. */
   readonly startedMs: number;
   readonly stoppedMs: number;
 }
 
-/** An election, a promotion and the reconnection of clients. */
+/** The time for an election, a promotion and the reconnection of clients. */
 const failoverMs = 15_000;
 /**
- * A fault begins when there is service and a node leads: on a busy machine another may have to be
- * found in between.
+ * A fault waits for both service and a leader. On a busy machine an election may come between the
+ * two, so the window before a fault is long.
  */
 const beforeMs = 20_000;
 
 /**
- * Calm is before the first fault and after the last. Each fault has a time right before it, one
- * during it where a majority is whole, and one after it, until the next begins. One that comes
- * beside another shares the time before and after with it; so does one that was meant to and came
- * so late that there is no time between the two in which service could show.
+ * Calm windows lie before the first fault and after the last. Each fault has a window just before
+ * it, one during it if a majority stays intact, and one after it that lasts until the next fault.
+ * Overlapping faults share their windows before and after. So do faults that were planned to
+ * overlap, if the gap between them is too short to measure service.
  */
 export function faultWindows({
   faults,
@@ -43,7 +44,7 @@ export function faultWindows({
   const calm = { kind: 'calm', fromMs: startedMs, toMs: firstMs } as const;
   if (faults.length === 0) return [{ ...calm, what: 'without a fault' }];
   const lastMs = Math.max(...faults.map((fault) => endOf(fault, stoppedMs)));
-  // A short run does not leave much: half of it is for the last failover, at most.
+  // In a short run, the last failover gets at most half of the remaining time.
   const recoveredMs = lastMs + Math.min(failoverMs, (stoppedMs - lastMs) / 2);
   return [
     { ...calm, what: 'before the first fault' },

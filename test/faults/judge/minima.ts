@@ -1,39 +1,38 @@
-// What a run must at least show to say anything (HAZARDS C11). Rates are operations per second that
-// ended well.
+// The minimum activity without which a run proves nothing (HAZARDS C11). Rates are successful
+// operations per second.
 
 export interface Rates {
   readonly okPerSecond: number;
-  /** Of these, acknowledged writes: reads of the read-only port go on without a leader. */
+  /** Acknowledged writes count separately, because the read-only port works without a leader. */
   readonly writesPerSecond: number;
 }
 
 export interface Minima {
-  /** Before the first fault and after the last, as a mean. */
+  /** The mean rates before the first fault and after the last. */
   readonly calm: Rates;
   /**
-   * For `serviceMs` on end: shortly before each fault, during it where a majority is whole, and
-   * after it.
+   * The rates that must be sustained for `serviceMs` shortly before each fault, after it, and
+   * during it if a majority stays intact.
    */
   readonly service: Rates;
-  /** Of all operations that ended in the run. */
+  /** The share of completed operations that must succeed. */
   readonly okShare: number;
-  /**
-   * Of the faults in the plan: those for which there was time, where everything takes longer than
-   * planned.
-   */
+  /** The share of planned faults that must run. A slow machine may have no time for all. */
   readonly faultShare: number;
-  /** Of the rate that a workload was asked for, over the whole run. */
+  /** The share of its requested rate that each workload must reach over the whole run. */
   readonly workloadShare: number;
 }
 
-/** A shorter time says nothing about a rate. */
+/** The shortest interval over which a rate is meaningful. */
 export const serviceMs = 4_000;
-/** How long service may take to come: so long a fault is held, and the next one waits. */
+/**
+ * How long service may take to resume. A fault is held, and the next delayed, for up to this time.
+ */
 export const serviceWithinMs = 60_000;
 
 /**
- * Shares of the rate that was asked for: a loaded machine is slow, and a cluster that stands still
- * is far below.
+ * The minima are fractions of the requested rate, so that a busy machine passes and a stalled
+ * cluster fails.
  */
 export function minimaFor(ratePerSecond: number): Minima {
   return {

@@ -18,8 +18,8 @@ export interface NodeContents {
 }
 
 /**
- * By root, on the node's own server. Accounts of this machine alone are the node's own, with
- * passwords of their own.
+ * Reads a node's MySQL directly as root. Local accounts are specific to each node, and have their
+ * own passwords.
  */
 export async function contentsOf(node: { readonly directory: string }): Promise<NodeContents> {
   await using root = await connectRoot(node);
@@ -47,7 +47,7 @@ export async function contentsOf(node: { readonly directory: string }): Promise<
   };
 }
 
-/** What differs from the first node, in words. */
+/** Describes how each node differs from the first. */
 export function contentDifferences(
   first: { readonly id: string; readonly contents: NodeContents },
   other: { readonly id: string; readonly contents: NodeContents },

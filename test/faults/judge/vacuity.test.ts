@@ -20,7 +20,7 @@ const event = (change: Partial<FaultEvent>): FaultEvent => ({
   ...change,
 });
 
-/** From 40 to 60 seconds after the origin, which is at 1 second. */
+/** A partition from 40 to 60 seconds after the origin, which is at 1 second. */
 const partition = (change: Partial<FaultEvent> = {}): readonly FaultEvent[] => [
   event({ atMs: 41_000, ...change }),
   event({ atMs: 61_000, ...change, phase: 'end' }),
@@ -38,8 +38,8 @@ const minima: Minima = {
 type Stretch = readonly [fromMs: number, toMs: number];
 
 /**
- * For two minutes one operation every 100 ms that ended well, every third of them a read; but for
- * what is said.
+ * Two minutes with a successful operation every 100 ms, every third of them a read. The options add
+ * gaps.
  */
 function steady(
   change: { readonly silent?: readonly Stretch[]; readonly readOnly?: readonly Stretch[] } = {},
@@ -70,17 +70,17 @@ function violations(
   }).flatMap((check) => check.violations);
 }
 
-test('a run with operations before, during and after a fault that was seen is not vacuous', () => {
+test('a run with operations before, during and after a confirmed fault is not vacuous', () => {
   expect(violations()).toEqual([]);
   const failover = steady({ silent: [[40_000, 44_000]] });
   expect(violations({ operations: failover })).toEqual([]);
 });
 
-test('a run that was asked for no fault is judged without one', () => {
+test('a run that requested no faults passes without any', () => {
   expect(violations({ faults: [], schedule: null })).toEqual([]);
 });
 
-test('no service before a fault is refused', () => {
+test('a run fails if there is no service before a fault', () => {
   const silent = steady({ silent: [[20_000, 40_000]] });
   expect(violations({ operations: silent })).toEqual([
     expect.stringMatching(
@@ -89,7 +89,7 @@ test('no service before a fault is refused', () => {
   ]);
 });
 
-test('no service during a fault that leaves a majority whole is refused, and is expected of one that does not', () => {
+test('service is required during a fault only if a majority stays intact', () => {
   const operations = steady({ silent: [[40_000, 60_000]] });
   expect(violations({ operations })).toEqual([
     expect.stringMatching(/^no service during partition leader-in-minority at 40\.0 s: 0\.0 ops/),
@@ -98,7 +98,7 @@ test('no service during a fault that leaves a majority whole is refused, and is 
   expect(violations({ operations, faults: halved })).toEqual([]);
 });
 
-test('a failover may take its time, and no more than that', () => {
+test('service must resume within the time allowed for a failover', () => {
   const slow = steady({ silent: [[60_000, 90_000]] });
   expect(violations({ operations: slow })).toEqual([]);
   const never = steady({ silent: [[60_000, 120_000]] });
@@ -112,7 +112,7 @@ test('a failover may take its time, and no more than that', () => {
   );
 });
 
-test('service that comes and goes at once is none', () => {
+test('intermittent service does not count', () => {
   const flickering = steady({
     silent: Array.from({ length: 20 }, (_, second) => [
       40_050 + second * 1_000,
@@ -124,7 +124,7 @@ test('service that comes and goes at once is none', () => {
   );
 });
 
-test('no service is asked for in a moment between two faults that is too short to show it, and is in a longer one', () => {
+test('service is required between two faults only if the gap is long enough to measure it', () => {
   const second = (beginMs: number): readonly FaultEvent[] => [
     event({ fault: 1, atMs: originMs + beginMs, isMajorityWhole: false }),
     event({ fault: 1, atMs: originMs + 75_000, isMajorityWhole: false, phase: 'end' }),
@@ -142,7 +142,7 @@ test('no service is asked for in a moment between two faults that is too short t
   ]);
 });
 
-test('too little service before the first fault and after the last is refused', () => {
+test('a run fails with too little service before the first fault or after the last', () => {
   const before = steady({ silent: [[0, 29_000]] });
   expect(violations({ operations: before })).toEqual([
     '2.8 ops/s (1.8 writes) before the first fault; needed: 5.0 ops/s (2.0 writes)',
@@ -153,7 +153,7 @@ test('too little service before the first fault and after the last is refused', 
   ]);
 });
 
-test('reads alone are no service', () => {
+test('reads without writes do not count as service', () => {
   const readOnly = steady({ readOnly: [[40_000, 60_000]] });
   expect(violations({ operations: readOnly })).toEqual([
     expect.stringMatching(
@@ -162,7 +162,7 @@ test('reads alone are no service', () => {
   ]);
 });
 
-test('a fault that was not seen, not seen to end, or never came is refused', () => {
+test('a run fails if a fault never ran, or its start or end was not confirmed', () => {
   expect(violations({ faults: faultsOf(partition({ confirmed: false }), originMs) })).toEqual([
     'partition leader-in-minority at 40.0 s: begin not confirmed: n1',
     'partition leader-in-minority at 40.0 s: end not confirmed: n1',
@@ -175,7 +175,7 @@ test('a fault that was not seen, not seen to end, or never came is refused', () 
   ]);
 });
 
-test('faults that were asked for and never planned are refused', () => {
+test('a run fails if faults were requested but none was planned', () => {
   expect(violations({ faults: [], schedule: { planned: 0, leftOut: 0 } })).toContain(
     'faults were asked for, and the plan had none',
   );
@@ -188,7 +188,7 @@ test('faults may be left out when the time is over, but not most of them', () =>
   ]);
 });
 
-test('too few operations that ended well are refused', () => {
+test('a run fails if too few operations succeed', () => {
   const operations = steady().map((one, index): EndedOperation => {
     return index % 2 === 0 ? one : { ...one, outcome: 'fail' };
   });
@@ -198,7 +198,7 @@ test('too few operations that ended well are refused', () => {
   ]);
 });
 
-test('a workload that stood still is refused, whatever the others did', () => {
+test('a run fails if one workload stalls, whatever the others do', () => {
   const workloadRates = new Map([
     ['set', 10],
     ['bank', 10],
@@ -208,7 +208,7 @@ test('a workload that stood still is refused, whatever the others did', () => {
   ]);
 });
 
-test('a run that was over before a rate could be told is refused', () => {
+test('a run fails if it is too short to measure a rate', () => {
   const operations = steady().filter(({ endMs }) => endMs < 2_000);
   const short = { operations, stoppedMs: 2_000, faults: [], schedule: null };
   expect(violations(short)).toEqual(['only 2.0 s without a fault: too short for a rate']);

@@ -12,16 +12,14 @@ import { type FaultWindow, faultWindows } from './fault-windows.ts';
 import { isEnough, type Minima, type Rates, serviceMs, serviceWithinMs } from './minima.ts';
 
 export interface VacuityInput extends CompletenessInput {
-  /** The load ran from 0 to this. */
+  /** The load ran from 0 to this time. */
   readonly stoppedMs: number;
   readonly minima: Minima;
 }
 
 /** A window with its mean rates. */
 export interface JudgedWindow extends FaultWindow, Rates {
-  /**
-   * How long after its beginning service had been there for long enough; null when it never was.
-   */
+  /** The time from the window's start until service had been sustained; null if it never was. */
   readonly servedAfterMs: number | null;
 }
 
@@ -29,8 +27,8 @@ const serviceKinds = ['before', 'during', 'after'] as const;
 const stepMs = 250;
 
 /**
- * Whether the run did what it was for: operations before, during and after faults, and every fault
- * for real.
+ * Checks that the run was meaningful: operations succeeded before, during and after faults, and
+ * every fault took effect.
  */
 export function vacuityChecks(
   input: VacuityInput,
@@ -46,7 +44,7 @@ export function vacuityChecks(
   ];
 }
 
-/** Every stretch of the run in which service is judged. */
+/** Measures the rates in each window in which service is checked. */
 export function judgedWindows({
   operations,
   faults,
@@ -88,7 +86,7 @@ function shareCheck({ operations, minima }: VacuityInput): Check {
   });
 }
 
-/** One that stood still is not made good by the others. */
+/** Checks each workload separately, so that the others cannot hide a stalled one. */
 function workloadCheck({ operations, stoppedMs, workloadRates, minima }: VacuityInput): Check {
   const byWorkload = Map.groupBy(operations, ({ workload }) => workload);
   const lastedSeconds = Math.max(1, stoppedMs) / 1000;
@@ -137,8 +135,8 @@ function tooLittle(window: JudgedWindow, needed: Rates): readonly string[] {
 }
 
 /**
- * There is service before each fault, or there would be nothing to disturb; while it lasts where a
- * majority is whole, and after it, service comes back, and what that takes is told.
+ * Service is required before each fault, or the fault would disturb nothing. It must resume after
+ * the fault, and during it if a majority stays intact. The check reports how long that took.
  */
 function serviceCheck(
   { minima, schedule }: VacuityInput,
@@ -152,7 +150,7 @@ function serviceCheck(
       ? []
       : [`no service ${what}: ${ratesText(rates)}; needed: ${needed}`],
   );
-  // Not every fault leaves a majority whole.
+  // Not every fault leaves a majority intact.
   if (windows.length === 0 && kind !== 'during' && schedule?.planned !== 0) {
     violations.push(`there was no time ${kind} a fault`);
   }

@@ -17,7 +17,7 @@ const styles: Readonly<Record<Check['outcome'], Style>> = {
   undecided: 'yellow',
 };
 
-/** What a person reads at the end of a run. */
+/** The summary that is printed at the end of a run. */
 export function verdictTable(run: CheckedRun, options: { readonly colours: boolean }): string {
   const rows = run.checks.map((check) => [
     check.group,

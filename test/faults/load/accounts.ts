@@ -8,7 +8,9 @@ export const faultsDatabase = 'faults';
 /** An account that may change schemas and other accounts, which the account of apps may not. */
 export const changer = { user: 'faults_changer', password: 'changes-accounts' } as const;
 
-/** An account with fresh reads and every kind of limit. It has more sessions than places. */
+/**
+ * An account with fresh reads and every kind of limit. It has more sessions than may run at once.
+ */
 export const limited = {
   user: 'faults_limited',
   password: 'has-limits',
@@ -19,7 +21,7 @@ export async function createAccounts(nodes: readonly FaultNode[]): Promise<void>
   await eventually(() => makeAccounts(nodes), 'a primary has the accounts of the workloads');
 }
 
-/** On the one server that takes writes, by its root account, as an operator would. */
+/** Creates the accounts as root on the primary. */
 async function makeAccounts(nodes: readonly FaultNode[]): Promise<true | null> {
   const { user, password } = changer;
   for (const node of nodes) {

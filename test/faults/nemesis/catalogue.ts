@@ -1,8 +1,7 @@
 import type { NemesisEntry } from '../../../fault-test/nemesis/variants.ts';
 import { partitionVariants, processParts, victims } from '../../../fault-test/nemesis/variants.ts';
 
-// What can be done to a cluster, by name. Pure: the plan is made of it, and so are the command's
-// options.
+// The catalogue of faults. Both the fault plan and the command's options are derived from it.
 
 export const diskFaults = ['full', 'hangs', 'slow', 'fails'] as const;
 export type DiskFault = (typeof diskFaults)[number];
@@ -54,7 +53,7 @@ export const catalogue: readonly NemesisEntry[] = [
   { name: 'kill', family: 'process', variants: processVariants, lastsMs: [3_000, 6_000] },
   { name: 'terminate', family: 'process', variants: processVariants, lastsMs: [3_000, 6_000] },
   { name: 'pause', family: 'process', variants: processVariants, lastsMs: [3_000, 12_000] },
-  // Long enough that others forget what it lacks, and read it back from disk.
+  // Long enough that the missing entries leave the others' caches, and are read from disk.
   { name: 'lag', family: 'process', variants: ['follower-both'], lastsMs: [120_000, 130_000] },
   { name: 'transfer', family: 'leadership', variants: ['loop'], lastsMs: [5_000, 10_000] },
   {
@@ -84,8 +83,8 @@ export const catalogue: readonly NemesisEntry[] = [
 ];
 
 /**
- * `--nemesis kills`: all that stops the leader, or everybody at once, and a follower that is left
- * far behind.
+ * `--nemesis kills`: the faults that stop the leader or all nodes, or make a follower lag far
+ * behind.
  */
 export const killNemeses: string = [
   'kill:leader-sidecar',

@@ -10,7 +10,7 @@ const faultsByName: Readonly<Record<(typeof clockFaults)[number], ClockFault>> =
   slow: { offsetSeconds: 0, rate: 0.25 },
 };
 
-/** The wall clocks of sidecars jump or run at another rate. Nothing may rest on them. */
+/** Makes the wall clocks of node processes jump or drift. No guarantee may depend on them. */
 export const clock: Nemesis<FaultSite> = {
   async strike({ site, variant, random }): Promise<StruckFault> {
     const { clocks } = site;

@@ -7,13 +7,15 @@ import { isDead, lifeOf } from '../../support/processes.ts';
 import type { DiskPart, FaultDisks, FaultSite } from '../site.ts';
 import { type DiskFault, diskFaults } from './catalogue.ts';
 
-/** What hangs most of the time is slow: each hang lasts as long as it takes to see it. */
+/** A slow disk is imitated by repeated freezes. It works for this long between two of them. */
 const slowWorkMs = 200;
-/** Under load something is written several times a second. */
+/**
+ * The deadline for a process to exit on a failed disk. Under load it writes several times a second.
+ */
 const diesMs = 60_000;
 /**
- * With which a node ends whose log cannot be written: to go on, or to try the same sync again,
- * would acknowledge what is on no disk (HAZARDS R17).
+ * The codes with which a node exits if it cannot write its log. Continuing, or retrying the sync,
+ * could acknowledge entries that are not durable (HAZARDS R17).
  */
 const logFailures: readonly string[] = ['LOG_STORE_FAILED', 'DATA_NOT_WRITABLE', 'DISK_FULL'];
 
@@ -61,14 +63,16 @@ interface Struck {
   end(): Promise<{ readonly detail: string; readonly isWell: boolean }>;
 }
 
-interface Place {
+interface DiskTarget {
   readonly disks: FaultDisks;
   readonly id: string;
   readonly part: DiskPart;
   readonly over: AbortSignal;
 }
 
-const strikes: Readonly<Record<DiskFault, (site: FaultSite, place: Place) => Promise<Struck>>> = {
+const strikes: Readonly<
+  Record<DiskFault, (site: FaultSite, target: DiskTarget) => Promise<Struck>>
+> = {
   full: async (_site, { disks, id, part }) => ({
     confirmed: await disks.fill(id, part),
     detail: '',
@@ -79,10 +83,10 @@ const strikes: Readonly<Record<DiskFault, (site: FaultSite, place: Place) => Pro
     detail: '',
     end: async () => ({ detail: '', isWell: await disks.thaw(id, part) }),
   }),
-  slow: async (_site, place) => {
-    const { disks, id, part } = place;
+  slow: async (_site, target) => {
+    const { disks, id, part } = target;
     const confirmed = await disks.freeze(id, part);
-    const crawling = crawl(place);
+    const crawling = crawl(target);
     return {
       confirmed,
       detail: '',
@@ -95,8 +99,8 @@ const strikes: Readonly<Record<DiskFault, (site: FaultSite, place: Place) => Pro
   fails,
 };
 
-/** Answers how often the disk hung. */
-async function crawl({ disks, id, part, over }: Place): Promise<number> {
+/** Freezes the disk repeatedly, and returns the number of freezes. */
+async function crawl({ disks, id, part, over }: DiskTarget): Promise<number> {
   let turns = 1;
   while (!over.aborted) {
     await disks.thaw(id, part);
@@ -109,10 +113,9 @@ async function crawl({ disks, id, part, over }: Place): Promise<number> {
 }
 
 /**
- * Whoever was told of the error must be gone: the node when its log failed, the server when its
- * data did.
+ * The process that gets the I/O error must exit: the node for the log's disk, MySQL for its own.
  */
-async function fails(site: FaultSite, { disks, id, part }: Place): Promise<Struck> {
+async function fails(site: FaultSite, { disks, id, part }: DiskTarget): Promise<Struck> {
   const status = await site.status(id);
   const pid = part === 'log' ? site.nodePid(id) : (status?.mysql.pid ?? null);
   if (pid === null) throw new Error(`${id} does not run`);

@@ -3,7 +3,7 @@ import { strikeLinks } from '../../../fault-test/nemesis/network.ts';
 import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
 import { pairs } from '../../../fault-test/nemesis/topology.ts';
 
-/** A part of all packets between nodes is lost. */
+/** Drops a share of the packets between nodes. */
 export const loss: Nemesis = {
   async strike({ site, variant }): Promise<StruckFault> {
     const lostPermille = Number.parseInt(variant, 10) * 10;
@@ -18,7 +18,7 @@ export const loss: Nemesis = {
   },
 };
 
-/** Whatever one node sends another comes later. */
+/** Delays the packets between nodes. */
 export const delays: Nemesis = {
   async strike({ site, variant }): Promise<StruckFault> {
     const delayMs = Number.parseInt(variant, 10);
@@ -33,7 +33,7 @@ export const delays: Nemesis = {
   },
 };
 
-/** Raft works, and the proxies of the others cannot pass sessions on to the leader. */
+/** Keeps the other nodes from forwarding sessions to the leader, while Raft still works. */
 export const sessions: Nemesis = {
   async strike({ site }): Promise<StruckFault> {
     const links = (leader: string): readonly FaultyLink[] =>

@@ -9,8 +9,8 @@ import { requestMemberChange } from '../../support/request-member-change.ts';
 import type { FaultSite } from '../site.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 
-// A node leaves the cluster while it works and comes back later, with its data and what it missed
-// (HAZARDS N9). The leader may be the one: it hands leadership on.
+// Removes a node under load, and later adds it again with its old data (HAZARDS N9). If it is the
+// leader, it transfers leadership.
 
 /** A leader refuses to leave until a replica has caught up, which is slow on a busy machine. */
 const leavesMs = 180_000;
@@ -19,7 +19,6 @@ const leavesMs = 180_000;
  */
 const returnsMs = 180_000;
 
-/** By the names of the catalogue. */
 export const membership: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const { site, variant } = strike;
@@ -47,7 +46,7 @@ async function comesBack(site: FaultSite, id: string): Promise<Observation> {
   };
 }
 
-/** A name that came by `replace` stands in no other `node.yaml`: its address must be said. */
+/** A node added by `replace` is in no other `node.yaml`, so the request must give its address. */
 function returnOf(site: FaultSite, id: string): MemberRequest {
   const isFounder = Number(id.slice(1)) <= site.nodes.length;
   if (isFounder) return { kind: 'add', node: id };
@@ -57,9 +56,9 @@ function returnOf(site: FaultSite, id: string): MemberRequest {
 }
 
 /**
- * Asks until the nodes say that it is so, and says what they say; null after too long. A change
- * that was refused, or of which nobody knows what became, is asked for again only while the
- * leader's members say that it did not come about.
+ * Requests a change until the nodes confirm it, and returns what they report; null after the
+ * deadline. After a refusal or an unknown outcome, it retries only while the leader's membership
+ * lacks the change.
  */
 async function changed(
   site: FaultSite,
@@ -88,7 +87,7 @@ async function changed(
   return await done.catch(() => null);
 }
 
-/** Of one that stays: whoever is asked passes it on. */
+/** Sends the request to a node that stays a member, which forwards it to the leader. */
 async function ask(site: FaultSite, request: MemberRequest): Promise<void> {
   for (const { id, host, adminPort } of site.nodes) {
     if (id === request.node) continue;
@@ -99,8 +98,8 @@ async function ask(site: FaultSite, request: MemberRequest): Promise<void> {
 }
 
 /**
- * What each member is, as the leader of the newest term has it; null while there is none, or while
- * it changes.
+ * The role of each member according to the leader of the newest term. Null while there is no
+ * leader, or a change is in progress.
  */
 async function membersOfLeader(site: FaultSite): Promise<ReadonlyMap<string, string> | null> {
   const answers = await statuses(site);
@@ -112,7 +111,7 @@ async function membersOfLeader(site: FaultSite): Promise<ReadonlyMap<string, str
   return new Map(incoming.map(({ id, kind }) => [id, kind]));
 }
 
-/** By its own account, which it has from the log. */
+/** Whether the node is a voter according to its own log. */
 async function isVoter(site: FaultSite, id: string): Promise<boolean> {
   const status = await site.status(id);
   return status?.raft.memberKind === 'voter' && !status.raft.isRemoved;

@@ -12,7 +12,7 @@ import { replace } from './replace.ts';
 import { sql } from './sql.ts';
 import { transfer } from './transfer.ts';
 
-/** Who does what is in the catalogue, by the same names. */
+/** The implementation of each nemesis in `catalogue.ts`. */
 export const nemeses: Readonly<Record<string, Nemesis<FaultSite>>> = {
   partition,
   loss,

@@ -10,28 +10,29 @@ import type { FaultNode, FaultSite } from '../site.ts';
 import { operatorVariants } from './catalogue.ts';
 import { randomFollower } from './sql-faults.ts';
 
-// What the people do who run the nodes: one follower is stopped, something of it is changed, and it
-// is started again.
+// Operator actions: a follower is stopped, its files are changed, and it is started again.
 
 const seenMs = 60_000;
 
-/** By the names of the catalogue. */
 export const operators: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const variant = operatorVariants.find((name) => name === strike.variant);
     if (variant === undefined) throw new Error(`no such variant: ${strike.variant}`);
     const follower = randomFollower(strike, await servingLeader(strike.site));
     return variant === 'emptied-follower'
-      ? await emptyFolder(strike, follower)
+      ? await emptyDirectory(strike, follower)
       : await editMembers(strike, follower);
   },
 };
 
 /**
- * It has forgotten all it had promised. It must come back as a healthy node by itself, and help to
- * elect nobody until then.
+ * The node loses its log and its vote. It must become healthy by itself, and must not vote until
+ * then.
  */
-async function emptyFolder({ site }: Strike<FaultSite>, follower: FaultNode): Promise<StruckFault> {
+async function emptyDirectory(
+  { site }: Strike<FaultSite>,
+  follower: FaultNode,
+): Promise<StruckFault> {
   const atMs = performance.now();
   await site.stop(follower.id);
   emptyDataFolder(follower);
@@ -50,13 +51,13 @@ interface Config {
 }
 
 /**
- * Its file names one member more than there are. It must refuse that and harm nobody; with its old
- * file it is a node as before.
+ * Adds a nonexistent member to `node.yaml`. The node must refuse that file without disturbing the
+ * others, and work again with the original.
  */
 async function editMembers({ site }: Strike<FaultSite>, follower: FaultNode): Promise<StruckFault> {
   const path = join(follower.directory, 'node.yaml');
   const before = readFileSync(path, 'utf8');
-  // As it was written for this run.
+  // This run wrote the file, so its shape is known.
   const config = parse(before) as Config;
   const [first] = config.members;
   const stranger = { ...first, id: 'n9', host: '127.0.0.9' };

@@ -10,12 +10,11 @@ import { peopleVariants } from './catalogue.ts';
 import { schemaChanges } from './schema-changes.ts';
 import { appSession, repeat, stormFault } from './sql-faults.ts';
 
-// What the people at a database do on an ordinary day, with the application's own account.
+// Everyday work of database users that can disturb a cluster, done with the application's account.
 
 const database = 'fault_people';
 const seenMs = 60_000;
 
-/** By the names of the catalogue. */
 export const people: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const variant = peopleVariants.find((name) => name === strike.variant);
@@ -32,12 +31,12 @@ const strikes: Readonly<
     (strike: Strike<FaultSite>, leader: ServingLeader) => Promise<StruckFault>
   >
 > = {
-  'idle-readers': ({ site }) => readersInTheWay(site, ['BEGIN', `SELECT * FROM ${readTable}`]),
-  'locking-readers': ({ site }) => readersInTheWay(site, [`LOCK TABLES ${readTable} READ`]),
+  'idle-readers': ({ site }) => blockingReaders(site, ['BEGIN', `SELECT * FROM ${readTable}`]),
+  'locking-readers': ({ site }) => blockingReaders(site, [`LOCK TABLES ${readTable} READ`]),
   'schema-changes': changeSchemas,
 };
 
-/** On tables without a key. */
+/** Changes tables that have no primary key. */
 export const keyless: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const leader = await servingLeader(strike.site);
@@ -55,14 +54,14 @@ async function makeDatabase(site: FaultSite, leader: ServingLeader): Promise<voi
 const readTable = `${database}.looked_at`;
 
 /**
- * Somebody reads on every read-only port and goes to lunch; the table is altered; then the leader's
- * server dies. Writes must go on.
+ * Leaves a read transaction open on every read-only port, alters the table, and kills the leader's
+ * MySQL. Writes must resume.
  */
-async function readersInTheWay(
+async function blockingReaders(
   site: FaultSite,
   statements: readonly string[],
 ): Promise<StruckFault> {
-  // Another fault may move the leader meanwhile: then they begin again.
+  // The set-up is repeated if another fault changes the leader meanwhile.
   const { leader, readers } = await eventually(
     () => readAndAlter(site, statements),
     'sessions stand before an ALTER TABLE',
@@ -137,8 +136,8 @@ async function reader(
 }
 
 /**
- * Each turn makes a table with rows and changes it in one of the ways there are. All that is made
- * stays, and is compared in the end.
+ * Each iteration creates and fills a table, and applies one kind of schema change. The tables are
+ * kept, and compared at the end.
  */
 async function changeSchemas(
   strike: Strike<FaultSite>,
@@ -165,8 +164,8 @@ async function changeSchemas(
 }
 
 /**
- * Several sessions fill a table without a key; all its rows are changed at once; somebody gives it
- * a key after all, and uses that.
+ * Several sessions fill a table without a key. Then all its rows are updated at once, and a key is
+ * added and used.
  */
 async function useKeylessTables(
   strike: Strike<FaultSite>,
@@ -193,7 +192,7 @@ async function useKeylessTables(
       }
       await session.query(`UPDATE ${table} SET v = v + 1`);
       await session.query(`DELETE FROM ${table} WHERE v % 7 = 0 LIMIT 50`);
-      // It may be refused, and must not number the rows otherwise on another node.
+      // This may be refused, but must not number the rows differently on another node.
       await session
         .query(`ALTER TABLE ${table} ADD id INT AUTO_INCREMENT PRIMARY KEY`)
         .then(() => session.query(`UPDATE ${table} SET note = 'changed' WHERE id % 3 = 0`))

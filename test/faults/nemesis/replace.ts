@@ -11,16 +11,17 @@ import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
 
 // A machine dies for good, and an empty one takes its place under a new name, by `binraft replace`.
 
-/** Of the hardest variant: the log grows faster than the snapshot comes, and soon by its limit. */
+/**
+ * In the hardest variant the log grows faster than the snapshot is sent, and soon hits its limit.
+ */
 const seededMiBPerSecond = 5;
 const writtenMiBPerSecond = 20;
-/** One alone waits for disks more than it writes. */
+/** A single session would mostly wait for syncs. */
 const sessions = 4;
 const partBytes = 1e7;
 /** The log counts towards its limit only what has left its write buffer of 4 MiB. */
 const countedMiB = 8;
 
-/** By the names of the catalogue. */
 export const replace: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const { site, variant } = strike;
@@ -45,7 +46,7 @@ export const replace: Nemesis<FaultSite> = {
     return {
       atMs,
       confirmed: true,
-      // Of three nodes, the dead one and the donor are most.
+      // With three nodes, the dead node and the donor are a majority.
       isMajorityWhole: !isHard || site.nodes.length > 3,
       detail: `${old} was killed and its disks emptied; ${newcomer.id} was started on another machine`,
       end: async () => await seenReplaced(site, { old, id: newcomer.id, ...(await outcome) }),
@@ -53,7 +54,7 @@ export const replace: Nemesis<FaultSite> = {
   },
 };
 
-/** So that a new node needs a snapshot. A light load would not get the log to its limit. */
+/** Compacts the log, so that a new node needs a snapshot. A light load would not fill it. */
 async function compactLog(site: FaultSite): Promise<void> {
   const isCompacted = async (): Promise<true | null> => {
     const { id } = await servingLeader(site);

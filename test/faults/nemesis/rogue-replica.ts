@@ -12,24 +12,24 @@ import { isDead, lifeOf } from '../../support/processes.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { nodeOf, randomFollower, replacedFault } from './sql-faults.ts';
 
-// A second semisynchronous replica on a node's own server (HAZARDS H11): an administrator's, since
-// no other account may replicate. It acknowledges at once a place far behind the end of the binlog,
-// which the server takes at its word: no commit waits any more.
+// Attaches a second semisynchronous replica directly to a node's MySQL (HAZARDS H11), which only an
+// administrator can do. It acknowledges a position far beyond the end of the binlog. MySQL trusts
+// that, so commits no longer wait.
 
 const farAhead = { file: 'binlog.999999', offset: 4n };
 /**
- * One look at the number of replicas falls into it. Within less the server may not have heard the
- * ack at all, and nothing would be seen.
+ * Long enough for one poll of the replica count. With less, MySQL might not receive the ack, and
+ * the fault would have no effect.
  */
 const stayMs = 400;
 const loginTimeoutMs = 10_000;
 const attachMsMax = 30_000;
-/** After a fault that another one joined. */
+/** Long enough for a node to follow again after two overlapping faults. */
 const followsMs = 60_000;
 const rogueServerId = 4_294_967_000;
 const rogueUuid = '0badc0de-0000-4000-8000-00000000beef';
 
-/** Stays until it is thrown out, and acknowledges whatever comes. */
+/** The replica keeps acknowledging until it is disconnected. */
 export async function rogueLeader(
   { site }: Strike<FaultSite>,
   leader: ServingLeader,
@@ -37,7 +37,7 @@ export async function rogueLeader(
   return await strikeRogue({ site, node: nodeOf(site, leader.id), pid: leader.mysqldPid });
 }
 
-/** The ack stands when the replica is gone. */
+/** The replica leaves, but its ack stays in effect. */
 export async function rogueThatLeaves(
   { site }: Strike<FaultSite>,
   leader: ServingLeader,
@@ -46,7 +46,7 @@ export async function rogueThatLeaves(
   return await strikeRogue({ site, node, pid: leader.mysqldPid, leaves: true });
 }
 
-/** Nobody writes there, yet a write that came would not be held back. */
+/** A follower gets no writes, but semisync would no longer block one. */
 export async function rogueFollower(
   strike: Strike<FaultSite>,
   leader: ServingLeader,
@@ -89,8 +89,8 @@ async function strikeRogue({ site, node, pid, leaves = false }: RogueStrike): Pr
 }
 
 /**
- * Again when a transaction was applied, and purged from the binlog, between the look at what the
- * server has and the dump.
+ * Retries if a transaction is applied and purged between reading the server's GTIDs and starting
+ * the dump.
  */
 async function attach(node: FaultNode): Promise<DumpClient> {
   return await eventually(() => attachOnce(node), `${node.id} takes a second replica`, attachMsMax);
@@ -112,7 +112,7 @@ async function attachOnce(node: FaultNode): Promise<DumpClient> {
     clock: new SystemClock(),
   });
   const executed = GtidSet.parse(await rogue.executedGtids());
-  // Before its first event the server does not listen to it.
+  // MySQL ignores a replica's acks until it has sent the first event.
   const attached = Promise.withResolvers<void>();
   rogue.start(executed.encode(), {
     onPieces: () => {

@@ -6,17 +6,12 @@ import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 
-// What nemeses that speak SQL have in common: a storm of statements, and a server that must not
-// live on.
+// Helpers of the SQL nemeses: they repeat a statement, and check that a server is stopped.
 
-/**
- * Sessions killed and logs rotated per second: as a nuisance, not so that nothing else gets
- * through.
- */
+/** The pause between two kills or log rotations, which lets other work get through. */
 const stormPauseMs = 100;
 const seenMs = 60_000;
 
-/** Any of those that do not serve. */
 export function randomFollower(
   { site, random }: Strike<FaultSite>,
   leader: ServingLeader,
@@ -32,7 +27,7 @@ export interface Storm {
   readonly failed: number;
 }
 
-/** Runs it again and again until it is over; what fails (the primary may change) is counted. */
+/** Repeats an action until the fault ends. Failures are counted, because the primary may change. */
 export function repeat(
   over: AbortSignal,
   once: (turn: number) => Promise<boolean>,

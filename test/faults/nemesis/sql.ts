@@ -16,9 +16,8 @@ import {
 } from './sql-faults.ts';
 import { unloggedOnFollower, unloggedOnPrimary } from './unlogged.ts';
 
-// What a user or an administrator can do with SQL alone (HAZARDS N8, H2, H7, H9, H10).
+// Faults that a user or an administrator can cause with SQL alone (HAZARDS N8, H2, H7, H9, H10).
 
-/** By the names of the catalogue. */
 export const sql: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
     const variant = sqlVariants.find((name) => name === strike.variant);
@@ -98,14 +97,14 @@ async function flushLogs(
   });
 }
 
-/** An administrator stops the primary's server behind its sidecar's back. */
+/** An administrator shuts down the primary's MySQL directly, bypassing its node. */
 async function shutDown({ site }: Strike<FaultSite>, leader: ServingLeader): Promise<StruckFault> {
   return await harm(site, leader, 'SHUTDOWN');
 }
 
 /**
- * Commits would be answered that no majority has: the node must fence itself, and its server is
- * rebuilt.
+ * Without semisync, commits would be acknowledged without a majority. The node must fence itself
+ * and rebuild its server.
  */
 async function semisyncOff(
   { site }: Strike<FaultSite>,
@@ -114,7 +113,7 @@ async function semisyncOff(
   return await harm(site, leader, 'SET GLOBAL rpl_semi_sync_source_enabled = 0');
 }
 
-/** One statement on the primary's server after which that server must not live on. */
+/** Runs a statement on the primary after which its mysqld process must end. */
 async function harm(
   site: FaultSite,
   leader: ServingLeader,
@@ -133,7 +132,8 @@ async function harm(
 }
 
 /**
- * A follower is made writable and written to: the write must never commit, and the server must go.
+ * Makes a follower writable and writes to it. The write must never commit, and the node must stop
+ * that server.
  */
 async function writableFollower(
   strike: Strike<FaultSite>,
@@ -159,7 +159,7 @@ async function writableFollower(
   return { ...fault, confirmed: fault.confirmed && answer === 'was refused' };
 }
 
-/** What would not be rolled back with the binlog's tail is refused by the server. */
+/** The server must refuse engines whose changes would survive a cut of the binlog. */
 async function otherEngine(strike: Strike<FaultSite>, leader: ServingLeader): Promise<StruckFault> {
   const session = await appSession(strike.site, leader.id);
   await session.query(engineDatabase);
@@ -172,7 +172,7 @@ async function otherEngine(strike: Strike<FaultSite>, leader: ServingLeader): Pr
   });
 }
 
-/** No privilege gets past that. */
+/** Other engines are refused even with all privileges. */
 async function otherEngineByAdmin(
   strike: Strike<FaultSite>,
   leader: ServingLeader,
@@ -198,8 +198,8 @@ async function xaRefused(strike: Strike<FaultSite>, leader: ServingLeader): Prom
 }
 
 /**
- * Statements in turns, each of which must be refused with that error; one that is not is what the
- * end of the storm tells.
+ * Runs the statements in rotation, and expects the given error from each. One that is not refused
+ * is reported when the fault ends.
  */
 async function refused(
   { site, over }: Strike<FaultSite>,

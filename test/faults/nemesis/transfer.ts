@@ -6,8 +6,8 @@ import type { FaultSite } from '../site.ts';
 
 const pauseMs = 700;
 /**
- * One that finds nobody caught up, or an open transaction, is given up: on a busy machine that is
- * most of them.
+ * A transfer is abandoned if no replica has caught up or a transaction stays open. On a busy
+ * machine, that happens to most attempts.
  */
 const firstAttemptsMax = 10;
 
@@ -41,7 +41,8 @@ async function repeat(
     await delay(pauseMs, undefined, { signal: over }).catch(() => undefined);
     if (over.aborted) break;
     tried += 1;
-    // A transfer that finds nobody caught up, or an open transaction, says so and changes nothing.
+    // Without a caught-up replica, or with an open transaction, a transfer fails and changes
+    // nothing.
     done += Number((await handOver(site, tried).catch(() => null))?.confirmed ?? false);
   }
   return { done, tried };

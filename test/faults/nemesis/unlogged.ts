@@ -8,13 +8,13 @@ import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultSite } from '../site.ts';
 import { nodeOf, randomFollower } from './sql-faults.ts';
 
-// An administrator writes where nothing sees it: without the binlog (HAZARDS N8, H10).
+// An administrator writes with the binlog turned off (HAZARDS N8, H10).
 
 const seenMs = 60_000;
 const codeOfVerdict = 'MYSQL_BINLOG_OFF';
 const downRoles: readonly string[] = ['condemning', 'rebuilding'];
 
-/** On the server that serves: it has to give leadership away, and to be rebuilt. */
+/** The primary must give up leadership, and be rebuilt. */
 export async function unloggedOnPrimary(
   { site }: Strike<FaultSite>,
   leader: ServingLeader,
@@ -24,7 +24,7 @@ export async function unloggedOnPrimary(
   });
 }
 
-/** On a server that follows, by the lines that mysqldump puts in front of an import. */
+/** Turns the binlog off on a replica, with the statements at the start of a mysqldump file. */
 export async function unloggedOnFollower(
   strike: Strike<FaultSite>,
   leader: ServingLeader,
@@ -37,8 +37,8 @@ export async function unloggedOnFollower(
 }
 
 /**
- * Seen when the node itself says why its server is down. The server may be killed at any moment
- * from the first statement on.
+ * The fault is confirmed when the node reports why its server is down. The server may be killed at
+ * any time after the first statement.
  */
 async function unlogged(
   site: FaultSite,
@@ -65,7 +65,7 @@ async function unlogged(
   };
 }
 
-/** What the node says while it keeps that server down. */
+/** The reason that the node reports while it keeps its server down. */
 async function verdictOf(site: FaultSite, id: string): Promise<string | null> {
   const said = eventually(
     async () => {

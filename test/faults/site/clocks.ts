@@ -4,20 +4,20 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { eventually } from '../../support/eventually.ts';
 import type { ClockFault, FaultClocks } from '../site.ts';
 
-// The wall clock of each sidecar, and of it alone, through libfaketime: the monotonic clock and
-// mysqld keep true time.
+// Changes the wall clock of a node process with libfaketime. The monotonic clock and mysqld keep
+// the true time.
 
-/** Where Debian puts it, by architecture. */
+/** Debian's paths of libfaketime, by architecture. */
 const libraries = ['x86_64', 'aarch64'].map(
   (machine) => `/usr/lib/${machine}-linux-gnu/faketime/libfaketimeMT.so.1`,
 );
-/** The rate is named too: it would stay what it was. */
+/** The rate must be given too, or libfaketime would keep the previous one. */
 const trueTime = '+0 x1';
-/** A `Date` header is made once a second, and libfaketime looks at its file once a second. */
+/** The tolerance: both the `Date` header and libfaketime's setting are refreshed once a second. */
 const exactMs = 4_000;
-/** A node that is down, by another fault, tells no time until it is back. */
+/** A node that another fault has stopped reports no time until it is back. */
 const changeSeenMs = 60_000;
-/** Long enough for a rate to be told from whole seconds. */
+/** Long enough to measure a rate from timestamps in whole seconds. */
 const rateMs = 5_000;
 
 interface ClockOwner {
@@ -39,13 +39,13 @@ export class Clocks implements FaultClocks {
     for (const owner of owners) this.#write(owner, trueTime);
   }
 
-  /** The library is for this process alone: mysqld does not even initialise with it. */
+  /** Keeps the library from child processes, because mysqld cannot initialise with it. */
   readonly nodeOptions: readonly string[] = [
     '--import',
     'data:text/javascript,delete process.env.LD_PRELOAD',
   ];
 
-  /** What a node's process needs in its environment. */
+  /** The environment variables for a node's process. */
   environment(id: string): Readonly<Record<string, string>> {
     const library = libraries.find((path) => existsSync(path));
     if (library === undefined) throw new Error('there is no libfaketime');
@@ -85,7 +85,7 @@ export class Clocks implements FaultClocks {
   async #runsAt(owner: ClockOwner, rate: number): Promise<boolean> {
     const seen = eventually(
       async () => {
-        // Its file has been read by then.
+        // Wait until libfaketime has read its file.
         await delay(exactMs / 2);
         const before = await clockOf(owner);
         await delay(rateMs);
@@ -113,7 +113,7 @@ export class Clocks implements FaultClocks {
   }
 }
 
-/** The sidecar's wall clock, as the `Date` of its answers tells it. */
+/** Reads the node's wall clock from the `Date` header of a response. */
 async function clockOf({ host, ports }: ClockOwner): Promise<number> {
   const response = await fetch(`http://${host}:${ports.admin}/health`, {
     signal: AbortSignal.timeout(exactMs),

@@ -8,12 +8,12 @@ import { scratchNode, writeScratchFiles } from '../../../tools/scratch/scratch-f
 import { chosenMysqld } from '../../support/mysql-server.ts';
 import type { FaultNode } from '../site.ts';
 
-/** A minute of a run is a day in the life of a cluster. */
+/** Snapshots are so frequent that a minute of a run resembles a day in production. */
 const usualSnapshots = { everyLogMiB: 1, everyHours: 1 / 60, kept: 1, heldLogMiB: 32 };
 
-/** A machine with its place on the network, and the node on it. */
+/** A machine with its network address, and the node on it. */
 export interface SiteNode extends ScratchNode, FaultNode {
-  /** Of the last node that it was given to. */
+  /** The id of the latest node on this machine. */
   id: string;
 }
 
@@ -26,7 +26,7 @@ export interface NodeSettings {
 export interface ClusterFilesOptions {
   readonly directory: string;
   readonly nodeCount: number;
-  /** Machines behind those of the nodes, without a node. */
+  /** The number of extra machines without a node. */
   readonly spareCount: number;
   readonly basePort: number;
   readonly tickMs: number | null;
@@ -36,8 +36,8 @@ export interface ClusterFilesOptions {
 }
 
 /**
- * Folder, secrets and configurations as `binraft up` writes them, each node with addresses of its
- * own.
+ * Writes the directories, secrets and configurations as `binraft up` does, but with separate
+ * addresses for each node.
  */
 export async function writeClusterFiles(options: ClusterFilesOptions): Promise<{
   readonly machines: readonly SiteNode[];
@@ -48,7 +48,7 @@ export async function writeClusterFiles(options: ClusterFilesOptions): Promise<{
     ...options,
     mysqld: chosenMysqld,
     settings: {
-      // Whoever watches is on another host than the nodes.
+      // The test reads the status from another host.
       admin: { openReads: 'everywhere' },
       snapshots: usualSnapshots,
       ...(options.confirmsOnce && { proxy: { confirmOnce: 'all' } }),
@@ -69,7 +69,9 @@ function machine(number: number, options: ClusterFilesOptions): SiteNode {
   return { ...node, raftAddress: `${node.peerHost}:${node.ports.raft}` };
 }
 
-/** The `node.yaml` of a node that is to be added: but for its place, that of the first member. */
+/**
+ * Writes the `node.yaml` of a new node: that of the first member, with its own name and addresses.
+ */
 export function writeNewcomer(
   { id, host, ports, configPath }: SiteNode,
   members: readonly SiteNode[],
@@ -89,11 +91,10 @@ export function writeNewcomer(
   replaceFileSync(configPath, stringify(config));
 }
 
-/** All goes but `node.yaml`, `node.log` and what belongs to the machine. */
+/** Removes everything except `node.yaml`, `node.log` and the machine's own files. */
 export function emptyDataFolder(node: { readonly directory: string }): void {
   const { log, mysql } = dataFolders(node);
-  // Disks of their own may be mounted there: the folders stay, and so do the files that the disks
-  // are in.
+  // Volumes may be mounted here, so the directories and the image files are kept.
   for (const folder of [log, mysql]) empty(folder, () => false);
   empty(node.directory, (name) =>
     /^(?:node\.(?:yaml|log)|clock|(?:log|mysql)(?:\..+)?)$/.test(name),
@@ -106,7 +107,7 @@ function empty(folder: string, isKept: (name: string) => boolean): void {
   }
 }
 
-/** Where a node keeps what; the parts that a disk of their own can be put under. */
+/** The directories of a node on which a separate volume can be mounted. */
 export function dataFolders(node: { readonly directory: string }): {
   readonly log: string;
   readonly mysql: string;

@@ -16,7 +16,7 @@ import { needTool, runTool } from './run-tool.ts';
 
 const device = 'late0';
 const routeTable = '93';
-/** Packets that one line holds at most; what comes while it is full is lost, as in any queue. */
+/** The capacity of a delay line. Packets that arrive while it is full are dropped. */
 const packetsMax = 20_000;
 
 /**
@@ -40,14 +40,14 @@ for (;;) {
   push @held, [time + $ms / 1000, $packet] if @held < $max;
 }`;
 
-/** Needs the device and a Perl, besides what namespaces need. */
+/** Delays need the TUN device and Perl, in addition to namespaces. */
 export async function canDelay(): Promise<boolean> {
   if (!existsSync('/dev/net/tun')) return false;
   const tried = await runTool('perl', ['-MTime::HiRes', '-e', '1']).catch(() => null);
   return tried?.status === 0;
 }
 
-/** One line per node that sends late: all its links have the same delay. */
+/** One delay line for each sending node, so all its outgoing links have the same delay. */
 export class DelayLines {
   readonly #namespaces: Namespaces;
   readonly #running = new Map<string, ChildProcess>();
@@ -57,8 +57,8 @@ export class DelayLines {
   }
 
   /**
-   * What is not named goes as fast as it can. What a line that ends still held is lost, and sent
-   * again by TCP.
+   * Links that are not listed get no delay. Packets in a removed line are lost, and TCP sends them
+   * again.
    */
   async apply(faults: readonly FaultyLink[]): Promise<void> {
     await this.stop();
@@ -75,8 +75,8 @@ export class DelayLines {
   }
 
   /**
-   * With a line its device goes, and all routes over it; rules that lead to an empty table say
-   * nothing.
+   * Stopping a line removes its device and routes. The remaining rules point to an empty table, and
+   * have no effect.
    */
   async stop(): Promise<void> {
     const ending = [...this.#running.values()];
@@ -112,7 +112,8 @@ export class DelayLines {
   async #route(from: string, faults: readonly FaultyLink[]): Promise<void> {
     const name = this.#namespaces.name(from);
     const [nsenter = '', ...inside] = this.#namespaces.launcher(from);
-    // Its own address comes in from outside, and what the others answer comes in elsewhere.
+    // Packets with the node's own source address arrive on the device, and replies arrive on
+    // another one.
     const settings = [
       'ip_forward=1',
       ...['all', 'eth0', device].map((each) => `conf/${each}/rp_filter=0`),

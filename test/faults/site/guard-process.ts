@@ -4,10 +4,12 @@ import { until } from '../../support/eventually.ts';
 import { forgetRun, removeRun } from './leftovers.ts';
 import { identityIn, isAlive } from './run-identity.ts';
 
-// Waits for the end of a run and removes what it left: `node guard-process.ts NAME`, with an input
-// that ends with the run.
+// `node guard-process.ts NAME` cleans up after a run. It waits until its standard input closes,
+// which happens when the run ends.
 
-/** Tools that the run had started a moment before its end may still make something. */
+/**
+ * The clean-up is repeated, because tools that the run had just started may still create things.
+ */
 const sweeps = 3;
 const sweepEveryMs = 1_000;
 

@@ -14,35 +14,34 @@ import { isDead, kill, lifeOf, processesNaming } from '../../support/processes.t
 import { identityIn, isAlive, type RunIdentity } from './run-identity.ts';
 import { runTool } from './run-tool.ts';
 
-// What a run makes outside its folder: processes, network namespaces (their interfaces and tables
-// go with them) and mounts. A run notes its folders before it makes anything, under its name;
-// whoever finds the name of a run that is no more removes all of it.
+// Cleans up the processes, network namespaces and mounts of a run. Before a run creates any, it
+// lists its directories in a state file under its name. Any process that finds the name of a dead
+// run can then remove them all.
 
-const notes = join(tmpdir(), `binraft-faults-${process.getuid?.() ?? 0}`);
-/**
- * A server that was killed in the middle of much work is gone within seconds, on a machine that has
- * something else to do.
- */
+const stateDirectory = join(tmpdir(), `binraft-faults-${process.getuid?.() ?? 0}`);
+/** A killed server can take many seconds to exit on a busy machine. */
 const removalMsMax = 120_000;
 const dyingMsMax = 5_000;
 
-/** What a run will have made. */
+/** The content of a run's state file. */
 export interface RunNote {
-  /** What is mounted below, and whose processes name a file below, is the run's. */
+  /**
+   * The run owns all mounts under these directories, and all processes that name a file in them.
+   */
   readonly folders: readonly string[];
-  /** A folder that nobody asked for, to go with a run that came to no verdict. */
+  /** A temporary directory, which is removed if the run reaches no verdict. */
   readonly temporary: string | null;
 }
 
-/** To be called before anything is made. */
-export function noteRun({ name }: RunIdentity, note: RunNote): void {
-  mkdirSync(notes, { recursive: true });
-  writeFileSync(join(notes, name), JSON.stringify(note));
+/** Writes the state file. Call it before the run creates anything. */
+export function noteRun({ name }: RunIdentity, state: RunNote): void {
+  mkdirSync(stateDirectory, { recursive: true });
+  writeFileSync(join(stateDirectory, name), JSON.stringify(state));
 }
 
 /**
- * Removes what this run made, but for its folders. Safe to repeat, also by two processes at once:
- * what one has removed the other does not find. Rejects when something stays whatever is done.
+ * Removes everything that the run created, except its directories. It is idempotent, and two
+ * processes may call it at once. Rejects if something cannot be removed.
  */
 export async function removeRun(run: RunIdentity): Promise<void> {
   await eventually(
@@ -56,8 +55,8 @@ export async function removeRun(run: RunIdentity): Promise<void> {
 }
 
 /**
- * As `removeRun`, of a run that is over: its note goes, and the folder that nobody asked for when
- * it came to no verdict.
+ * Like `removeRun`, for a run that has ended. It also removes the state file, and the temporary
+ * directory of a run without a verdict.
  */
 export async function forgetRun(
   run: RunIdentity,
@@ -66,15 +65,15 @@ export async function forgetRun(
   await removeRun(run);
   const { temporary } = noteOf(run);
   if (temporary !== null && !hasVerdict) rmSync(temporary, { recursive: true, force: true });
-  rmSync(join(notes, run.name), { force: true });
+  rmSync(join(stateDirectory, run.name), { force: true });
   try {
-    rmdirSync(notes);
+    rmdirSync(stateDirectory);
   } catch {
-    // Another run has a note there.
+    // The directory still has the state file of another run.
   }
 }
 
-/** Removes what runs left behind whose process is no more. Answers their names. */
+/** Cleans up after runs whose process has exited, and returns their names. */
 export async function removeDeadRuns(): Promise<readonly string[]> {
   const names = [...notedRuns(), ...(await allNamespaces())];
   const dead = new Map<string, RunIdentity>();
@@ -86,7 +85,7 @@ export async function removeDeadRuns(): Promise<readonly string[]> {
   return [...dead.keys()];
 }
 
-/** What is left of a run, in words; empty when it left nothing. */
+/** Describes what a run has left behind. */
 export async function remainsOf(run: RunIdentity): Promise<readonly string[]> {
   const { folders } = noteOf(run);
   return [
@@ -97,7 +96,7 @@ export async function remainsOf(run: RunIdentity): Promise<readonly string[]> {
   ];
 }
 
-/** Lets everybody go on who waits for a disk of the run. */
+/** Thaws all disks of the run. */
 export async function thawAll(run: RunIdentity): Promise<void> {
   for (const point of mountsIn(noteOf(run).folders)) {
     await runTool('fsfreeze', ['--unfreeze', point]).catch(() => null);
@@ -105,7 +104,7 @@ export async function thawAll(run: RunIdentity): Promise<void> {
 }
 
 async function removeOnce(run: RunIdentity): Promise<void> {
-  // Who waits for a frozen disk cannot be killed.
+  // A process that waits for a frozen disk cannot be killed.
   await thawAll(run);
   const { folders } = noteOf(run);
   await endProcesses(await processesOf(run, folders));
@@ -114,8 +113,8 @@ async function removeOnce(run: RunIdentity): Promise<void> {
 }
 
 /**
- * SIGKILL, which stopped processes obey too. They have let go of their files and ports, or they
- * wait for a disk.
+ * Sends SIGKILL, which also ends paused processes. Afterwards they have released their files and
+ * ports, unless they are blocked on a disk.
  */
 async function endProcesses(pids: readonly number[]): Promise<void> {
   const dying = pids.map(lifeOf);
@@ -137,14 +136,14 @@ async function processesOf(
   return [...pids];
 }
 
-/** Its note goes when it is over and nothing of it is left. */
+/** The state file exists until the run has ended and been cleaned up. */
 export function isNoted({ name }: RunIdentity): boolean {
-  return existsSync(join(notes, name));
+  return existsSync(join(stateDirectory, name));
 }
 
 function noteOf({ name }: RunIdentity): RunNote {
   try {
-    return JSON.parse(readFileSync(join(notes, name), 'utf8'));
+    return JSON.parse(readFileSync(join(stateDirectory, name), 'utf8'));
   } catch {
     return { folders: [], temporary: null };
   }
@@ -152,7 +151,7 @@ function noteOf({ name }: RunIdentity): RunNote {
 
 function notedRuns(): readonly string[] {
   try {
-    return readdirSync(notes);
+    return readdirSync(stateDirectory);
   } catch {
     return [];
   }
@@ -162,7 +161,7 @@ async function namespacesOf({ name }: RunIdentity): Promise<readonly string[]> {
   return (await allNamespaces()).filter((namespace) => namespace.startsWith(`${name}-`));
 }
 
-/** None where there is no such tool: then no run made any. */
+/** Returns none if `ip` is missing, because no run can then have created any. */
 async function allNamespaces(): Promise<readonly string[]> {
   const listed = await runTool('ip', ['netns', 'list']).catch(() => null);
   return (listed?.output ?? '').split('\n').flatMap((line) => line.split(' ')[0] || []);
@@ -177,7 +176,7 @@ function mountsIn(folders: readonly string[]): readonly string[] {
     .reverse();
 }
 
-/** Those that still hold a file: the kernel lets go a moment after the last unmount. */
+/** The loop devices that still hold a file. The kernel releases them shortly after the unmount. */
 function loopDevicesIn(folders: readonly string[]): readonly string[] {
   return blockDevices().filter((name) => {
     try {

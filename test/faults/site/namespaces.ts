@@ -24,23 +24,23 @@ const table = 'binraft_faults';
  */
 const cutProbeSeconds = '2';
 /**
- * A machine that is busy elsewhere may be slow to probe; a link that works is no slower for that.
+ * This timeout is generous for busy machines. A working link responds early, so it costs nothing.
  */
 const wholeProbeSeconds = '20';
 /** Status of timeout(1) when it had to end its command. */
 const timedOut = 124;
-/** Lost packets are seen as soon as the nodes speak, which they do several times a second. */
+/** Packet loss shows quickly, because nodes exchange messages several times a second. */
 const lossSeenMs = 4_000;
 
-/** Where the nodes of a run will be. */
+/** The namespaces to create for a run. */
 export interface NamespacePlan {
   readonly run: RunIdentity;
   readonly ids: readonly string[];
 }
 
 /**
- * Why nodes cannot be parted here; null when two namespaces could be made, and packets be dropped
- * in them. What was made stays.
+ * Tries to create two namespaces and drop packets in them. Returns the reason if that fails, and
+ * null otherwise. It does not remove them.
  */
 export async function whyNoNamespaces(run: RunIdentity): Promise<string | null> {
   if (process.getuid?.() !== 0) return 'only root may make network namespaces';
@@ -56,7 +56,7 @@ export async function whyNoNamespaces(run: RunIdentity): Promise<string | null> 
   }
 }
 
-/** One transaction: there is no moment without a rule that was and will be there. */
+/** Replaces the rules in one transaction, so that an unchanged rule stays in effect throughout. */
 function dropScript(rules: readonly string[]): string {
   return [
     `table inet ${table}`,
@@ -71,12 +71,12 @@ function dropScript(rules: readonly string[]): string {
   ].join('\n');
 }
 
-/** The namespaces, before any node runs in them. What was made stays until `removeRun`. */
+/** The network namespaces of a run. They remain until `removeRun`. */
 export class Namespaces {
   readonly #run: RunIdentity;
   readonly #ids: readonly string[];
-  /** Of nodes with new names: whose place each has. */
-  readonly #places = new Map<string, string>();
+  /** Maps each replacement node to the node whose namespace it uses. */
+  readonly #predecessors = new Map<string, string>();
   #subnet = 0;
 
   private constructor({ run, ids }: NamespacePlan) {
@@ -96,12 +96,12 @@ export class Namespaces {
 
   /** A node with a new name runs where another one did. */
   succeed(old: string, id: string): void {
-    this.#places.set(id, this.#placeOf(old));
+    this.#predecessors.set(id, this.#placeOf(old));
   }
 
   /**
-   * In front of a command that shall run where the node is. Becomes the command: same process, same
-   * channels.
+   * The command prefix that runs a program in a node's namespace. It uses exec, so the process id
+   * and the standard streams stay the same.
    */
   launcher(id: string): readonly string[] {
     return ['nsenter', `--net=/run/netns/${this.name(id)}`];
@@ -112,7 +112,7 @@ export class Namespaces {
   }
 
   #placeOf(id: string): string {
-    return this.#places.get(id) ?? id;
+    return this.#predecessors.get(id) ?? id;
   }
 
   async #make(): Promise<void> {
@@ -140,7 +140,9 @@ export class Namespaces {
   }
 }
 
-/** The name of the cable's end in the root namespace is the claim: it can be there only once. */
+/**
+ * The interface name in the root namespace acts as a lock on the subnet, because it must be unique.
+ */
 async function claimSubnet(hub: string): Promise<number> {
   for (let subnet = 1; subnet <= subnetsMax; subnet += 1) {
     const device = `bft${subnet}`;
@@ -203,7 +205,7 @@ export class NamespaceNetwork implements FaultNetwork {
     return `${source}${sessions}${luck}`;
   }
 
-  /** What was made goes with the run. */
+  /** The namespaces themselves are removed with the run. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.apply([]).catch(() => undefined);
   }
@@ -246,10 +248,7 @@ export class NamespaceNetwork implements FaultNetwork {
     return { link, confirmed: dropped > 0, evidence: `${dropped} packets dropped` };
   }
 
-  /**
-   * A connection is open when a packet has gone there and one has come back: that took as long as
-   * the way there takes now.
-   */
+  /** Confirms a delay by the time to open a connection, which takes one round trip. */
   async #proveDelay(link: FaultyLink): Promise<LinkProof> {
     const tookMs = await this.#connectMs(link);
     const passed = await this.#lines.passed(link.from);
@@ -260,7 +259,7 @@ export class NamespaceNetwork implements FaultNetwork {
     };
   }
 
-  /** 0: it never was. */
+  /** Returns 0 if the connection fails. */
   async #connectMs({ from, to }: FaultyLink): Promise<number> {
     const [program = '', ...args] = [
       ...this.#namespaces.launcher(from),
@@ -273,9 +272,8 @@ export class NamespaceNetwork implements FaultNetwork {
   }
 
   /**
-   * Whether the first packet of a connection gets an answer; that of a port nobody listens on does.
-   * Bash reads no file at its start: with a socket for its input it takes itself for a remote
-   * login.
+   * Whether a connection attempt gets any response, including a refusal. Bash must skip its
+   * start-up files, which it would read because a socket as input looks like a remote login.
    */
   async #arrives({ from, to, traffic }: FaultyLink, seconds: string): Promise<boolean> {
     const { ports } = this.#node(to);

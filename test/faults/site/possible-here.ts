@@ -7,32 +7,32 @@ import { whyNoNamespaces } from './namespaces.ts';
 import type { RunIdentity } from './run-identity.ts';
 import { whyNoVolumes } from './volumes.ts';
 
-/** What a run can do on this machine of what it was asked for. */
+/** The part of the requested run that this machine supports. */
 export interface Possible {
   readonly network: 'namespaces' | 'link-proxies';
   readonly nemeses: readonly NemesisEntry[];
-  /** What it cannot do, and why: a line each. */
+  /** One line for each unsupported feature, with the reason. */
   readonly missing: readonly string[];
 }
 
 export interface Place {
-  /** Noted: what is tried out may have to be removed. */
+  /** The run must have its state file, because the probes create things that need cleaning up. */
   readonly run: RunIdentity;
   readonly probeFolder: string;
 }
 
 /**
- * Namespaces, disks and clocks need root, its rights and some tools: a container may lack any of
- * them, so each is tried. What cannot be done is left out and said, whoever asked for it.
+ * Probes for namespaces, disks and clocks, which need root, capabilities and tools that a container
+ * may lack. Unsupported faults are left out and reported, even if they were requested by name.
  */
-export async function possibleHere(asked: FaultOptions, place: Place): Promise<Possible> {
+export async function possibleHere(asked: FaultOptions, context: Place): Promise<Possible> {
   const reasons: string[] = [];
-  const network = await networkFor(asked, place, reasons);
+  const network = await networkFor(asked, context, reasons);
   const lacking = new Map<string, string | null>([
     ['clock', canUseClocks() ? null : 'there is no libfaketime'],
   ]);
   if (asked.nemeses.some(({ family }) => family === 'disk')) {
-    lacking.set('disk', await whyNoVolumes(place.probeFolder));
+    lacking.set('disk', await whyNoVolumes(context.probeFolder));
   }
   const mayDelay = await canDelay();
   const lacks = ({ name, family }: NemesisEntry): string | null => {
@@ -46,7 +46,7 @@ export async function possibleHere(asked: FaultOptions, place: Place): Promise<P
     if (reason !== null) reasons.push(`without ${entry.name}: ${reason}`);
   }
   const nemeses = asked.nemeses.filter((entry) => lacks(entry) === null);
-  await removeRun(place.run);
+  await removeRun(context.run);
   return { network, nemeses, missing: reasons };
 }
 

@@ -1,8 +1,8 @@
 import { lifeOf } from '../../support/processes.ts';
 
 /**
- * Names a run and everything it makes outside its folder, so that a later run can tell whether it
- * is still alive.
+ * Names a run and everything that it creates outside its directory, so that a later run can check
+ * whether it is still alive.
  */
 export interface RunIdentity {
   /** `binraft-<process id>-<start of the process>`. */
@@ -13,20 +13,19 @@ export interface RunIdentity {
 
 const pattern = /^binraft-(\d+)-(\d+)(?:-|$)/;
 
-/** Of this process. */
 export function ownIdentity(): RunIdentity {
   const { pid, startedAt } = lifeOf(process.pid);
   return { name: `binraft-${pid}-${startedAt}`, pid, startedAt };
 }
 
-/** Whose thing that is, by its name; null when it is none of ours. */
+/** Finds the run that owns a resource by its name. Returns null for the name of a foreign one. */
 export function identityIn(name: string): RunIdentity | null {
   const [, pid, startedAt] = pattern.exec(name) ?? [];
   if (pid === undefined || startedAt === undefined) return null;
   return { name: `binraft-${pid}-${startedAt}`, pid: Number(pid), startedAt };
 }
 
-/** Another process may have its number by now, which started at another time. */
+/** Compares the start time too, because the process id may have been reused. */
 export function isAlive({ pid, startedAt }: RunIdentity): boolean {
   return lifeOf(pid).startedAt === startedAt;
 }

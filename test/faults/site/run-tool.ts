@@ -8,10 +8,12 @@ export interface ToolEnd {
   readonly errors: string;
 }
 
-/** Tools of the system answer at once. */
+/** System tools normally finish at once. */
 const lastResortMs = 30_000;
 
-/** Runs a program to its end, whatever that is; rejects only when there is no such program. */
+/**
+ * Runs a program, and resolves with any exit status. Rejects only if the program does not exist.
+ */
 export function runTool(program: string, args: readonly string[], input = ''): Promise<ToolEnd> {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, { stdio: 'pipe', timeout: lastResortMs });
@@ -23,7 +25,7 @@ export function runTool(program: string, args: readonly string[], input = ''): P
     child.stderr.on('data', (chunk: Buffer) => {
       errors += chunk.toString();
     });
-    // A program that ends without reading its input is no fault.
+    // A program may exit without reading its input.
     child.stdin.on('error', () => undefined);
     child.stdin.end(input);
     child.once('error', reject);
@@ -31,7 +33,7 @@ export function runTool(program: string, args: readonly string[], input = ''): P
   });
 }
 
-/** As `runTool`, of a program that must succeed. Answers what it printed. */
+/** Runs a program that must succeed, and returns its output. */
 export async function needTool(
   program: string,
   args: readonly string[],
@@ -42,7 +44,7 @@ export async function needTool(
   throw new Error(`${program} ${args.join(' ')} ended with ${status}: ${errors.trim()}\n${input}`);
 }
 
-/** Of what went wrong, without what a tool was given to read. */
+/** The first line of an error, which leaves out the tool's input. */
 export function firstLineOf(thrown: unknown): string {
   const [line = ''] = messageOf(thrown).split('\n');
   return line;

@@ -30,32 +30,32 @@ export interface SiteOptions {
   readonly nodeCount: number;
   /** One machine more, so that a dead one can be replaced. */
   readonly withSpare: boolean;
-  /** Made if it is not there; kept. */
+  /** The directory is created if necessary, and is kept. */
   readonly directory: string;
   readonly basePort: number;
-  /** Null: as nodes come. */
+  /** Null for the default. */
   readonly tickMs: number | null;
   readonly confirmsOnce: boolean;
   readonly settings?: NodeSettings;
   readonly network: FaultNetwork['kind'];
   /** Log and MySQL server of each node get disks of their own. */
   readonly withDisks: boolean;
-  /** The wall clocks of sidecars can be changed. */
+  /** Whether the wall clocks of the node processes can be changed. */
   readonly withClocks: boolean;
-  /** Told what happens to processes, one line each. */
+  /** Receives one line for each process event. */
   onLine(line: string): void;
 }
 
 const stopDeadlineMs = 8000;
 
 /**
- * Starts a cluster and waits until it serves. Whatever fails on the way, nothing of it stays but
- * files. The run must have been noted.
+ * Starts a cluster and waits until it serves. After a failure, only its files remain. The run must
+ * already have its state file.
  */
 export async function startSite(options: SiteOptions, signal: AbortSignal): Promise<RunningSite> {
   const { run, directory, nodeCount, basePort, tickMs, confirmsOnce } = options;
   try {
-    // Fetched now if there is none: nodes in namespaces reach nobody but each other.
+    // Download MySQL now if necessary, because nodes in namespaces can reach only each other.
     await unlessAborted(signal, testInstallation());
     const spareCount = Number(options.withSpare);
     const ids = Array.from({ length: nodeCount + spareCount }, (_, index) => `n${index + 1}`);
@@ -88,7 +88,7 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
       if (namespaces === null) await proxies.open(machines, (id) => site.nodePid(id));
       await site.open(signal);
     } catch (thrown) {
-      // Its supervisors would start again what `removeRun` has ended.
+      // Otherwise the supervisors would restart the processes that `removeRun` kills.
       await site[Symbol.asyncDispose]();
       await proxies[Symbol.asyncDispose]();
       throw thrown;
@@ -106,7 +106,7 @@ function placeOf(id: string, namespaces: Namespaces | null): NodeHosts {
 }
 
 interface SiteParts {
-  /** Those of the nodes first. All parts know a machine by the same object, whatever its name. */
+  /** The spare machines come last. A machine keeps its object when its node is replaced. */
   readonly machines: readonly SiteNode[];
   readonly appPassword: string;
   readonly adminPassword: string;
@@ -160,7 +160,7 @@ export class RunningSite extends ScratchCluster<SiteNode> implements FaultSite {
     if (this.givenUp.includes(id)) this.start(id);
   }
 
-  /** As a machine that burns: no goodbye, no data, and nobody starts it again. */
+  /** Imitates the loss of a machine: the node is killed, loses its data, and is not restarted. */
   async destroy(id: string): Promise<void> {
     const node = this.node(id);
     await this.kill(id);
@@ -202,18 +202,17 @@ export class RunningSite extends ScratchCluster<SiteNode> implements FaultSite {
     await this.close(stopDeadlineMs);
   }
 
-  /** Nodes have so long to stop in order. */
+  /** Nodes have `deadlineMs` to stop gracefully. */
   async close(deadlineMs: number): Promise<void> {
     if (!this.#isOpen) return;
     this.#isOpen = false;
-    // Removing the namespaces heals as well; until then the nodes shall be able to stop in order,
-    // stopped processes too.
+    // Remove the faults first, so that all nodes, including paused ones, can stop gracefully.
     await this.network.apply([]).catch(() => undefined);
     await thawAll(this.#options.run);
     for (const pid of processesNaming(`${this.#options.directory}/`)) kill(pid, 'SIGCONT');
     const stopped = this.nodes.map(({ id }) => this.stop(id, deadlineMs));
-    // One that waits for a disk that hangs again does not even obey SIGKILL; `removeRun` sees to
-    // both.
+    // A process that is blocked on a frozen disk ignores even SIGKILL. `removeRun` thaws and kills
+    // it.
     await Promise.race([Promise.all(stopped), delay(deadlineMs + stopDeadlineMs)]);
     await this.network[Symbol.asyncDispose]();
     await removeRun(this.#options.run);

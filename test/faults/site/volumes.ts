@@ -18,23 +18,21 @@ import type { DiskPart, FaultDisks } from '../site.ts';
 import { dataFolders } from './cluster-files.ts';
 import { firstLineOf, needTool, runTool } from './run-tool.ts';
 
-// A file system of its own for the log and for the MySQL server of each node, in a sparse file, so
-// that it can be full, hang or fail while its neighbours are well. The file lies in another file
-// system, that of the medium:
+// Gives each node's Raft log and MySQL a separate file system in a sparse file, so that one can
+// fill up, hang or fail alone. That file is itself on another file system, called the medium:
 //
-//   <part>.volume ─ loop, ext4 ─▶ <part>.medium/disk ─ loop, ext4 ─▶ <part>/
+// <part>.volume ─ loop, ext4 ─▶ <part>.medium/disk ─ loop, ext4 ─▶ <part>/
 //
-// A medium that ext4 is told to hold for broken takes no write any more, and the loop device on it
-// answers each with EIO. One that is merely full would not do: the loop device tells of a write
-// that found room for its first half alone as if all of it was written (Linux 6.18), and a disk
-// that lies is another fault. The medium has no journal and no barriers, since nothing on it has to
-// outlive this machine: two journals would make each sync cost twice.
+// Once ext4 has marked the medium as broken, the loop device on it fails every write with EIO.
+// Filling the medium would not do: the loop device reports a partial write as complete (Linux
+// 6.18), which is a different fault. The medium has no journal and no barriers. It need not survive
+// a reboot, and a second journal would double the cost of each sync.
 
 const volumeBytes = 16 * 1024 ** 3;
 const blockBytes = 4096;
 const fillAttemptsMax = 100;
 const probeBytes = 64 * 1024 ** 2;
-/** A write takes less on any disk that is not frozen. */
+/** A write that takes this long confirms that the disk is frozen. */
 const hangSeenMs = 1_000;
 const filler = 'filler';
 const parts: readonly DiskPart[] = ['log', 'mysql'];
@@ -45,8 +43,8 @@ interface VolumeOwner {
 }
 
 /**
- * Why no volume can be made, filled, frozen or broken here; null when all of it was done to one
- * below the folder.
+ * Tries to create, fill, freeze and break a volume in `directory`. Returns the reason if that
+ * fails, and null otherwise.
  */
 export async function whyNoVolumes(directory: string): Promise<string | null> {
   if (process.getuid?.() !== 0) return 'only root may mount volumes';
@@ -69,7 +67,7 @@ export async function whyNoVolumes(directory: string): Promise<string | null> {
 async function makeVolume(folder: string, bytes: number): Promise<void> {
   const medium = mediumOf(folder);
   for (const point of [folder, medium]) mkdirSync(point, { recursive: true, mode: 0o700 });
-  // Room for what its file system needs itself.
+  // Allow for the overhead of the medium's file system.
   const mediumBytes = bytes + bytes / 16;
   await makeFileSystem(imageOf(folder), mediumBytes, ['-O', '^has_journal', '-T', 'largefile']);
   await needTool('mount', ['-o', mediumOptions, imageOf(folder), medium]);
@@ -84,10 +82,10 @@ async function breakMedium(folder: string): Promise<void> {
   writeFileSync(`/sys/fs/ext4/${basename(found.trim())}/trigger_fs_error`, 'the disk fails');
 }
 
-/** What a broken disk answers: an error, and from a broken journal on that it is read-only. */
+/** A broken disk returns EIO, and EROFS once its journal has failed. */
 const failures: readonly (string | null)[] = ['EIO', 'EROFS'];
 const mediumOptions = 'loop,nobarrier,errors=remount-ro';
-/** Who holds files on a disk may take long to die. */
+/** A process with open files on the disk may take long to exit. */
 const unmountMs = 60_000;
 const refusedMs = 10_000;
 
@@ -112,7 +110,7 @@ export class Volumes implements FaultDisks {
 
   async fill(id: string, part: DiskPart): Promise<boolean> {
     const folder = this.#folder(id, part);
-    await takeAllRoom(folder);
+    await fillDisk(folder);
     return refusalOf(folder) !== null;
   }
 
@@ -147,7 +145,7 @@ export class Volumes implements FaultDisks {
   async freeze(id: string, part: DiskPart): Promise<boolean> {
     const folder = this.#folder(id, part);
     await needTool('fsfreeze', ['--freeze', folder]);
-    // Waits in the kernel until the thaw, and cannot be ended before.
+    // This process blocks in the kernel, and cannot be killed, until the disk is thawed.
     const probe = spawn('touch', [join(folder, 'probe')], { stdio: 'ignore', detached: true });
     await Promise.race([once(probe, 'exit'), delay(hangSeenMs)]);
     return probe.exitCode === null && probe.signalCode === null;
@@ -155,7 +153,7 @@ export class Volumes implements FaultDisks {
 
   async thaw(id: string, part: DiskPart): Promise<boolean> {
     const folder = this.#folder(id, part);
-    // Refused when it is not frozen, which is what is wanted.
+    // This fails harmlessly if the disk is not frozen.
     await runTool('fsfreeze', ['--unfreeze', folder]);
     return (await runTool('touch', [join(folder, 'probe')])).status === 0;
   }
@@ -207,10 +205,10 @@ async function makeFileSystem(
 }
 
 /**
- * Reserved and not written: the file under it stays sparse. All that is free in one go, and less
- * where that is refused: the node goes on to write and to delete meanwhile.
+ * Allocates the free space without writing it, so the image stays sparse. It retries with smaller
+ * sizes, because the node keeps writing and deleting files.
  */
-async function takeAllRoom(folder: string): Promise<void> {
+async function fillDisk(folder: string): Promise<void> {
   const file = join(folder, filler);
   let share = 1;
   for (let attempt = 0; attempt < fillAttemptsMax; attempt += 1) {
@@ -228,7 +226,7 @@ function freeBytes(folder: string): number {
   return bavail * bsize;
 }
 
-/** The code that a synced write is refused with; null when it is not. */
+/** The error code of a synced test write; null if the write succeeds. */
 function refusalOf(folder: string): string | null {
   const file = join(folder, 'probe');
   try {
@@ -236,7 +234,7 @@ function refusalOf(folder: string): string | null {
     rmSync(file);
     return null;
   } catch (thrown) {
-    // What could be written of it must not take room that others find later.
+    // Remove a partly written probe, so that it takes no space.
     runTool('rm', ['-f', file]).catch(() => undefined);
     return codeOf(thrown) ?? 'unknown';
   }

@@ -19,8 +19,7 @@ export const accounts: ClientWorkload = {
   schema: [],
   sessions: [readWriteSession({ count: 1, account: changer, begin })],
   killsItself: false,
-  // Each session's own reads are among its changes; what nodes hold in the end is compared account
-  // by account.
+  // Each session reads between its changes, and the accounts of all nodes are compared at the end.
   final: () => [],
 };
 
@@ -39,8 +38,8 @@ function begin(context: SessionContext): Step {
       await make(context, name, 'there', `CREATE USER ${name} IDENTIFIED BY 'a-password'`);
     } else if (kind === 4) {
       const dropped = await make(context, name, 'gone', `DROP USER ${name}`);
-      // Its grants are gone with it, in the same statement; a register has one value at a time, so
-      // they are named anew.
+      // DROP USER also removes the grants, which their registers do not record, so the name is not
+      // reused.
       if (dropped !== 'fail') names[names.indexOf(name)] = `u_${context.uniqueNumber()}`;
     } else if (kind < 7) {
       await make(context, grant, 'there', `GRANT SELECT ON ${faultsDatabase}.* TO ${name}`);

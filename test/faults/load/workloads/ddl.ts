@@ -13,7 +13,7 @@ import { change, lookUp } from './objects.ts';
 // inserted into one that gets and loses a column all the time.
 
 const busy = `${faultsDatabase}.altered`;
-/** Tables of one session that stay, so that the schema does not grow with the run. */
+/** The most tables that a session keeps, so that the schema does not grow with the run. */
 const tablesPerSession = 20;
 const slow = 60_000;
 
@@ -24,7 +24,7 @@ export const ddl: ClientWorkload = {
     'ddl-rows': { model: 'set' },
     'ddl-alter': null,
   },
-  // A statement of DDL takes some ten milliseconds on each node, and all commits behind it wait.
+  // A DDL statement takes tens of milliseconds on each node, and all later commits wait for it.
   rateMax: 12,
   schema: [`CREATE TABLE ${busy} (id BIGINT PRIMARY KEY)`],
   sessions: [
@@ -62,8 +62,8 @@ function beginTables(context: SessionContext): Step {
 }
 
 /**
- * Whether the column is there is nobody's to say, as several sessions change it: what counts is the
- * rows, and that nodes agree.
+ * Several sessions add and drop the column, so its presence is not checked. Only the rows and the
+ * equality of the nodes are.
  */
 async function alterBusy(context: SessionContext): Promise<void> {
   const column = `c_${context.random.below(0, 3)}`;

@@ -16,15 +16,13 @@ const mebibyte = 1 << 20;
 const sizesMebibytes = [1, 1, 2, 4, 8, 16];
 const largestMebibytes = 64;
 /**
- * Nothing else commits while the largest do, which on a machine that is busy takes as long as a
- * fault: a short run is for faults.
+ * Only runs of this length use the largest size. It blocks other commits for as long as a fault
+ * lasts on a busy machine, and short runs need that time for faults.
  */
 const secondsForLargest = 600;
-/**
- * A large one every so many seconds at most: what comes between is what shows whether it disturbs.
- */
+/** The minimum interval between large transactions. The small ones in between show their impact. */
 const secondsBetween = 20;
-/** What a whole run may put there, on every node's disk several times. */
+/** Limits the data of a whole run, because each node stores it several times. */
 const runMebibytesMax = 512;
 const meanMebibytes = 96 / 7;
 const smallBytes = 64;

@@ -2,9 +2,9 @@ import type { SessionContext } from '../../../../fault-test/load/client-workload
 import type { JsonValue } from '../../../../fault-test/load/operation-log.ts';
 import type { Recorded } from '../../../../fault-test/load/recorder.ts';
 
-// Tables, columns, accounts and grants as registers that hold `there` or `gone`: each is changed by
-// one session, with statements that are one atomic DDL each (MySQL manual, "Atomic Data Definition
-// Statement Support"), and looked up by the same and at the end.
+// Models tables, columns, accounts and grants as registers that hold `there` or `gone`. One session
+// changes and reads each object, and it is read again at the end. Every statement is atomic (MySQL
+// manual, "Atomic Data Definition Statement Support").
 
 export type Presence = 'there' | 'gone';
 
@@ -28,7 +28,7 @@ export function change(context: SessionContext, order: ObjectChange): Promise<Re
   });
 }
 
-/** `sql` counts the rows that say it is there. */
+/** `sql` returns a count, which is positive if the object exists. */
 export function lookUp(
   context: SessionContext,
   order: { readonly stream: string; readonly object: string; readonly sql: string },
