@@ -5,8 +5,8 @@ import { expect, test } from 'vitest';
 import { runInOwnNetwork } from '../support/own-network.ts';
 import { accountBy, scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';
 
-// Who gets in from where, at the server itself and behind a proxy. To the server all clients of a
-// proxy are on its own machine.
+// Compares the host matching of accounts directly at MySQL and through a proxy, whose clients all
+// appear local to MySQL.
 
 interface Caller {
   readonly port: number;
@@ -23,7 +23,7 @@ async function logIn({ port, user, from }: Caller): Promise<Connection> {
   return connection;
 }
 
-/** The account it gets, or the error. */
+/** Returns the account that the login gets, or its error. */
 async function accountOf(caller: Caller): Promise<string> {
   return await accountBy(() => logIn(caller));
 }
@@ -36,7 +36,7 @@ const addresses = {
   forwardReadOnly: anywhere,
 };
 
-test('hosts of accounts mean the address of the client, as at the server itself', async () => {
+test("the host of an account is matched against the client's address, as on a plain server", async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy({ addresses, ...server.logins });
   serve(proxy, server);
@@ -79,7 +79,7 @@ test('hosts of accounts mean the address of the client, as at the server itself'
   );
 });
 
-test('an address of the node stands for its neighbours, and lets nobody else in', () => {
+test("an account for the node's network admits only clients from that network", () => {
   const program = fileURLToPath(new URL('account-networks.ts', import.meta.url));
   expect(runInOwnNetwork(program, ['10.77.0.1/24'])).toMatchInlineSnapshot(`
     "near from 10.77.0.5: near@10.%

@@ -53,7 +53,7 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-/** A load balancer speaks for the client at `from`. */
+/** Logs in through a load balancer that reports the client address `from`. */
 function logIn(from: string, user: string, options: ConnectionOptions = {}) {
   const port = proxy.proxy.ports.readWrite;
   const stream = connect({ host: '127.0.0.1', port, localAddress: '127.0.0.7' });
@@ -100,7 +100,7 @@ describe.each([
 ])('when the proxy first connects to %s', (_, hosts) => {
   beforeAll(async () => {
     proxy.proxy.setAccountHosts(hosts);
-    // MySQL forgets the passwords that it has heard.
+    // This empties MySQL's password cache.
     await (await server.connect()).query('FLUSH PRIVILEGES');
   });
 

@@ -2,8 +2,8 @@ import { connect } from 'node:net';
 import { createConnection } from 'mysql2/promise';
 import { accountBy, serve, startAppServer, startProxy } from './proxy-support.ts';
 
-// Who gets in on a machine with the address 10.77.0.1, which this program expects: a line for each
-// log-in. A load balancer speaks for clients that are elsewhere.
+// Tries logins on a host that must have the address 10.77.0.1, and prints one line for each. A load
+// balancer reports the addresses of remote clients.
 
 const hosts = {
   near: ['10.%'],

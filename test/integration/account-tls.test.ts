@@ -11,11 +11,11 @@ interface Login {
   readonly user: string;
   readonly password: string;
   readonly isSecure: boolean;
-  /** Whom it changes to once it is in. */
+  /** The user to change to after the login. */
   readonly then?: string;
 }
 
-/** The account it gets, or the error. */
+/** Returns the account that the login gets, or its error. */
 async function accountOf({ port, user, password, isSecure, then }: Login): Promise<string> {
   return await accountBy(async () => {
     const connection = await createConnection({
@@ -47,7 +47,7 @@ const secureAccounts: Readonly<Record<string, string>> = {
   locked: "IDENTIFIED BY 'p' REQUIRE SSL ACCOUNT LOCK",
 };
 
-test('accounts that ask for TLS let in whom the server itself lets in', async () => {
+test('accounts that require TLS admit the same clients as on a plain server', async () => {
   await using server = await startAppServer(1);
   const authority = await clusterAuthority('secret', '12345678');
   await using proxy = await startProxy({
@@ -63,7 +63,7 @@ test('accounts that ask for TLS let in whom the server itself lets in', async ()
     for (const name of ['readWrite', 'readOnly'] as const) {
       const answers: string[] = [];
       for (const port of [server.server.port, proxy.proxy.ports[name]]) {
-        // Empties the server's memory of passwords: the first log-in is another than the second.
+        // Empty the password cache, because a first login takes another path than a cached one.
         await root.query('FLUSH PRIVILEGES');
         const first = await accountOf({ ...login, port });
         answers.push(`${what}: ${first}, ${await accountOf({ ...login, port })}`);

@@ -6,7 +6,7 @@ import { runMySqlClient } from '../support/mysql-client.ts';
 import { startTestMySql, testAccount } from '../support/mysql-server.ts';
 import type { Ended } from '../support/run-command.ts';
 
-test('the administrator has accounts and data in hand, and by privileges alone nothing that the cluster lives by (G2)', async () => {
+test('the administrator can manage accounts and data, but cannot change replication (G2)', async () => {
   await using mysql = await startTestMySql();
   const { adminPort, socketPath } = mysql.server;
   const { version } = mysql.installation;
@@ -88,7 +88,7 @@ test('the administrator has accounts and data in hand, and by privileges alone n
   }
   session.destroy();
 
-  // A dump of everything is whole, or says why it is not (C4).
+  // A dump of all databases is either complete, or reports an error (C4).
   await admin.ensureAppAccount({ user: 'app', password });
   const dumpAs = async (name: string): Promise<Ended> => {
     const login = [`--socket=${socketPath}`, `--user=${name}`, `--password=${password}`];

@@ -31,7 +31,7 @@ import { lowPort } from '../support/low-port.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-test('a folder is a store, and takes no key once it has something in the clear', async () => {
+test('a directory works as a store, and refuses a key once it has unencrypted objects', async () => {
   using folder = temporaryFolder();
   const store = folderStore(join(folder.path, 'new'));
 
@@ -40,7 +40,7 @@ test('a folder is a store, and takes no key once it has something in the clear',
   await expect(withEncryption(store, 'key')).rejects.toThrow('is not encrypted');
 });
 
-test('an encrypted store opens with its key alone, and takes no object under another name', async () => {
+test('an encrypted store opens only with its key, and refuses a renamed object', async () => {
   using folder = temporaryFolder();
   const bare = folderStore(folder.path);
   await checkStore(await withEncryption(bare, 'key'));

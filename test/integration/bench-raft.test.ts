@@ -14,21 +14,20 @@ import { lowPorts } from '../support/low-port.ts';
 import { processesNaming } from '../support/processes.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 
-// Goal: raft alone can be compared on this machine. Method: one short turn of each side, on real
-// processes.
+// Runs one short turn of each contender of the Raft benchmark, on real processes.
 
 const programs = ['/usr/bin/etcd', '/usr/local/bin/etcd'];
 const hasEtcd = programs.some((path) => existsSync(path));
 
-test('three members of our Raft, processes of their own, take puts and are gone afterwards', async () => {
+test('three Raft member processes accept puts, and are stopped afterwards', async () => {
   await expectPuts(startRaftGroup);
 });
 
-test.skipIf(!hasEtcd)('so do three members of etcd, from the same client', async () => {
+test.skipIf(!hasEtcd)('three etcd members accept puts from the same client', async () => {
   await expectPuts(startEtcd);
 });
 
-test('a log that was filled is started anew and takes puts, and its start, its memory and its work are told', async () => {
+test('a filled log restarts and accepts puts, and its start time, memory and work are reported', async () => {
   using folder = temporaryFolder();
   const samples: Sample[] = [];
   const turn = await turnIn(folder.path, samples);

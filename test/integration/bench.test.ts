@@ -12,7 +12,7 @@ import { StockMySql } from '../support/stock-mysql.ts';
 import { findSysbench } from '../support/sysbench.ts';
 
 const program = fileURLToPath(new URL('../../bench/run.ts', import.meta.url));
-/** Beside the benchmark's own folder, not in /tmp, which may be in memory: that is refused. */
+/** The benchmark refuses an in-memory file system, which /tmp may be. */
 const work = fileURLToPath(new URL('../../bench/work', import.meta.url));
 const basePort = String(basePortOf('bench'));
 /** Half a minute on an idle machine; a busy one may take several times as long. */
@@ -60,7 +60,7 @@ test.skipIf(lacksTools)(
 );
 
 test.skipIf(lacksTools)(
-  'a killed benchmark takes its servers along; the next one removes what it left, and leaves nothing when interrupted',
+  "a killed benchmark's servers die with it, and the next run cleans up even if it is interrupted",
   async () => {
     const killed = await bench(['--peers', 'single'], { at: 'binraft: start', signal: 'SIGKILL' });
     expect(killed.status).toBeNull();
@@ -69,7 +69,7 @@ test.skipIf(lacksTools)(
       'all processes are gone',
     );
     expect(leftBehind().folders).toHaveLength(1);
-    // The last thing that a dying process lets go of.
+    // A dying process releases its ports last.
     const ports = Array.from({ length: portsUsed }, (_, place) => Number(basePort) + place);
     await eventually(async () => {
       await checkPortsFree(

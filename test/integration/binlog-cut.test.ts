@@ -24,8 +24,8 @@ import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 // is cut, mysqld recovers, and exactly that statement must be gone (HAZARDS H3, H5, G2, G3).
 
 /**
- * What replicas received under each GTID, as the log would hold it: the cut compares the file with
- * it.
+ * The events received under each GTID. They stand in for the log, with which the cut compares the
+ * binlog.
  */
 class Received implements LoggedContents {
   readonly #events = new Map<string, Uint8Array[]>();
@@ -33,8 +33,8 @@ class Received implements LoggedContents {
   add({ gtid, fragment, events }: EntryPayload): void {
     const name = formatGtid(gtid);
     // After a cut the server gives a GTID out again: the later transaction is the one that counts.
-    const pieces = fragment === 0 ? [] : (this.#events.get(name) ?? []);
-    this.#events.set(name, [...pieces, events]);
+    const fragments = fragment === 0 ? [] : (this.#events.get(name) ?? []);
+    this.#events.set(name, [...fragments, events]);
   }
 
   find(gtid: Gtid): Promise<LoggedContent> {
@@ -44,7 +44,7 @@ class Received implements LoggedContents {
   }
 }
 
-/** The semisync replica: assembles what comes, acks while `isAcking`. */
+/** The semisync replica. It assembles transactions, and acknowledges them while `isAcking`. */
 class Replica implements AsyncDisposable {
   readonly received: TransactionReceivedEffect[] = [];
   readonly faults: AssemblerEffect[] = [];
@@ -77,8 +77,8 @@ class Replica implements AsyncDisposable {
     const executed = GtidSet.parse(await client.executedGtids());
     const replica = new Replica(client, log);
     client.start(executed.encode(), {
-      onPieces: (pieces) => {
-        for (const piece of pieces) {
+      onPieces: (fragments) => {
+        for (const piece of fragments) {
           for (const effect of replica.#assembler.step(piece)) replica.#take(effect);
         }
       },
@@ -228,7 +228,7 @@ describe('a mysqld killed while a statement waits for its ack', () => {
     ],
   ])(
     'has no trace of the %s after the cut, and all that was acked',
-    async (_, kept, lost, look) => {
+    async (_, kept, lost, probe) => {
       const { gtid, outcome } = await killWhileWaiting(mysql, { kept, lost, acked });
 
       expect(outcome).toMatchObject({
@@ -237,7 +237,7 @@ describe('a mysqld killed while a statement waits for its ack', () => {
         saved: { kind: 'not-saved' },
       });
       await using connection = await root(mysql);
-      expect(await rows(connection, look)).toEqual([]);
+      expect(await rows(connection, probe)).toEqual([]);
       expect(await executedGtids(connection)).toBe(acked.toString());
     },
   );
@@ -283,7 +283,7 @@ describe('a mysqld killed while a statement waits for its ack', () => {
     expect(await executedGtids(connection)).toBe(acked.toString());
   });
 
-  test('says exactly what its engine kept when the redo log is shorter than the binlog, but for statements that change nothing (H36, H37)', async () => {
+  test('reports exactly the GTIDs that InnoDB kept when the redo log is shorter than the binlog, except for no-op statements (H36, H37)', async () => {
     const log = new Received();
     const gtids: GtidSet[] = [];
     {
@@ -294,7 +294,7 @@ describe('a mysqld killed while a statement waits for its ack', () => {
         'DROP TABLE IF EXISTS shop.never; FLUSH LOCAL BINARY LOGS',
         'DROP TABLE IF EXISTS shop.later',
         'CREATE TABLE shop.later (id INT PRIMARY KEY)',
-        // From here on the redo log stays in the memory of the process, which the kill takes.
+        // From here on the redo log stays in memory, and is lost in the kill.
         'SET GLOBAL innodb_flush_log_at_trx_commit = 0, GLOBAL innodb_log_writer_threads = OFF',
         ...Array.from({ length: 20 }, (_, id) => `INSERT INTO shop.later VALUES (${id})`),
       ];
@@ -346,7 +346,7 @@ describe('a mysqld killed while a statement waits for its ack', () => {
   });
 });
 
-test('a mysqld that shut down politely committed what waited, so its binlog is not cut (H2)', async () => {
+test('a graceful shutdown commits the waiting transactions, so the binlog is not cut (H2)', async () => {
   await using mysql = await startTestMySql();
   const log = new Received();
   await using replica = await Replica.attach(mysql, log);
@@ -369,7 +369,7 @@ test('a mysqld that shut down politely committed what waited, so its binlog is n
   });
 });
 
-test('a GTID that was handed out again after a reset is told from the one in the log; the server starts no more (G2, G6, H10)', async () => {
+test('a GTID reused after a reset is detected by its content, and the server is not restarted (G2, G6, H10)', async () => {
   await using mysql = await startTestMySql();
   const log = new Received();
   const acked = new GtidSet();
@@ -387,7 +387,7 @@ test('a GTID that was handed out again after a reset is told from the one in the
     replica.isAcking = false;
     const answer = connection.query('INSERT INTO shop.t VALUES (1)').catch(() => 'lost');
     const { gtid } = await replica.unacked();
-    // By its name it is the CREATE DATABASE.
+    // The CREATE DATABASE had the same GTID.
     expect(acked.has(gtid)).toBe(true);
     await mysql.server.kill();
     expect(await answer).toBe('lost');

@@ -36,7 +36,7 @@ test('a commit waits, unseen by others, until its entry is committed; KILL does 
   await reader.query(`KILL QUERY ${writer.threadId}`);
   const seenAfterQueryKill = await node.ids(reader);
   const settledAfterQueryKill = insert.isSettled;
-  // The client loses its connection at once, and must not hear OK; the session itself waits on.
+  // The client loses its connection at once, and must not get an OK. The session keeps waiting.
   await reader.query(`KILL CONNECTION ${writer.threadId}`);
   await until(() => insert.isSettled);
   const seenAfterKill = await node.ids(reader);
@@ -72,8 +72,7 @@ test('a thousand inserts of eight clients become one entry each, in the order of
 });
 
 test('a row of 20 MiB and a transaction of 64 MiB pass in fragments, in bounded memory (G9, H19)', async () => {
-  // A log that takes little at a time: the intake has to hold the server back instead of what it
-  // sends.
+  // This log is slow, so the intake must apply back-pressure instead of buffering.
   const raft = new CommittingRaft({ inFlightMax: 2, commitDelayMs: 20 });
   await using node = await primary(raft);
   await node.prepareTable('id INT AUTO_INCREMENT PRIMARY KEY, v LONGBLOB');
@@ -96,7 +95,7 @@ test('a row of 20 MiB and a transaction of 64 MiB pass in fragments, in bounded 
   expect(heldMiB).toBeLessThan(32);
 });
 
-test('when leadership ends with commits waiting they are never let through, whatever commits later (G7)', async () => {
+test('commits that wait when leadership ends are never acknowledged, whatever commits later (G7)', async () => {
   const raft = new ArrayRaft();
   await using node = await primary(raft);
   await node.prepareTable('id INT PRIMARY KEY');
@@ -118,7 +117,7 @@ test('when leadership ends with commits waiting they are never let through, what
   expect(await node.status('Rpl_semi_sync_source_yes_tx')).toBe(acked);
 });
 
-test('a guarding intake holds back a write on a server whose read-only setting somebody lifted (H10)', async () => {
+test('a guarding intake blocks a write on a server whose read-only setting was turned off (H10)', async () => {
   await using node = await attached(new ArrayRaft());
   const [writer, reader] = [await node.connect(), await node.connect()];
   await writer.query('SET GLOBAL super_read_only = OFF; SET GLOBAL read_only = OFF');
@@ -132,7 +131,7 @@ test('a guarding intake holds back a write on a server whose read-only setting s
   expect(await executed(reader)).not.toContain(node.errant[0]);
 });
 
-test('when the dump is killed the waiting commit stays so, and arrives again at the next intake', async () => {
+test('when the dump is killed, a waiting commit keeps waiting and reaches the next intake', async () => {
   const raft = new ArrayRaft();
   await using node = await primary(raft);
   await node.prepareTable('id INT PRIMARY KEY');
@@ -167,7 +166,7 @@ interface Watched {
   readonly error: Error | null;
 }
 
-/** Whether a statement came back, without waiting for it. */
+/** Tracks whether a statement has returned, without waiting for it. */
 function watch(promise: Promise<unknown>): Watched {
   const watched: { isSettled: boolean; error: Error | null } = { isSettled: false, error: null };
   promise.then(

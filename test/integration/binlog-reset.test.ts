@@ -3,10 +3,9 @@ import { expect, test } from 'vitest';
 import { RealBridge } from './real-bridge.ts';
 import { until } from './source-support.ts';
 
-// An administrator resets the GTIDs of a primary before its bridge has looked at what it executed.
-// HAZARDS G6, N8.
+// An administrator resets a primary's GTIDs before its bridge has polled them. HAZARDS G6, N8.
 
-test('a primary whose first transactions are forgotten between two looks, so that its dump stands still, is found out and rebuilt', async () => {
+test('a GTID reset between two polls, which stalls the dump, is detected and the primary is rebuilt', async () => {
   await using node = await RealBridge.primary();
   node.clock.hold();
   await until(() => Promise.resolve(node.clock.waiting === 1));

@@ -13,7 +13,7 @@ import { plainStream, portsOf } from '../changes/plain-stream.ts';
 import { characterSetsOf, charactersOf } from '../changes/server-characters.ts';
 import '../support/property-seed.ts';
 
-// The change stream of one real server, held against what SELECT returns on that server.
+// Compares the change stream of a real server with the results of SELECT on that server.
 
 const runs = Number(process.env['PROPERTY_RUNS'] ?? 40);
 let mysql: Awaited<ReturnType<typeof startPlainPrimary>>;

@@ -19,8 +19,8 @@ import { type TestMySql, testServerIdentity } from '../support/mysql-server.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { accountBy, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 
-// Accounts that ask for a certificate: at a server that knows the clients' authority itself, behind
-// a proxy, and behind another node.
+// Logs in to accounts that require a client certificate: directly at a server that trusts the
+// clients' CA, through a proxy, and through another node.
 
 const cluster = { secret: 'secret', clusterId: '12345678' };
 const root = newAuthority('clients');
@@ -83,15 +83,15 @@ afterAll(async () => {
   folder[Symbol.dispose]();
 });
 
-/** What a client shows that has a certificate of this authority, with `behind` behind it. */
-function shown(authority: Signer, behind = ''): NonNullable<ConnectionOptions['ssl']> {
+/** The TLS options of a client with a certificate from this CA, followed by `chain`. */
+function clientTls(authority: Signer, chain = ''): NonNullable<ConnectionOptions['ssl']> {
   const { publicKey, privateKey } = newKeys();
   const owner = {
     subject: { organization: 'shop', common: 'till' },
     publicKey,
     validity: withoutEnd,
   };
-  const cert = `${peerCertificate(owner, authority)}${behind}`;
+  const cert = `${peerCertificate(owner, authority)}${chain}`;
   return { rejectUnauthorized: false, cert, key: pemOf(privateKey) };
 }
 
@@ -102,12 +102,12 @@ async function accountOf(port: number, options: ConnectionOptions): Promise<stri
 }
 
 const clients = {
-  signed: shown(root),
-  delegated: shown(department, authorityCertificate(department, root)),
+  signed: clientTls(root),
+  delegated: clientTls(department, authorityCertificate(department, root)),
   none: { rejectUnauthorized: false },
 };
 
-test('a client gets in where the server lets it in, with each kind of certificate', async () => {
+test('the proxy admits the same clients as the server, with each kind of certificate', async () => {
   const { readOnly, readWrite } = local.proxy.ports;
   for (const [kind, ssl] of Object.entries(clients)) {
     for (const user of Object.keys(accounts)) {
@@ -119,7 +119,7 @@ test('a client gets in where the server lets it in, with each kind of certificat
   }
 });
 
-test('the accounts tell certificates apart', async () => {
+test('accounts distinguish between certificates', async () => {
   const { readWrite: port } = follower.proxy.ports;
   const lets = async (ssl: NonNullable<ConnectionOptions['ssl']>): Promise<readonly string[]> => {
     const users: string[] = [];
@@ -134,9 +134,9 @@ test('the accounts tell certificates apart', async () => {
   expect(await lets(none)).toEqual(['secure']);
 });
 
-test('a client with a certificate of somebody else is told so, whatever its account', async () => {
+test('a certificate from an unknown CA gets a clear error, for any account', async () => {
   for (const user of ['any', 'app']) {
-    const login = { user, ssl: shown(stranger) };
+    const login = { user, ssl: clientTls(stranger) };
     expect(await accountOf(server.server.port, login)).not.toContain('@');
     expect(await accountOf(local.proxy.ports.readWrite, login)).toContain(
       "the client's certificate is not valid here",

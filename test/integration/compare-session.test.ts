@@ -11,8 +11,8 @@ import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connect
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 
-// Goal: equal rows have equal hashes, and any change of a stored value another one. Method: one
-// real server, a table and its copy.
+// Equal rows must have equal hashes, and any change of a stored value must change the hash. The
+// tests compare a table with its copy on one real server.
 
 const clock = new SystemClock();
 const whole = { after: null, upTo: null };
@@ -171,14 +171,14 @@ test('a plain connection gets the same checksum, whatever its session has set', 
   });
 });
 
-test('what lies on the border of two columns does not move unseen', async () => {
+test('moving text from one column to the next changes the hash', async () => {
   await twice('(a VARCHAR(9), b VARCHAR(9), PRIMARY KEY (a, b))', "VALUES ('x,', 'y')");
   await root.query("UPDATE two.t SET a = 'x', b = ',y'");
   await session.openView();
   expect(await hashOf('two')).not.toBe(await hashOf('one'));
 });
 
-test('rows that are there twice count, without any key', async () => {
+test('duplicate rows count in a table without a key', async () => {
   await root.query('SET SESSION sql_generate_invisible_primary_key = OFF');
   await twice('(v INT)', 'VALUES (1), (1), (2)');
   await root.query('DELETE FROM two.t');
@@ -206,7 +206,7 @@ test.for([
   ['(id DATETIME, PRIMARY KEY (id))', "'2026-01-01' + INTERVAL i MINUTE"],
   ['(id INT, PRIMARY KEY (id)) PARTITION BY HASH (id) PARTITIONS 5', 'i'],
   ['(id INT, `ma``ß` INT DEFAULT 3, PRIMARY KEY (`ma``ß`, id))', 'i'],
-] as const)('the ranges of a table are all of it, each row once: %s', async ([definition, key]) => {
+] as const)('the ranges of a table cover each row exactly once: %s', async ([definition, key]) => {
   await root.query('DROP TABLE IF EXISTS one.t');
   await root.query(`CREATE TABLE one.t ${definition}`);
   await root.query(`INSERT INTO one.t (id)
@@ -223,7 +223,7 @@ test.for([
   expect(counts).toEqual([30, 30, 30, 10]);
 });
 
-test('a change of a table waits for one question at most, and is told apart from equal rows', async () => {
+test('DDL waits for at most one query, and the changed table is not reported as equal', async () => {
   await twice('(id INT PRIMARY KEY, v INT)', 'VALUES (1, 1)');
   await session.openView();
   await hashOf('one');
@@ -232,11 +232,11 @@ test('a change of a table waits for one question at most, and is told apart from
   await expect(hashOf('one')).rejects.toMatchObject({ kind: 'moment' });
 });
 
-test('who waits for a table is let in front of a long question', async () => {
+test('a long query gives way to a session that waits for its table', async () => {
   const rows = Array.from({ length: 5000 }, () => "('0123456789')");
   await root.query('CREATE TABLE one.slow (v CHAR(10))');
   await root.query(`INSERT INTO one.slow (v) VALUES ${rows.join()}`);
-  // Each row takes milliseconds to read, and no room. An insert would take as long.
+  // Each row takes milliseconds to read, but no space. An insert would take as long.
   const slow = 'w CHAR(128) AS (SHA2(REPEAT(v, 1000000), 512)) VIRTUAL';
   await root.query(`ALTER TABLE one.slow ADD ${slow}`);
   await session.openView();
@@ -270,7 +270,7 @@ test.for([
   [ranges, 'REBUILD PARTITION P0', ['P0']],
   [ranges, 'MODIFY v INT', 'all'],
 ] as const)(
-  'the server tells what was rewritten of %s by %s',
+  'the server reports what was rewritten of %s by %s',
   async ([definition, change, expected]) => {
     // In a shared tablespace, a table with such a name always counts as rewritten.
     const table = { schema: 'one', name: definition.endsWith('shared') ? 't' : 'Größe-1' };

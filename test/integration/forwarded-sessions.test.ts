@@ -61,7 +61,7 @@ function forwardTo(leading: TestProxy, following: TestProxy, isPlain: boolean): 
   following.proxy.setView({ readWrite: target, readOnly: null, plainNodes });
 }
 
-/** Of the follower, beside a leader that takes forwarded sessions at these ports. */
+/** The follower's configuration, for a leader that accepts forwarded sessions at these ports. */
 async function configOf(folder: string, ports: TestProxy['proxy']['ports']): Promise<NodeConfig> {
   const host = '127.0.0.1';
   const members = await Promise.all(
@@ -93,7 +93,7 @@ async function configOf(folder: string, ports: TestProxy['proxy']['ports']): Pro
   return config;
 }
 
-/** Says that the leader takes writes. */
+/** Opens an admin port that reports the leader as writable. */
 async function openLeaderAdmin(config: NodeConfig): Promise<AsyncDisposable> {
   const shown = { secret: 'secret', identity, credentials: leaderCredentials };
   const status = nodeStatus({ node: leader });
@@ -124,7 +124,7 @@ async function accountOf(
   return await accountBy(() => createConnection({ stream, password: 'p', ...options }));
 }
 
-test('the address of a client, and whether it has TLS, count at the other node as well', async () => {
+test("a forwarded session keeps the client's address and TLS status", async () => {
   await using server = await startAppServer(1);
   await using leading = await startLeader(server);
   await using following = await startProxy({
@@ -169,7 +169,7 @@ test('a node that was removed forwards nothing more, and its sessions end', asyn
   await (await following.connect()).query('SELECT 1');
 });
 
-test('a node that has no room for its data still forwards, as a node with a certificate', async () => {
+test('a node without free disk space still forwards sessions, with its certificate', async () => {
   await using server = await startAppServer(1);
   await using leading = await startLeader(server);
   serve(leading, server);
@@ -194,7 +194,7 @@ test('a node that has no room for its data still forwards, as a node with a cert
   }
 });
 
-test('nodes of a release before TLS forward and are forwarded to, as long as there are some', async () => {
+test('sessions are forwarded to and from nodes of a release without TLS, while such nodes exist', async () => {
   await using server = await startAppServer(1);
   const limits = {
     failoverWaitMs: scaledDeadline(1000),

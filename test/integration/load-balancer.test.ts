@@ -20,7 +20,7 @@ async function accountOf(stream: Socket, user: string): Promise<string> {
   return await accountBy(() => createConnection({ stream, user, password: 'p' }));
 }
 
-test('a load balancer says for whom it connects, and nobody else may', async () => {
+test('only a trusted load balancer may report the address of a client', async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy({
     ...server.logins,

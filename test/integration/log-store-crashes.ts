@@ -8,9 +8,9 @@ import type { LogStore } from '../../raft/log-store.ts';
 import { levelOptions, readAll } from '../log-store/support.ts';
 import { killPayload } from './log-store-kill-writer.ts';
 
-// A child process writes appends, truncations, compactions and votes, and says on a pipe what it
-// asked for and what it was told is durable. After its crash, the log must be exactly the state
-// after some number of the asked writes, and at least as many as were reported.
+// A child process writes appends, truncations, compactions and votes, and reports on a pipe each
+// write that it requests and each that becomes durable. After a crash, the log must equal the
+// result of a prefix of the requested writes that includes all durable ones.
 
 interface Asked {
   readonly from: number;
@@ -20,8 +20,8 @@ interface Asked {
 }
 
 /**
- * The log as the writer's reports describe it: what it begins behind, the term of each entry, and
- * the current term.
+ * The log according to the writer's reports: its compaction point, the term of each entry, and the
+ * current term.
  */
 export interface ExpectedLog {
   base: { readonly term: number; readonly index: number };
@@ -83,7 +83,7 @@ export async function checkLog(
   return await matchingState(store, before, run);
 }
 
-/** The state after one of the prefixes of what was asked, not shorter than what was reported. */
+/** Finds the prefix of the requested writes that matches the log and includes all durable ones. */
 async function matchingState(
   store: LogStore,
   before: ExpectedLog,

@@ -7,11 +7,11 @@ import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { logIndex, nodeId, type Term, term } from '../../raft/core/types.ts';
 
-// Writes to a log for ever, compacts it now and then, and reports on standard output what it was
-// told is durable, until it is killed.
+// Writes to a log and sometimes compacts it until it is killed, and prints which writes are
+// durable.
 // Usage: node log-store-kill-writer.ts DIRECTORY SEED WRITES_BEFORE_SEGMENTS
 
-/** What an entry of the test holds, computable from its id alone. */
+/** The payload of an entry, which depends only on its term and index. */
 export function killPayload(entryTerm: number, index: number): Uint8Array {
   const size = (index * 37) % 900;
   return new Uint8Array(size).fill((index * 7 + entryTerm * 13) & 0xff);
@@ -52,7 +52,7 @@ async function writeForEver(directory: string, seed: number, segmentsAfter: numb
     const behind = snapshot?.last ?? null;
     const report = { from, last, term: current, truncates, behind };
     waiting += 1;
-    // What is about to be asked for is reported first: the parent must know what it may find.
+    // Report each write before requesting it, so that the parent knows what the log may contain.
     writeSync(1, `asked ${JSON.stringify(report)}\n`);
     const written = store
       .write({
@@ -69,7 +69,7 @@ async function writeForEver(directory: string, seed: number, segmentsAfter: numb
   }
 }
 
-/** Where the next write begins: mostly behind the end. */
+/** Chooses the first index of the next write, usually the one after the end of the log. */
 function drawFrom(
   random: SeededRandom,
   log: { readonly first: number; readonly last: number },
@@ -92,7 +92,9 @@ function entriesOf(range: {
   }));
 }
 
-/** Of an entry that is written already and stays: now and then, and sometimes of all of them. */
+/**
+ * Sometimes chooses a compaction point among the written entries that remain, possibly the last.
+ */
 function drawSnapshot(
   random: SeededRandom,
   log: { readonly first: number; readonly from: number; readonly terms: ReadonlyMap<number, Term> },
@@ -107,7 +109,7 @@ function drawSnapshot(
 
 const [path, seedText, segmentsText] = process.argv.slice(2);
 if (import.meta.main && path !== undefined) {
-  // Killed, it would leave it to the next one to compile all again.
+  // Save the compile cache now, because a killed process never writes it.
   flushCompileCache();
   await writeForEver(path, Number(seedText), Number(segmentsText));
 }

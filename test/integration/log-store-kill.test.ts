@@ -22,7 +22,7 @@ test(`a log killed ${kills} times holds all that was reported durable (seed ${se
       seed: random.below(1, 1e9),
       segmentsAfter: round < kills / 3 ? Number.POSITIVE_INFINITY : 10,
       crashAfter: random.below(0, 40),
-      // Not at a report, but somewhere between two of them.
+      // Kill the writer between two reports, rather than exactly at one.
       crash: () => delay(random.below(0, 3)),
     });
     expect(run.ending).toBe('SIGKILL');

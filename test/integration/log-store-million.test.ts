@@ -10,14 +10,14 @@ const mebibyte = 1024 * 1024;
 
 test.each(['segments', 'LevelDB'])(
   'a log of 1,000,000 entries in %s opens quickly and in little memory',
-  async (place) => {
-    // Goal: a node is back soon, however long its log. Method: the memory of a process that opens
-    // the long log is compared with one that opens a log a hundredth as long. Time is that of the
-    // processor, and its bound is generous, as machines differ.
+  async (format) => {
+    // A node must restart quickly, however long its log. The memory to open the long log is
+    // compared with that for a log a hundredth as long. The limit on CPU time is generous, because
+    // machines differ.
     await using short = await temporaryDirectory();
     await using long = await temporaryDirectory();
-    await buildLog(short.path, 10_000, place);
-    await buildLog(long.path, 1_000_000, place);
+    await buildLog(short.path, 10_000, format);
+    await buildLog(long.path, 1_000_000, format);
 
     const shortCost = await openInProcess(short.path);
     const longCost = await openInProcess(long.path);
@@ -39,9 +39,9 @@ async function openInProcess(directory: string): Promise<OpenCost> {
   return JSON.parse(stdout) as OpenCost;
 }
 
-async function buildLog(directory: string, length: number, place: string): Promise<void> {
+async function buildLog(directory: string, length: number, format: string): Promise<void> {
   const store = await openLevelLogStore(levelOptions(directory));
-  if (place === 'segments') store.startSegments();
+  if (format === 'segments') store.startSegments();
   const payload = new Uint8Array(200).map((_byte, index) => index * 31);
   const batchLength = 5000;
   for (let first = 1; first <= length; first += batchLength) {

@@ -5,16 +5,13 @@ import { nodeId } from '../../raft/core/types.ts';
 
 // Opens a log and prints what it took, as JSON. Usage: node log-store-opener.ts DIRECTORY
 
-/** What one open of a log cost its process. */
+/** The resources used to open a log. */
 export interface OpenCost {
   readonly lastIndex: number;
   readonly tookMs: number;
-  /** Of the processor, however long others had it. */
+  /** CPU time, which does not depend on other load. */
   readonly cpuMs: number;
-  /**
-   * Memory of the process itself, without the pages of mapped files; null where the system does not
-   * tell.
-   */
+  /** The process's memory without mapped files; null if the system does not report it. */
   readonly memoryBytes: number | null;
 }
 

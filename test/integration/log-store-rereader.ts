@@ -3,8 +3,8 @@ import { logIndex } from '../../raft/core/types.ts';
 import { levelOptions } from '../log-store/support.ts';
 import { memoryOf } from '../support/process-memory.ts';
 
-// Reads the same records of a log again and again, and says what that left behind:
-// `log-store-rereader.ts <folder> <rounds>`.
+// Reads the same records of a log repeatedly, and reports the native memory that remains in use:
+// `log-store-rereader.ts <directory> <rounds>`.
 
 export interface RereadCost {
   readonly records: number;

@@ -7,10 +7,10 @@ import type { RereadCost } from './log-store-rereader.ts';
 
 const run = promisify(execFile);
 
-test('a log that is read again and again leaves nothing behind that V8 does not count', async () => {
-  // Goal: memory of a node does not grow with what it reads. Method: what a process has besides its
-  // heap, before and after 600,000 records. An iterator of the engine that is closed full keeps its
-  // records until V8 collects everything: 130 MiB of these.
+test('reading a log repeatedly does not grow native memory', async () => {
+  // Compares the memory outside the V8 heap before and after reading 600,000 records. A LevelDB
+  // iterator that is closed with buffered records keeps them until a full garbage collection, which
+  // would be 130 MiB here.
   await using folder = await temporaryDirectory();
   const store = await openLevelLogStore(levelOptions(folder.path));
   const payload = new Uint8Array(100).fill(7);

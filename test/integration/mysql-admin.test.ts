@@ -9,10 +9,10 @@ import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-se
 import { kill, pause } from '../support/processes.ts';
 import { until } from './source-support.ts';
 
-// The sidecar's statements on a real mysqld. HAZARDS G7, H9, H10, H11, H17, H18, H20.
+// The node's administrative statements on a real mysqld. HAZARDS G7, H9, H10, H11, H17, H18, H20.
 
 const clock = new SystemClock();
-/** More than any statement takes that nothing holds up. */
+/** Longer than any statement takes unless it is blocked. */
 const soon = { timeoutMs: 60_000 };
 
 function adminOf({ server, installation }: TestMySql, time: Clock = clock): Promise<MySqlAdmin> {
@@ -21,7 +21,7 @@ function adminOf({ server, installation }: TestMySql, time: Clock = clock): Prom
   return MySqlAdmin.connect({ adminPort, socketPath, account: testAccount, version, clock: time });
 }
 
-/** The deadline `soon` comes when a test says so. */
+/** A clock on which the deadline `soon` expires when the test triggers it. */
 class DeadlineClock extends SystemClock {
   readonly #come: PromiseWithResolvers<void> = Promise.withResolvers<void>();
 
@@ -38,7 +38,7 @@ class DeadlineClock extends SystemClock {
   }
 }
 
-/** Lets commits of a server through that no bridge is attached to. */
+/** Turns semisync off, so that a server without a bridge can commit. */
 async function withoutSemisync(mysql: TestMySql): Promise<Connection> {
   const connection = await mysql.connect();
   await connection.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
@@ -98,7 +98,7 @@ test('a replica follows by GTID, is promoted without a restart, and follows agai
   // It wrote no binlog of its own while it followed.
   expect((await reader.query('SHOW BINARY LOGS'))[0]).toEqual(binlogsBefore);
 
-  // Nor positions, which it can leave out only while it takes no statements.
+  // It stores no file positions either, which requires row-based events.
   const channel = 'SELECT GTID_ONLY FROM performance_schema.replication_connection_configuration';
   expect((await reader.query(channel))[0]).toEqual([{ GTID_ONLY: '1' }]);
   await writer.query('SET SESSION binlog_format = STATEMENT; INSERT INTO d.t VALUES (2)');
@@ -151,7 +151,7 @@ test('a reader that keeps STOP REPLICA waiting is found, so that it can be ended
   await stopped;
 });
 
-test('waiting for what is not executed ends at its deadline', async () => {
+test('waiting for a GTID that is never executed times out', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);
 
@@ -162,7 +162,7 @@ test('waiting for what is not executed ends at its deadline', async () => {
   });
 });
 
-test('errors of the receiver are told', async () => {
+test('errors of the receiver thread are reported', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);
 
@@ -199,7 +199,7 @@ test('settings that an administrator changes are noticed (HAZARDS H9, H10, H13)'
   }
 });
 
-test('semisync without the bridge, or with another’s hand on it, is noticed (HAZARDS G7, H11)', async () => {
+test('semisync without the bridge, or with outside interference, is detected (HAZARDS G7, H11)', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);
   expect(await admin.semisyncFaults()).toEqual(['Rpl_semi_sync_source_clients is 0, allowed: 1']);
@@ -213,7 +213,7 @@ test('semisync without the bridge, or with another’s hand on it, is noticed (H
   );
 });
 
-test('while a commit waits for its ack, every question is answered and no order is stuck (HAZARDS H17, H18)', async () => {
+test('queries and commands do not hang while a commit waits for its ack (HAZARDS H17, H18)', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);
   const writer = await mysql.connect();
@@ -233,7 +233,7 @@ test('while a commit waits for its ack, every question is answered and no order 
   expect(await admin.replicaStatus()).toBeNull();
   expect(await attempt).toMatchObject({ code: 'MYSQL_STATEMENT_TIMEOUT' });
 
-  // Taken back: it is as writable as before, and the next order goes through at once.
+  // The attempt was cancelled: the server is still writable, and the next command succeeds at once.
   const variables = await admin.globalVariables();
   expect([variables.get('super_read_only'), variables.get('read_only')]).toEqual(['OFF', 'OFF']);
   await admin.setWritable(true, soon);
@@ -242,7 +242,7 @@ test('while a commit waits for its ack, every question is answered and no order 
   expect(await commit).toBeInstanceOf(Error);
 });
 
-test('an attempt to become read-only that is taken back leaves nothing read-only, however far it got (HAZARDS H17)', async () => {
+test('a cancelled attempt to become read-only leaves the server writable, however far it got (HAZARDS H17)', async () => {
   // Method: `super_read_only` takes the global read lock twice, first to set `read_only`. One
   // statement holds up the first time, and another, which an administrator began meanwhile, the
   // second; both wait for a named lock until this test lets go.
@@ -277,7 +277,7 @@ test('an attempt to become read-only that is taken back leaves nothing read-only
   await second;
 });
 
-test('the probe tells a server that stands still from one that answers, again and again', async () => {
+test('the probe repeatedly distinguishes a hung server from a responsive one', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);
   const pid = mysql.server.pid ?? 0;
@@ -293,7 +293,7 @@ test('the probe tells a server that stands still from one that answers, again an
   await expect(admin.executedGtids()).rejects.toMatchObject({ code: 'MYSQL_NOT_RUNNING' });
 });
 
-test('clients that take every connection do not keep the sidecar out', async () => {
+test('the node can connect when clients use all connections', async () => {
   await using mysql = await startTestMySql({ tuning: { maxConnections: 2 } });
   await using admin = await adminOf(mysql);
   const clients: Connection[] = [];
@@ -319,7 +319,7 @@ test('no error carries a password (HAZARDS S2)', async () => {
   expect(inspect(error, { depth: 10, showHidden: true })).not.toContain(account.password);
 });
 
-test('closing ends at once whatever waits', async () => {
+test('closing ends all pending calls at once', async () => {
   await using mysql = await startTestMySql();
   const admin = await adminOf(mysql);
   const waiting = admin.waitForExecuted('aaaaaaaa-0000-0000-0000-000000000001:1', 60_000);
@@ -384,7 +384,7 @@ test('the app account may do anything to data and nothing to the server', async 
   app.destroy();
 });
 
-test('what SQL did to the app account stays; its password file counts when it has changed', async () => {
+test('SQL changes to the app account persist, and its password file applies only when it changes', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);
   const root = await withoutSemisync(mysql);
@@ -410,16 +410,16 @@ test('what SQL did to the app account stays; its password file counts when it ha
   await admin.ensureAppAccount({ ...file, password: 'changed' });
   await expect(logIn('changed')).rejects.toThrow(/locked/);
 
-  // Made anew, without a note of ours: as an account that an earlier version left.
-  const makeAnew = "DROP USER app@'%'; CREATE USER app@'%' IDENTIFIED BY 'made by SQL'";
-  await root.query(makeAnew);
+  // Recreate the account without binraft's marker, as an earlier version left it.
+  const recreate = "DROP USER app@'%'; CREATE USER app@'%' IDENTIFIED BY 'made by SQL'";
+  await root.query(recreate);
   await admin.ensureAppAccount(longAgo);
   expect(await logIn('made by SQL')).toBe(true);
-  await root.query(makeAnew);
+  await root.query(recreate);
   await admin.ensureAppAccount(justNow);
   expect(await logIn('written later')).toBe(true);
 
-  // Its making was interrupted.
+  // Imitate an interrupted creation of the account.
   await root.query("DROP USER app@'%'; CREATE USER app@'%' IDENTIFIED BY 'half' ACCOUNT LOCK");
   await admin.ensureAppAccount(longAgo);
   expect(await logIn('of the file')).toBe(true);

@@ -4,8 +4,8 @@ import { allCases } from '../simulation/mysql/cases/all-cases.ts';
 import type { ModelCase } from '../simulation/mysql/cases/mysql-under-test.ts';
 import { RealDriver } from '../simulation/mysql/real-driver.ts';
 
-// What the simulated mysqld says of MySQL, asked of a real one: the same cases must come to the
-// same lines. Where they differ the model is wrong.
+// Runs the cases of the simulated mysqld on a real one. Both must give the same output; a
+// difference means that the model is wrong.
 
 const setUpsMax = 10;
 

@@ -60,7 +60,7 @@ test.each([
   ['locked', (name: string) => `ALTER USER ${name} ACCOUNT LOCK`],
   ['left without privileges', (name: string) => `REVOKE ALL ON *.* FROM ${name}`],
 ])(
-  'a server whose account of ours was %s gets it back at the next start, and no transaction comes of it',
+  'an internal account that was %s is restored at the next start, without a transaction',
   async (_what, harm) => {
     await using mysql = await startTestMySql();
     const connection = await mysql.connect();
@@ -81,7 +81,7 @@ test.each([
   120_000,
 );
 
-test('a fresh server has no history, an account of ours, and secrets nobody else can read', async () => {
+test('a new server has no GTIDs, has the internal account, and keeps its secrets private', async () => {
   await using folder = await temporaryFolder();
   const directory = join(folder.path, 'a folder # with "odd" characters', 'x'.repeat(60));
   await mkdir(directory, { recursive: true });
@@ -117,12 +117,12 @@ test('a fresh server has no history, an account of ours, and secrets nobody else
     expect(await readFile(join(directory, 'my.cnf'), 'utf8')).not.toContain(testAccount.password);
   } finally {
     await server.kill();
-    // The path is too long for a socket in the folder itself.
+    // The directory's path is too long for a socket, so the socket is elsewhere.
     await rm(dirname(server.socketPath), { recursive: true });
   }
 });
 
-test('a killed server is gone with its socket, says that this was wanted, and starts again', async () => {
+test('killing a server removes its socket, counts as an intended exit, and allows a restart', async () => {
   await using mysql = await startTestMySql();
   const { server } = mysql;
   const exit = exitOf(server);
@@ -169,7 +169,7 @@ test('a crash is reported once and before the exit, and no other end counts as o
   }
 });
 
-test('a polite stop ends with status 0, one that makes no progress with SIGKILL', async () => {
+test('a graceful stop exits with status 0, and a stalled one ends with SIGKILL', async () => {
   await using mysql = await startTestMySql();
   const { server } = mysql;
   const polite = exitOf(server);
@@ -179,7 +179,7 @@ test('a polite stop ends with status 0, one that makes no progress with SIGKILL'
   await server.start();
   const exits: MySqlExit[] = [];
   server.onExit((exit) => exits.push(exit));
-  // One that stands still, so that it cannot be quick enough all the same.
+  // Pause the server, so that it cannot finish before the deadline.
   await pause(server.pid ?? 0);
   await server.stop({ deadlineMs: 1 });
 
@@ -214,7 +214,7 @@ test('killing a server that is not spawned yet leaves none behind', async () => 
   expect(mysql.server.state).toBe('running');
 });
 
-test('a start on a taken port is refused by name, and leaves no process', async () => {
+test('a start on a port in use fails with a specific error, and leaves no process', async () => {
   await using first = await startTestMySql();
   await using second = await startTestMySql({ isStarted: false });
   const options = await optionsIn(second.directory, { port: first.server.port });
@@ -228,7 +228,7 @@ test('a start on a taken port is refused by name, and leaves no process', async 
   expect(clashing.state).toBe('stopped');
 });
 
-test('a start with an option mysqld does not know fails with its own words', async () => {
+test('a start with an unknown option fails with the message of mysqld', async () => {
   await using mysql = await startTestMySql({ isStarted: false });
   const tuning = { ...defaultTuning, extraOptions: { no_such_option: '1' } };
   const server = new MysqldProcess(await optionsIn(mysql.directory, { tuning }));
@@ -243,8 +243,7 @@ test('a start with an option mysqld does not know fails with its own words', asy
 test('a server whose settings turn out unsafe is not left running (HAZARDS H13)', async () => {
   await using mysql = await startTestMySql({ isStarted: false });
   const { installation } = mysql;
-  // What no configuration of ours says, as if this build of MySQL had another default or a wrapper
-  // added it.
+  // Imitate a MySQL build with another default, or a wrapper that adds an option.
   const mysqldOptions = [...installation.mysqldOptions, '--sync-binlog=0'];
   const options = { installation: { ...installation, mysqldOptions } };
   const server = new MysqldProcess(await optionsIn(mysql.directory, options));
@@ -257,7 +256,7 @@ test('a server whose settings turn out unsafe is not left running (HAZARDS H13)'
   expect(server.state).toBe('stopped');
 });
 
-test('what SET PERSIST left does not come back at the next start (HAZARDS H10)', async () => {
+test('values from SET PERSIST are ignored at the next start (HAZARDS H10)', async () => {
   await using mysql = await startTestMySql();
   const connection = await mysql.connect();
   await connection.query('SET PERSIST_ONLY sync_binlog = 0');
@@ -278,7 +277,7 @@ test('the file of an applier that was killed as it started is gone at the next s
   expect(await readdir(join(mysql.directory, 'tmp'))).not.toContain('SQL_LOAD-of-its-uuid');
 });
 
-test('a mysqld that an earlier sidecar left behind is killed before anything else', async () => {
+test('a mysqld left behind by an earlier node process is killed first', async () => {
   await using mysql = await startTestMySql();
   const left = mysql.server.pid ?? 0;
   const exit = exitOf(mysql.server);
@@ -315,7 +314,7 @@ test('mysqld dies with the process that started it, and a terminal’s signals d
   });
 });
 
-test('a rebuilt server is empty, and one earlier data folder is kept', async () => {
+test('a rebuilt server is empty, and one earlier data directory is kept', async () => {
   await using mysql = await startTestMySql({ isStarted: false });
   await writeFile(join(mysql.directory, 'data', 'trace'), 'old');
 
@@ -328,7 +327,7 @@ test('a rebuilt server is empty, and one earlier data folder is kept', async () 
   expect(await readdir(mysql.directory)).not.toContain('data.new');
 });
 
-test('an initialisation that was cut short is begun anew', async () => {
+test('an interrupted initialisation starts over', async () => {
   await using folder = await temporaryFolder();
   await mkdir(join(folder.path, 'data.new'), { recursive: true });
   await writeFile(join(folder.path, 'data.new', 'ibdata1'), 'half');
@@ -353,7 +352,7 @@ test('only InnoDB tables can be made, by anyone (HAZARDS H7)', async () => {
   await connection.query('CREATE TABLE d.t (a INT) ENGINE = InnoDB');
 });
 
-test('a server that was made with another secret is refused by name, with and without a note of it', async () => {
+test('a server initialised with another secret is refused, with and without its account file', async () => {
   await using mysql = await startTestMySql();
   const { server, directory } = mysql;
   await server.kill();
@@ -367,7 +366,7 @@ test('a server that was made with another secret is refused by name, with and wi
     message: expect.stringContaining('/etc/cluster.secret'),
   };
   await expect(other.start()).rejects.toMatchObject(refusal);
-  // As an earlier version left it.
+  // An earlier version did not write this file.
   await rm(join(server.dataDirectory, 'binraft-account'));
   await expect(other.start()).rejects.toMatchObject(refusal);
   expect(other.state).toBe('stopped');

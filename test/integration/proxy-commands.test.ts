@@ -8,7 +8,7 @@ import { command, query } from '../proxy/core/wire.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { rawDialogue, scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';
 
-// Goal: what works with the server works through the proxy, with real clients and byte for byte.
+// Real clients must get the same bytes through the proxy as directly from the server.
 
 test('mysql2: text, prepared, several statements, procedures, change of user, reset', async () => {
   await using server = await startAppServer(1);
@@ -115,7 +115,7 @@ test('the mysql client works, by the fast and by the full authentication, with T
   expect(await run('SELECT 1; SELECT 2')).toBe('1\n2\n');
 });
 
-test('answers are those of the server, byte for byte, with both ends of rows', async () => {
+test("responses equal the server's byte for byte, with and without CLIENT_DEPRECATE_EOF", async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy();
   serve(proxy, server);
@@ -133,8 +133,8 @@ test('answers are those of the server, byte for byte, with both ends of rows', a
     fetch(1, 10),
     fetch(1, 10),
     command(0x19, new ByteWriter().u32(1).finish()),
-    // Another statement: one executed with a cursor and then without is answered by 9.7 so that no
-    // client can read it.
+    // Use a new statement: MySQL 9.7 sends a malformed response if one is executed with a cursor
+    // and then without.
     command(0x16, 'SELECT b FROM z WHERE a > ?'),
     execute(2, { cursor: false, parameter: 1 }),
     command(0x18, new ByteWriter().u32(2).u16(0).bytes(utf8('2')).finish()),
@@ -152,7 +152,7 @@ test('answers are those of the server, byte for byte, with both ends of rows', a
     command(0x1f),
     query('SELECT 1'),
   ];
-  // Once before: the very first drop of the table warns that there is none.
+  // Discard the first run, in which DROP TABLE warns that the table does not exist.
   await rawDialogue(server.server.port, commands, { deprecatesEof: true });
   for (const deprecatesEof of [true, false]) {
     const direct = await rawDialogue(server.server.port, commands, { deprecatesEof });
@@ -162,7 +162,7 @@ test('answers are those of the server, byte for byte, with both ends of rows', a
   }
 });
 
-test('commands of replication and operation are refused, and the session goes on (H2, H11)', async () => {
+test('replication and administration commands are refused, and the session continues (H2, H11)', async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy();
   serve(proxy, server);

@@ -5,12 +5,12 @@ import { expect, test } from 'vitest';
 import { scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';
 import { until } from './source-support.ts';
 
-// Goal: what clients are told when a session ends on a real server, and what that server has done
-// by then.
+// Checks the error that a client gets when its session is ended, against what the real server has
+// done by then.
 
 const sysbench = '/usr/bin/sysbench';
 
-test('a session is told what became of its statement when the gate closes (C9, H16)', async () => {
+test('a session learns the outcome of its statement when the gate closes (C9, H16)', async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy();
   serve(proxy, server);
@@ -82,7 +82,7 @@ test('a statement of a read-only session does not outlive a promotion (S4, H32)'
   expect(await scalarOf(admin, 'SELECT COUNT(*) FROM app.t')).toBe(0);
 });
 
-test('a transfer waits for open transactions, holds what is new, and names who is in the way', async () => {
+test('a transfer waits for open transactions, holds new ones, and names the blocking sessions', async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy();
   serve(proxy, server);

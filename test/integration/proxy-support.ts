@@ -127,9 +127,8 @@ const rawCapabilities =
   Capability.localFiles;
 
 /**
- * Logs in as `raw`, sends all commands and a quit at once, and answers everything the server sent
- * after the log-in, up to its end. The server works through them in order, so no end of a response
- * has to be known here.
+ * Logs in as `raw`, pipelines all commands and a quit, and returns everything that the server sent
+ * after the login. The server handles them in order, so responses need not be parsed.
  */
 export async function rawDialogue(
   port: number,

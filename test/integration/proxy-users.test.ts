@@ -7,8 +7,8 @@ import { startTestMySql } from '../support/mysql-server.ts';
 import { accountBy } from './proxy-support.ts';
 import { makeWritable } from './source-support.ts';
 
-// If MySQL let a proxy user become any account, one could stand in for accounts whose hosts no
-// client of a proxy has.
+// If MySQL let a proxy user become any account, one could stand in for accounts whose host pattern
+// does not match binraft's connections.
 
 test('a proxy user becomes another account only if its host fits the connection', async () => {
   const extraOptions = { check_proxy_users: 'ON', caching_sha2_password_proxy_users: 'ON' };

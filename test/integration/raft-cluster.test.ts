@@ -122,7 +122,7 @@ test('abdication hands over at once, without waiting for an election timeout', a
   await using cluster = await memoryCluster({ clock: time });
   const leader = await cluster.leader();
   const { term } = leader.node.status;
-  // Nobody is late from here on: no election timeout can be what helps.
+  // Ticks stop here, so no election timeout can cause the change of leader.
   time.hold();
 
   leader.node.abdicate('its database died');

@@ -21,10 +21,7 @@ import { lowPort, lowPorts } from '../support/low-port.ts';
 
 const clock = new SystemClock();
 
-/**
- * A system clock under which no time passes for timers while it is held: messages come and go,
- * ticks do not.
- */
+/** A system clock whose timers stop while it is held. Messages still flow, but ticks do not. */
 export class HoldableClock extends SystemClock {
   #isHeld = false;
 
@@ -46,7 +43,7 @@ export interface Member {
   readonly store: LogStore;
 }
 
-/** Settles when `condition` holds, looking again every few milliseconds. */
+/** Polls every few milliseconds until `condition` holds. */
 export async function until<Value>(
   what: string,
   condition: () => Value | null | undefined | false,
@@ -64,7 +61,7 @@ export async function until<Value>(
 /** Nodes in this process, on real TCP over loopback. */
 export class RaftCluster {
   readonly #ports: Map<NodeId, number>;
-  /** Whom the cluster began with. */
+  /** The initial members. */
   readonly #initialIds: readonly NodeId[];
   readonly #openStore: (id: NodeId) => Promise<LogStore>;
   readonly #openSnapshots: ((id: NodeId) => Promise<SnapshotStore>) | null;
@@ -98,9 +95,9 @@ export class RaftCluster {
     readonly openSnapshots?: (id: NodeId) => Promise<SnapshotStore>;
     readonly size?: number;
     readonly isLeaseOn?: boolean;
-    /** That of the nodes. */
+    /** The clock of the nodes. */
     readonly clock?: Clock;
-    /** Of those the cluster begins with, the one that only stores the log and votes. */
+    /** The initial member that is a witness: it only stores the log and votes. */
     readonly witness?: NodeId;
   }): Promise<RaftCluster> {
     const ids = Array.from({ length: options.size ?? 3 }, (_, index) => nodeId(`n${index + 1}`));
@@ -122,8 +119,8 @@ export class RaftCluster {
   }
 
   /**
-   * A node that knows of nobody, and waits to be added as this member; one that is to become a
-   * witness has no state.
+   * Starts a node without peers, which waits to be added as the returned member. A future witness
+   * has no state machine.
    */
   async startWaiting(id: NodeId, promotion: 'voter' | 'witness' = 'voter'): Promise<RaftMember> {
     const port = await lowPort();
@@ -142,7 +139,7 @@ export class RaftCluster {
     const transport = new TcpTransport({
       self: id,
       listen: { host: '127.0.0.1', port: this.#ports.get(id) ?? 0 },
-      // Nobody is told of nodes that are added later: the log says where they are.
+      // Nodes that are added later are not configured as peers. Their addresses come from the log.
       peers: initialIds
         .filter((other) => other !== id)
         .map((other) => ({ id: other, host: '127.0.0.1', port: this.#ports.get(other) ?? 0 })),
@@ -186,9 +183,9 @@ export class RaftCluster {
   }
 
   /**
-   * A leader of the newest term that anybody knows of, whose own-term entry everyone holds who runs
-   * and is named as a peer: what a change of members asks for, a majority of those that stay, has
-   * then been heard, whoever leaves.
+   * Waits for a leader of the newest known term whose first entry has reached all running peers. A
+   * membership change needs responses from a majority of the remaining members, and then has them
+   * whichever member leaves.
    */
   leader(): Promise<Member> {
     return until('a leader', () => {

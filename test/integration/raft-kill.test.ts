@@ -8,9 +8,9 @@ import { lowPorts } from '../support/low-port.ts';
 import { until } from './raft-cluster.ts';
 import type { MemberCommand, MemberReport } from './raft-member.ts';
 
-// Goal: what a leader settled as committed is never lost (G3, N3). Method: three processes on real
-// disks and real TCP, a leader that proposes without pause, SIGKILL for it again and again; at the
-// end every node's log must hold, at its index, every entry that any leader reported as committed.
+// An entry that a leader reported as committed must never be lost (G3, N3). Three processes use
+// real disks and TCP. The leader proposes continuously, and is killed repeatedly. At the end, every
+// log must have each reported entry at its index.
 
 const kills = 5;
 const pauses = 2;
@@ -112,10 +112,10 @@ async function committingLeader(processes: Processes, newestSeen: number): Promi
   return leader;
 }
 
-/** Every member's log holds what was settled, at its index, and nothing was settled twice. */
+/** Checks that every log has each reported entry at its index, and that none was reported twice. */
 async function expectNothingLost(processes: Processes): Promise<void> {
   for (const member of processes.members.values()) command(member, { kind: 'quiesce' });
-  // Some more may commit while the order travels: they are not asked for.
+  // Entries that commit while the command is in transit are not checked.
   const settled = [...processes.settled];
   const last = Math.max(...settled.map(([index]) => index));
   for (const member of processes.members.values()) command(member, { kind: 'dump', index: last });
@@ -128,7 +128,7 @@ async function expectNothingLost(processes: Processes): Promise<void> {
   }
 }
 
-test('nothing that was settled as committed is lost when leaders are killed under load', async () => {
+test('no entry reported as committed is lost when leaders are killed under load', async () => {
   await using processes = await Processes.start();
   let newest = 0;
   for (let round = 1; round <= kills; round += 1) {
@@ -143,8 +143,8 @@ test('nothing that was settled as committed is lost when leaders are killed unde
   await expectNothingLost(processes);
 });
 
-test('a leader that is stopped and goes on later settles nothing of its own past', async () => {
-  // Only a leader that is stopped is to be missed, and none that gets no CPU for a while.
+test('a paused leader that resumes reports no stale entry as committed', async () => {
+  // With long ticks, only a pause causes an election, and a brief lack of CPU time does not.
   await using processes = await Processes.start(100);
   let newest = 0;
   for (let round = 1; round <= pauses; round += 1) {
@@ -159,7 +159,7 @@ test('a leader that is stopped and goes on later settles nothing of its own past
     await until('commits', () => processes.settled.size > before + 200);
   }
 
-  // The paused ones did not disturb: whoever led when they woke still does.
+  // The resumed nodes caused no election.
   expect(newestTerm(processes.leader() ?? unknownMember())).toBe(newest);
   await expectNothingLost(processes);
 });

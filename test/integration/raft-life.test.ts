@@ -19,13 +19,12 @@ import {
   untilApplied,
 } from './raft-site.ts';
 
-// Goal: the members of a cluster can all be others in the end, with logs that were compacted
-// meanwhile. Method: `raft-site.ts`.
+// All members of a cluster can be replaced, while their logs are being compacted.
 
 const n4 = nodeId('n4');
 const n5 = nodeId('n5');
 
-/** Asks again where what stands against the change passes. */
+/** Retries a change that is refused for a temporary reason. */
 async function change({ node }: Member, changes: readonly MemberChange[]): Promise<void> {
   let state: 'to-ask' | 'asked' | 'done' = 'to-ask';
   let failure: unknown = null;
@@ -55,20 +54,20 @@ function memberOf({ cluster }: Site, id: string): Member {
 }
 
 test('a compacted cluster takes in new nodes by snapshots, replaces two at once, loses its leader, and serves reads anywhere (N9, R15)', async () => {
-  await using place = await openSite();
-  const { cluster } = place;
+  await using site = await openSite();
+  const { cluster } = site;
   const texts = rows(300, 'first');
-  const leader = await fill(place, texts);
+  const leader = await fill(site, texts);
   const leaving = cluster.followers(leader);
-  await compactAll(place);
+  await compactAll(site);
 
   // One is promoted by itself, the other waits to be made a voter.
-  await change(leader, [{ kind: 'add', member: await place.startWaiting(n4) }]);
-  const fourth = memberOf(place, n4);
+  await change(leader, [{ kind: 'add', member: await site.startWaiting(n4) }]);
+  const fourth = memberOf(site, n4);
   await until('its promotion', () => fourth.node.status.memberKind === 'voter');
-  await untilApplied(place, n4, texts);
+  await untilApplied(site, n4, texts);
   expect(fourth.node.status.firstIndex).toBeGreaterThan(300);
-  const learner = { ...(await place.startWaiting(n5)), promotion: null };
+  const learner = { ...(await site.startWaiting(n5)), promotion: null };
   await change(leader, [{ kind: 'add', member: learner }]);
   await until('its catching up', () =>
     leader.node.status.peers.some(({ id, isCaughtUp }) => id === n5 && isCaughtUp === true),
@@ -104,32 +103,32 @@ test('a compacted cluster takes in new nodes by snapshots, replaces two at once,
   if (follower === undefined) throw new Error('no follower');
   const index = await follower.node.readIndexOfLeader();
   expect(index).toBeGreaterThanOrEqual(next.node.status.commitIndex);
-  await untilAllApplied(place, all);
+  await untilAllApplied(site, all);
 
   // None of the first three is needed any more, nor the log from before.
   for (const id of [n4, n5]) await cluster.stopMember(id);
-  for (const id of [n4, n5]) await place.start(id);
+  for (const id of [n4, n5]) await site.start(id);
   const again = await cluster.leader();
-  await untilAllApplied(place, all);
+  await untilAllApplied(site, all);
   const members = again.node.status.membership.incoming.map(({ id, kind }) => `${id} ${kind}`);
   expect(members).toEqual(['n4 voter', 'n5 voter']);
   expect(cluster.failures).toEqual([]);
 });
 
 test('a witness that is added to a compacted cluster begins without a state, and its disk counts', async () => {
-  await using place = await openSite();
-  const { cluster } = place;
+  await using site = await openSite();
+  const { cluster } = site;
   const texts = rows(200, 'row');
-  const leader = await fill(place, texts);
-  // No snapshot is taken: what the log of the leader begins behind is all that a witness needs.
+  const leader = await fill(site, texts);
+  // No snapshot is taken, because a witness needs only the leader's compaction point.
   for (const { id, node } of cluster.members.values()) {
-    const { applied } = place.states.get(id) ?? { applied: logIndex(0) };
+    const { applied } = site.states.get(id) ?? { applied: logIndex(0) };
     node.compact(applied);
     await until('the compaction', () => node.status.firstIndex > applied);
   }
 
-  await change(leader, [{ kind: 'add', member: await place.startWaiting(n4, 'witness') }]);
-  const witness = memberOf(place, n4);
+  await change(leader, [{ kind: 'add', member: await site.startWaiting(n4, 'witness') }]);
+  const witness = memberOf(site, n4);
   await until('its promotion', () => witness.node.status.memberKind === 'witness');
   expect(witness.node.status.firstIndex).toBeGreaterThan(200);
 

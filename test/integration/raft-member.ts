@@ -2,8 +2,8 @@ import { SystemClock } from '../../base/clock.ts';
 import { EntryKind, logIndex, type RaftNode } from '../../raft/index.ts';
 import { openMemberNode } from '../support/member-node.ts';
 
-// A process of its own that is one Raft member: while it leads it proposes without end, and tells
-// its parent what it saw commit.
+// A Raft member in its own process. While it leads, it proposes continuously and reports committed
+// entries to its parent.
 
 /** The first message of the parent. */
 export interface MemberSettings {
@@ -16,7 +16,7 @@ export interface MemberSettings {
 
 export type MemberReport =
   | { readonly kind: 'leading'; readonly term: number }
-  /** Settled as committed: `[index, text]` of each. */
+  /** The `[index, text]` of each committed entry. */
   | { readonly kind: 'committed'; readonly entries: readonly (readonly [number, string])[] }
   | { readonly kind: 'log'; readonly entries: readonly (readonly [number, string])[] };
 

@@ -3,9 +3,9 @@ import { isJoint, type NodeId, nodeId } from '../../raft/index.ts';
 import { MemoryLogDisk, MemoryLogStore } from '../support/memory-log-store.ts';
 import { type Member, RaftCluster, until } from './raft-cluster.ts';
 
-// Members come and go while nodes run, on real TCP over loopback. A node that is added knows nobody
-// and nobody knows it: the log says where it is, and the first hello where the leader is. Disks
-// outlive their nodes.
+// Adds and removes members of a running cluster, over real TCP on loopback. A new node has no
+// configured peers: the others find its address in the log, and it learns the leader's from the
+// first hello. Disks survive restarts.
 
 const n4 = nodeId('n4');
 
@@ -29,7 +29,7 @@ function propose(leader: Member, text: string): number {
   return leader.node.propose([new TextEncoder().encode(text)]).firstIndex;
 }
 
-/** The leader added it, and made it a voter by itself. */
+/** Adds a fourth node, and waits until the leader has promoted it to a voter. */
 async function addFourth(cluster: RaftCluster, leader: Member): Promise<Member> {
   const record = await cluster.startWaiting(n4);
   const fourth = cluster.members.get(n4);
@@ -63,7 +63,7 @@ test('a fourth node is added, catches up, is promoted by itself, and leads (N9)'
   expect(cluster.failures).toEqual([]);
 });
 
-test('a follower is removed: it knows, the others go on without its disk (N9)', async () => {
+test('a removed follower learns of its removal, and the others commit without it (N9)', async () => {
   await using cluster = await memoryCluster();
   const leader = await cluster.leader();
   const [removed] = cluster.followers(leader);
@@ -79,7 +79,7 @@ test('a follower is removed: it knows, the others go on without its disk (N9)', 
   expect(leader.node.status.peers.map(({ id }) => id)).not.toContain(removed.id);
 });
 
-test('a leader that removes itself hands on, and follows nobody (R15)', async () => {
+test('a leader that removes itself transfers leadership, and follows no leader (R15)', async () => {
   await using cluster = await memoryCluster();
   const leader = await cluster.leader();
 
@@ -97,7 +97,7 @@ test('a leader that removes itself hands on, and follows nobody (R15)', async ()
   );
 });
 
-test('members survive the restart of every node, and a node that was removed meanwhile is told (R7)', async () => {
+test('the membership survives a restart of all nodes, and a node removed meanwhile is notified (R7)', async () => {
   await using cluster = await memoryCluster();
   const leader = await cluster.leader();
   await addFourth(cluster, leader);
@@ -119,7 +119,7 @@ test('members survive the restart of every node, and a node that was removed mea
   expect(next.node.status).toMatchObject({ role: 'leader', term });
 });
 
-test("a node that was removed while it was away, and never heard of today's leader, is told by followers (R7)", async () => {
+test('followers notify a node that was removed while down and does not know the current leader (R7)', async () => {
   await using cluster = await memoryCluster();
   const leader = await cluster.leader();
   const [away] = cluster.followers(leader);
@@ -138,7 +138,7 @@ test("a node that was removed while it was away, and never heard of today's lead
   expect(fourth.node.status).toMatchObject({ role: 'leader', term });
 });
 
-test('a witness saves what the only voter left lacks, and hands on to it at once', async () => {
+test('a witness supplies the entries that the last voter lacks, and transfers leadership to it at once', async () => {
   const n3 = nodeId('n3');
   await using cluster = await memoryCluster({ witness: n3 });
   const first = await until('a leader', () =>
@@ -161,7 +161,7 @@ test('a witness saves what the only voter left lacks, and hands on to it at once
   expect(cluster.members.get(n3)?.node.status.leaderReadyIndex).toBeNull();
 });
 
-test('what stands against a change is said with a reason, and whoever does not lead says so', async () => {
+test('a refused change has a reason, and a follower reports that it is not the leader', async () => {
   await using cluster = await memoryCluster();
   const leader = await cluster.leader();
   const [follower] = cluster.followers(leader);

@@ -19,15 +19,15 @@ import { type Member, RaftCluster, until } from './raft-cluster.ts';
 // of all that was proposed.
 
 /**
- * What a node has applied: every proposal, in order. A restart finds it as the newest snapshot left
- * it, as a database would.
+ * A state machine that lists all applied proposals in order. After a restart it has the state of
+ * the newest snapshot.
  */
 export class TextState {
   texts: string[] = [];
   applied: LogIndex = logIndex(0);
   #isApplying = false;
 
-  /** Applies what commits, for as long as the node lives. */
+  /** Applies committed entries until the node stops. */
   follow(member: Member): void {
     const { node } = member;
     const next = async (): Promise<void> => {
@@ -41,8 +41,7 @@ export class TextState {
       }
       await next();
     };
-    // A read fails when the node is stopped, or when a snapshot takes the place of what was to be
-    // read.
+    // A read fails if the node is stopped, or if a snapshot has replaced the entries.
     node.onChange(() => void next().catch(() => undefined));
     void next().catch(() => undefined);
   }
@@ -72,9 +71,9 @@ export interface Site extends AsyncDisposable {
   readonly cluster: RaftCluster;
   readonly states: ReadonlyMap<NodeId, TextState>;
   start(id: NodeId): Promise<Member>;
-  /** A new node that knows of nobody, and how it is to be added. */
+  /** Starts a node without peers, and returns the member to add. */
   startWaiting(id: NodeId, promotion?: 'voter' | 'witness'): Promise<RaftMember>;
-  /** Takes a snapshot of what the node has applied, and drops all that is before from its log. */
+  /** Takes a snapshot of the node's applied state, and compacts its log up to there. */
   compact(member: Member): Promise<void>;
 }
 
@@ -152,20 +151,17 @@ export async function propose(member: Member, texts: readonly string[]): Promise
   });
 }
 
-/**
- * Proposes to the present leader, which is answered, and waits until every member has applied it:
- * all that the site holds.
- */
-export async function fill(place: Site, texts: readonly string[]): Promise<Member> {
-  const leader = await place.cluster.leader();
+/** Proposes the texts, waits until every member has applied everything, and returns the leader. */
+export async function fill(site: Site, texts: readonly string[]): Promise<Member> {
+  const leader = await site.cluster.leader();
   await propose(leader, texts);
-  await untilAllApplied(place, texts);
+  await untilAllApplied(site, texts);
   return leader;
 }
 
 /** Each member snapshots and drops what it has applied. */
-export async function compactAll(place: Site): Promise<void> {
-  for (const member of place.cluster.members.values()) await place.compact(member);
+export async function compactAll(site: Site): Promise<void> {
+  for (const member of site.cluster.members.values()) await site.compact(member);
 }
 
 export function rows(count: number, name: string): string[] {
@@ -173,17 +169,17 @@ export function rows(count: number, name: string): string[] {
 }
 
 export async function untilApplied(
-  place: Site,
+  site: Site,
   id: NodeId,
   texts: readonly string[],
 ): Promise<void> {
   await until(`${texts.length} rows at ${id}`, () => {
-    return place.states.get(id)?.texts.length === texts.length;
+    return site.states.get(id)?.texts.length === texts.length;
   });
-  expect(place.states.get(id)?.texts).toEqual(texts);
+  expect(site.states.get(id)?.texts).toEqual(texts);
 }
 
-export async function untilAllApplied(place: Site, texts: readonly string[]): Promise<void> {
-  const ids = [...place.cluster.members.keys()].filter((id) => place.states.has(id));
-  for (const id of ids) await untilApplied(place, id, texts);
+export async function untilAllApplied(site: Site, texts: readonly string[]): Promise<void> {
+  const ids = [...site.cluster.members.keys()].filter((id) => site.states.has(id));
+  for (const id of ids) await untilApplied(site, id, texts);
 }

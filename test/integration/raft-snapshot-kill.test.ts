@@ -13,15 +13,13 @@ import type {
   SnapshotMemberSettings,
 } from './raft-snapshot-member.ts';
 
-// Goal: a node that is killed while it fetches and installs a snapshot, again and again, ends up
-// with the state of the others (HAZARDS N3). Method: three processes; one is away while the others
-// compact, comes back, and is killed at a random moment of that.
+// A node that is killed repeatedly while it fetches and installs a snapshot must still converge
+// (HAZARDS N3). One of three processes is down while the others compact. It then restarts, and is
+// killed at a random time.
 
 const kills = Number(process.env['SNAPSHOT_KILLS'] ?? 6);
 const seed = Number(process.env['SNAPSHOT_SEED'] ?? 1);
-/**
- * The leader is the same all along, however little CPU it gets: nothing here is about elections.
- */
+/** Long ticks keep the leader stable on a busy machine, because elections are not tested here. */
 const tickMs = 200;
 const snapshotBytes = 24 * 1024 * 1024;
 const clock = new SystemClock();
@@ -67,8 +65,8 @@ test(`a node killed ${kills} times while it gets a snapshot has the state of the
   try {
     const leader = await until('a leader', () => others.find(({ report }) => report?.isReady));
     let killedInMidst = 0;
-    // A run in which no kill met a snapshot on its way would show nothing (HAZARDS C11): then more
-    // follow, each at once.
+    // The test proves nothing unless a kill interrupts a snapshot (HAZARDS C11), so immediate kills
+    // follow until one does.
     for (let round = 0; round < kills || killedInMidst === 0; round += 1) {
       const before = leader.report?.lastIndex ?? 0;
       leader.send({ kind: 'propose', count: 200 });

@@ -11,9 +11,9 @@ import {
 import { FileSnapshots } from '../support/file-snapshots.ts';
 import { openMemberNode } from '../support/member-node.ts';
 
-// A process of its own that is one Raft member with a state: a checksum over all that was proposed,
-// padded so that a snapshot takes a while. What it applied it forgets in a crash, but for the
-// newest snapshot, as a database that does not sync would.
+// A Raft member in its own process. Its state is a checksum of all proposals, padded so that a
+// snapshot takes a while. A crash loses everything applied since the newest snapshot, as in a
+// database that does not sync.
 
 export interface SnapshotMemberSettings {
   readonly id: string;
@@ -26,9 +26,9 @@ export interface SnapshotMemberSettings {
 
 export type SnapshotMemberCommand =
   | { readonly kind: 'start'; readonly settings: SnapshotMemberSettings }
-  /** Propose so many entries, if this node leads. */
+  /** Propose `count` entries, if this node leads. */
   | { readonly kind: 'propose'; readonly count: number }
-  /** Take a snapshot of what is applied, and drop what is before from the log. */
+  /** Take a snapshot of the applied state, and compact the log up to there. */
   | { readonly kind: 'compact' };
 
 export interface SnapshotMemberReport {
@@ -64,8 +64,7 @@ async function follow(node: RaftNode, state: Counter): Promise<void> {
     const { commitIndex } = node.status;
     if (state.applied < commitIndex) {
       const first = logIndex(state.applied + 1);
-      // Refused when a snapshot takes the place of what was to be read: the next look finds it
-      // applied.
+      // The read fails if a snapshot has replaced the entries. The next poll finds them applied.
       const range = { first, last: commitIndex, bytesMax: 1024 * 1024 };
       for (const entry of await node.read(range).catch(() => [])) {
         if (entry.index !== state.applied + 1) continue;

@@ -11,14 +11,14 @@ import { ArrayRaft } from '../support/array-raft.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { until } from './source-support.ts';
 
-/** Between two looks of `ServerMonitor`. */
-const lookPeriodMs = 200;
+/** The poll interval of `ServerMonitor`. */
+const pollIntervalMs = 200;
 
-/** No look begins while it is held. */
+/** No poll starts while this clock is held. */
 export class HeldClock extends SystemClock {
   #held: PromiseWithResolvers<void> | null = null;
-  #periodMs = lookPeriodMs;
-  /** Looks that wait to begin. */
+  #periodMs = pollIntervalMs;
+  /** The number of polls that wait to start. */
   waiting = 0;
 
   hold(): void {
@@ -30,13 +30,13 @@ export class HeldClock extends SystemClock {
     this.#held = null;
   }
 
-  /** As many looks as the server answers. */
+  /** Polls as fast as the server responds. */
   hurry(): void {
     this.#periodMs = 1;
   }
 
   override async delay(ms: number, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    if (ms !== lookPeriodMs) return await super.delay(ms, options);
+    if (ms !== pollIntervalMs) return await super.delay(ms, options);
     this.waiting += 1;
     try {
       await super.delay(this.#periodMs, options);
@@ -67,7 +67,7 @@ export class RealBridge implements AsyncDisposable {
     this.raft = raft;
     this.#ledger = ledger;
     this.bridge = new Bridge(this.#parts(), {
-      // Nobody listens there: a replica of this log never has anything to apply.
+      // Nothing listens on this port, because a replica of this log never has anything to apply.
       source: { host: '127.0.0.1', port: 1, user: 'nobody', password: '' },
       appAccount: null,
       probeTimeoutMs: 60_000,
@@ -98,7 +98,7 @@ export class RealBridge implements AsyncDisposable {
     return node;
   }
 
-  /** From the next term on, with its first entry committed. */
+  /** Makes the node the leader of the next term, with its first entry committed. */
   lead(): void {
     const leaderTerm = term(this.raft.status.term + 1);
     const leaderReadyIndex = this.raft.append(leaderTerm, null);
@@ -106,7 +106,7 @@ export class RealBridge implements AsyncDisposable {
     this.raft.change({ role: 'leader', term: leaderTerm, leaderReadyIndex });
   }
 
-  /** What is proposed meanwhile commits soon after. */
+  /** Commits proposals shortly after they arrive, while `work` runs. */
   async committing(work: () => Promise<unknown>): Promise<void> {
     const stop = this.clock.every(1, () => this.raft.commit());
     try {
@@ -124,12 +124,12 @@ export class RealBridge implements AsyncDisposable {
     await Promise.all(inserts);
   }
 
-  /** So many entries are in the log. */
+  /** Waits until the log has `count` entries. */
   async inLog(count: number): Promise<void> {
     await until(() => Promise.resolve(this.raft.status.lastIndex >= count));
   }
 
-  /** Waits for this state, behind those that were waited for before. */
+  /** Waits for this state to occur after the states that were already awaited. */
   async was(kind: string): Promise<void> {
     const find = (): number =>
       this.states.findIndex((state, at) => at >= this.#statesSeen && state.kind === kind);
@@ -144,7 +144,7 @@ export class RealBridge implements AsyncDisposable {
     await this.mysql[Symbol.asyncDispose]();
   }
 
-  /** As a node has them. */
+  /** Builds the bridge's parts as a real node does. */
   #parts(): BridgeParts {
     const { raft, mysql, clock } = this;
     const { server, account, installation } = mysql;

@@ -4,10 +4,10 @@ import { RealBridge } from './real-bridge.ts';
 import { executedOn, farFile, rogueComesAndGoes } from './rogue-replica-support.ts';
 import { until } from './source-support.ts';
 
-// Acks of a second replica, and what a bridge with a real mysqld and its real monitor makes of
-// them. HAZARDS G2, H11.
+// Tests how a bridge with a real mysqld and monitor reacts to acks from a second replica. HAZARDS
+// G2, H11.
 
-test('a commit that another replica let through, gone before the next look, is found by that look; the server is rebuilt (G2, H11)', async () => {
+test('a commit released by a replica that left between two polls is detected, and the server is rebuilt (G2, H11)', async () => {
   await using node = await RealBridge.primary();
   const writer = await node.mysql.connect();
   await node.committing(() =>
@@ -31,7 +31,7 @@ test('a commit that another replica let through, gone before the next look, is f
   expect(await node.mysql.server.condemnedMark()).toBe(null);
 });
 
-test('in one life of a server that leads, hands over, follows and leads again nothing is taken for a bypass (G2)', async () => {
+test('a server that leads, follows and leads again without a restart causes no false bypass alarm (G2)', async () => {
   await using node = await RealBridge.primary();
   node.clock.hurry();
   const pid = node.mysql.server.pid;

@@ -8,15 +8,15 @@ import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts
 import type { TestMySql } from '../support/mysql-server.ts';
 import { until } from './source-support.ts';
 
-// A second semisynchronous replica on a server that has its intake (HAZARDS H11): any account that
-// may replicate, hence an administrator.
+// Attaches a second semisynchronous replica beside a server's intake (HAZARDS H11). Any account
+// with the replication privilege can do that, which means an administrator.
 
 const clock = new SystemClock();
-/** `kTraceDetail` of the plugin: each ack that was heard is a line in the server's log. */
+/** The plugin's `kTraceDetail`, which logs each ack that the server receives. */
 const traceDetail = 16;
 const acksPeriodMs = 20;
 
-/** Behind every file of a server; binlog files are compared as strings. */
+/** A position after every binlog file. MySQL compares file names as strings. */
 export const farFile: BinlogPosition = { file: 'binlog.999999', offset: 4n };
 
 export async function executedOn(connection: Connection): Promise<GtidSet> {
@@ -24,22 +24,22 @@ export async function executedOn(connection: Connection): Promise<GtidSet> {
   return GtidSet.parse(String(rows[0]?.['e']).replaceAll('\n', ''));
 }
 
-/** Behind everything that this server will write to its present binlog file. */
+/** A position beyond anything that the server will write to its current binlog file. */
 export async function farInPresentFile(connection: Connection): Promise<BinlogPosition> {
   const [rows] = await connection.query<RowDataPacket[]>('SHOW BINARY LOG STATUS');
   return { file: String(rows[0]?.['File']), offset: 1n << 62n };
 }
 
 /**
- * Comes, acknowledges this place until the server has heard it, and leaves. Settles when the server
- * counts it no more.
+ * Connects, acknowledges `position` until the server has logged it, and disconnects. Resolves when
+ * the server no longer counts the replica.
  */
-export async function rogueComesAndGoes(mysql: TestMySql, place: BinlogPosition): Promise<void> {
+export async function rogueComesAndGoes(mysql: TestMySql, position: BinlogPosition): Promise<void> {
   const connection = await mysql.connect();
   await connection.query(
     `SET GLOBAL rpl_semi_sync_source_trace_level = ${traceDetail}, GLOBAL log_error_verbosity = 3`,
   );
-  const before = linesNaming(mysql, place);
+  const before = linesNaming(mysql, position);
   const rogue = await DumpClient.open({
     endpoint: { kind: 'unix', path: mysql.server.socketPath },
     account: mysql.account,
@@ -55,9 +55,9 @@ export async function rogueComesAndGoes(mysql: TestMySql, place: BinlogPosition)
     onPieces: () => undefined,
     onEnd: (error) => ended.reject(error),
   });
-  // A new replica's socket is listened to up to a second after it attached.
-  const stop = clock.every(acksPeriodMs, () => rogue.sendAck(place));
-  const heard = until(() => Promise.resolve(linesNaming(mysql, place) > before));
+  // MySQL may take a second to start reading a new replica's socket.
+  const stop = clock.every(acksPeriodMs, () => rogue.sendAck(position));
+  const heard = until(() => Promise.resolve(linesNaming(mysql, position) > before));
   await Promise.race([heard, ended.promise]);
   ended.promise.catch(() => undefined);
   stop();
@@ -73,10 +73,10 @@ async function countedReplicas(connection: Connection): Promise<string> {
   return String(rows[0]?.['Value']);
 }
 
-/** In the server's log. */
+/** Counts the lines of the server's log that name this position. */
 function linesNaming(mysql: TestMySql, { file, offset }: BinlogPosition): number {
   const directory = join(mysql.directory, 'log');
   const text = readdirSync(directory).map((name) => readFileSync(join(directory, name), 'utf8'));
-  const place = new RegExp(`${file}.*\\b${offset}\\b`);
-  return text.flatMap((log) => log.split('\n')).filter((line) => place.test(line)).length;
+  const position = new RegExp(`${file}.*\\b${offset}\\b`);
+  return text.flatMap((log) => log.split('\n')).filter((line) => position.test(line)).length;
 }

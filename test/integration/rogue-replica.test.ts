@@ -16,13 +16,13 @@ import {
 } from './rogue-replica-support.ts';
 import { until } from './source-support.ts';
 
-// What a semisynchronous replica that is not ours leaves behind on a real mysqld, and what the
-// intake knows of it. HAZARDS G2, H11.
+// Tests the effect of a foreign semisynchronous replica on a real mysqld, and whether the intake
+// detects it. HAZARDS G2, H11.
 
 const clock = new SystemClock();
 const leaderTerm = 3;
 
-test('a far place that another replica acknowledged lets every later commit through, and no counter tells (G2, H11)', async () => {
+test("another replica's ack of a future position releases all later commits, and no counter shows it (G2, H11)", async () => {
   await using node = await primary();
   const { writer, admin, intake } = node;
   await node.committing(() =>
@@ -34,7 +34,7 @@ test('a far place that another replica acknowledged lets every later commit thro
   await writer.query('INSERT INTO d.t VALUES (1)');
   await writer.query('INSERT INTO d.t VALUES (2)');
 
-  // Nobody committed them in the log, and nothing that can be asked for is other than it was.
+  // The log has not committed them, and the server's status shows nothing unusual.
   expect(passedBefore).toBe(null);
   expect((await admin.bypasses()).semisync).toEqual([]);
   expect(await admin.semisyncFaults()).toEqual([]);
@@ -42,13 +42,13 @@ test('a far place that another replica acknowledged lets every later commit thro
   await node.received(4);
   const passed = intake.passedWithoutAck(await executedOn(writer));
   expect(passed?.number).toBe(3n);
-  // The server asked for no ack, so none follows, and the intake still knows.
+  // The server requested no ack, so none is sent, but the intake still detects the bypass.
   node.raft.commit();
   expect(intake.unackedCount).toBe(0);
   expect(intake.passedWithoutAck(await executedOn(writer))).toEqual(passed);
 });
 
-test('a far place within a binlog file does the same until the file ends (G2, H11)', async () => {
+test('an ack of a future position in the current binlog file releases commits until that file ends (G2, H11)', async () => {
   await using node = await primary();
   const { writer, intake } = node;
   await node.committing(() =>
@@ -72,7 +72,7 @@ test('a far place within a binlog file does the same until the file ends (G2, H1
   expect((await executedOn(writer)).has({ ...(passed ?? neverGtid), number: 4n })).toBe(true);
 });
 
-test('whatever a server commits, and however, is not taken for what got past semisync (G2)', async () => {
+test('no kind of ordinary commit is mistaken for a semisync bypass (G2)', async () => {
   await using node = await primary();
   const { mysql, admin, intake } = node;
   const seen: unknown[] = [];
@@ -102,7 +102,7 @@ test('whatever a server commits, and however, is not taken for what got past sem
   expect((await admin.bypasses()).semisync).toEqual([]);
 });
 
-test('what a server commits as it recovers is not taken for what got past semisync (G2)', async () => {
+test('a commit during crash recovery is not mistaken for a semisync bypass (G2)', async () => {
   await using node = await primary();
   const { mysql, writer } = node;
   await node.committing(() =>
@@ -129,7 +129,7 @@ test('what a server commits as it recovers is not taken for what got past semisy
 
 const neverGtid = { serverUuid: '', tag: '', number: 0n };
 
-/** Every way in which a statement comes to a GTID of its own. */
+/** Runs every kind of statement that gets its own GTID. */
 async function allKinds(mysql: TestMySql, session: number): Promise<void> {
   const connection = await mysql.connect();
   const t = `d.t${session}`;
@@ -158,7 +158,7 @@ async function allKinds(mysql: TestMySql, session: number): Promise<void> {
   await expect(connection.query(`DROP TABLE ${t}, d.missing`)).rejects.toThrow();
 }
 
-/** A writable server with an intake, in front of a log that commits when it is told to. */
+/** A writable server with an intake, whose log commits only on request. */
 class Primary implements AsyncDisposable {
   readonly raft: ArrayRaft = new ArrayRaft();
   readonly mysql: TestMySql;
@@ -182,7 +182,7 @@ class Primary implements AsyncDisposable {
     });
   }
 
-  /** What is proposed meanwhile commits soon after. */
+  /** Commits proposals shortly after they arrive, while `work` runs. */
   async committing(work: () => Promise<unknown>): Promise<void> {
     const stop = clock.every(1, () => this.raft.commit());
     try {
@@ -192,7 +192,7 @@ class Primary implements AsyncDisposable {
     }
   }
 
-  /** So many entries came into the log. */
+  /** Waits until the log has received `count` entries. */
   async received(count: number): Promise<void> {
     await until(() => Promise.resolve(this.raft.status.lastIndex >= count));
   }

@@ -56,7 +56,7 @@ test.each([false, true])(
   },
 );
 
-test('who limits the memory of sessions keeps that limit', async () => {
+test('a configured connection_memory_limit is kept', async () => {
   const extraOptions = { 'connection-memory-limit': '50000000' };
   await using mysql = await startTestMySql({ tuning: { extraOptions } });
 

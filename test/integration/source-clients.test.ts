@@ -69,7 +69,7 @@ test('mysqlbinlog reads every transaction and ends at the end of the log', async
   expect(gtidsIn(some)).toEqual([21, 23, 24].map((number) => `${uuid}:${number}`));
 });
 
-test('mysqlbinlog with a position is told what to use instead', async () => {
+test('mysqlbinlog with a file position gets an error that names the alternative', async () => {
   await using primary = await startPrimary(1);
   await using source = await startSource(primary);
   const mysqlbinlog = primary.installation.mysqlbinlogCommand;
@@ -83,7 +83,7 @@ test('mysqlbinlog with a position is told what to use instead', async () => {
   await expect(reading).rejects.toThrow('BINLOG-DUMP-GTIDS');
 });
 
-test('the mysql client can look around, and is told that this is no port for queries', async () => {
+test('the mysql client can inspect the binlog port, and gets a clear error for other queries', async () => {
   await using primary = await startPrimary(1);
   await using source = await startSource(primary);
   const { mysqlCommand } = primary.installation;

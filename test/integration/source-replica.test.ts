@@ -70,9 +70,9 @@ async function warningsOf(server: TestMySql): Promise<string[]> {
 }
 
 test('a replica with four workers applies everything across a change of primary and a kill (HAZARDS C7, G6, N3)', async () => {
-  // Method: primary A writes 2500 transactions; B follows the log, is promoted and writes 2500
-  // more; C follows all along and is killed in the middle. The clock of B begins anew, so C would
-  // run B's transactions out of order without a new file.
+  // Primary A writes 2500 transactions. B follows the log, is promoted and writes 2500 more. C
+  // follows throughout, and is killed in the middle. B's logical clock restarts, so without a new
+  // binlog file C would apply B's transactions out of order.
   await using a = await startPrimary(1);
   await using source = await startSource(a);
   await using b = await startTestMySql({ serverId: 2 });
@@ -157,7 +157,7 @@ test('a dump that is cut inside a transaction begins that transaction again (HAZ
   expect(await checksums(c, 'app')).toEqual(await checksums(a, 'app'));
 });
 
-test('a replica that waits hears heartbeats at the position that it has counted itself', async () => {
+test('an idle replica receives heartbeats with the position that it expects', async () => {
   await using a = await startPrimary(1);
   await using source = await startSource(a);
   await using c = await startTestMySql({ serverId: 3, tuning: { performanceSchema: true } });
@@ -182,7 +182,7 @@ test('a replica that waits hears heartbeats at the position that it has counted 
   await applied(c, source);
 });
 
-test('a replica with a transaction of its own is refused for good, by name (HAZARDS G5)', async () => {
+test('a replica with an errant transaction is refused permanently, with a specific error (HAZARDS G5)', async () => {
   await using a = await startPrimary(1);
   await using source = await startSource(a, { unknownGtidWaitMs: 200 });
   await using c = await startPrimary(3);

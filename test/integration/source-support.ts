@@ -26,7 +26,7 @@ export async function scalar(connection: Connection, sql: string): Promise<strin
   return String(Object.values(rows[0] ?? {})[0] ?? '');
 }
 
-/** Waits until the claim holds; there is no other way to learn of what a foreign process does. */
+/** Polls until the condition holds, because another process sends no notification. */
 export async function until(claim: () => Promise<boolean> | boolean): Promise<void> {
   const endMs = clock.monotonicMs() + lastResortMs;
   while (!(await claim())) {
@@ -59,8 +59,8 @@ export interface TestSource extends AsyncDisposable {
   readonly source: SourceServer;
   readonly port: number;
   /**
-   * Appends everything that this server has and the log has not, as a leader of the next term
-   * would, and commits it.
+   * Appends and commits the server's transactions that the log lacks, as the leader of the next
+   * term would.
    */
   append(primary: TestMySql): Promise<void>;
 }

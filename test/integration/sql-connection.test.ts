@@ -8,7 +8,7 @@ import { startTestMySql, testAccount } from '../support/mysql-server.ts';
 const asked = 200;
 const soon = { timeoutMs: 10_000 };
 
-test('a connection that stays open for months keeps none of the answers it gave', async () => {
+test('a long-lived connection does not retain its results in memory', async () => {
   await using mysql = await startTestMySql();
   const endpoint = { kind: 'socket', path: mysql.server.socketPath } as const;
   const connection = new SqlConnection({ ...testAccount, endpoint }, new SystemClock());
@@ -16,7 +16,7 @@ test('a connection that stays open for months keeps none of the answers it gave'
   for (let time = 0; time < asked; time += 1) {
     answers.push(new WeakRef(await connection.query("SHOW STATUS LIKE 'Uptime%'", soon)));
   }
-  // A weak reference lives to the end of the turn that looked at it.
+  // A weak reference keeps its target until the end of the current event-loop turn.
   await connection.query('DO 1', soon);
   collectGarbage();
   const kept = answers.filter((answer) => answer.deref() !== undefined).length;

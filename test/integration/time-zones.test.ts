@@ -5,7 +5,7 @@ import { testAccount } from '../support/mysql-server.ts';
 import { scalarOf } from './proxy-support.ts';
 import { startPrimary } from './source-support.ts';
 
-test('a server without names of time zones gets them from its machine, once', async () => {
+test('a server without named time zones loads them from its host, once', async () => {
   await using server = await startPrimary(1);
   const { installation } = server;
   const { port } = server.server;

@@ -19,8 +19,7 @@ import { waitFor } from '../support/wait-for.ts';
 import { scalarOf, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 import { until } from './source-support.ts';
 
-// Clients as they come, with a user, a password, a host and a port, at a server that has just
-// started and knows no password.
+// Clients with default options log in at a new server, whose password cache is empty.
 
 const run = promisify(execFile);
 let identity: TlsIdentity;
@@ -40,7 +39,7 @@ interface Login {
   readonly options?: readonly string[];
 }
 
-/** What it prints of `SELECT CURRENT_USER()`, or its error. */
+/** Returns the client's output for `SELECT CURRENT_USER()`, or its error. */
 type Client = (login: Login) => Promise<string>;
 
 function commandLine(command: readonly string[]): Client {
@@ -59,7 +58,7 @@ function commandLine(command: readonly string[]): Client {
     ]);
 }
 
-/** The system's own, which has the packages of the distribution. */
+/** The system's Python, which has the distribution's packages. */
 const pythonProgram = '/usr/bin/python3';
 
 const python: Client = ({ port, password }) =>
@@ -113,7 +112,7 @@ test('clients with default options log in at a server that has never seen the ac
   };
   for (const [name, client] of Object.entries(clients)) {
     if (client === null) continue;
-    // Empties the server's memory of passwords.
+    // This empties MySQL's password cache.
     await forget.query('FLUSH PRIVILEGES');
     expect(`${name}: ${await client({ port, password: 'wrong' })}`).toContain('1045');
     expect(`${name}: ${await client({ port, password: 'secret' })}`).toBe(`${name}: app@%`);
@@ -134,7 +133,7 @@ test('a user of node.yaml logs in without TLS and without the key of the server'
   const options = ['--ssl-mode=DISABLED'];
   for (let round = 0; round < 3; round += 1) {
     await forget.query('FLUSH PRIVILEGES');
-    // As at a plain server: the client keeps its password to itself.
+    // As with a plain server, the client refuses to send its password unencrypted.
     expect(await client({ port, password: 'wrong', options })).toContain('2061');
     expect(await client({ port, password: 'secret', options })).toBe('app@%');
     expect(await client({ port, password: 'secret', options })).toBe('app@%');
@@ -169,7 +168,7 @@ test('clients can verify the node, and all of a session passes through TLS', asy
     errno: 1045,
   });
 
-  // What the proxy itself says arrives through TLS as well.
+  // The proxy's own errors are sent through TLS too.
   const cut = await proxy.connect({ ssl: { ca: await readFile(authorityPath) } });
   const sleeping = expect(cut.query('SELECT SLEEP(60)')).rejects.toMatchObject({
     sqlState: '08007',
@@ -181,7 +180,7 @@ test('clients can verify the node, and all of a session passes through TLS', asy
   await sleeping;
 });
 
-test('a client that asks for TLS and then speaks something else is let go at once', async () => {
+test('a client that requests TLS and then sends something else is disconnected at once', async () => {
   await using server = await startAppServer(1);
   // Neither login timeout can be what ends the session.
   await (await server.connect()).query('SET GLOBAL connect_timeout = 3600');
@@ -202,7 +201,7 @@ test('a client that asks for TLS and then speaks something else is let go at onc
   await waitFor(() => expect(proxy.proxy.counts().readWriteSessions).toBe(0));
 });
 
-test('a client with TLS that reads slowly holds its server up, and fills no memory', async () => {
+test('a slow TLS client applies back-pressure to the server, and memory stays bounded', async () => {
   await using server = await startAppServer(1);
   await using proxy = await startProxy({ tls: identity });
   serve(proxy, server);
@@ -216,7 +215,7 @@ test('a client with TLS that reads slowly holds its server up, and fills no memo
   };
   using memory = new MemoryWatch([process.pid]);
   const promised: unknown = await proxy.connect({ ssl: { rejectUnauthorized: false } });
-  // The one behind the promises can be paused.
+  // Only the underlying callback connection can be paused.
   const { connection } = promised as { readonly connection: Connection };
   const rowsOfTwo = Array.from({ length: 9 }, (_, at) => `(SELECT 1 UNION SELECT 2) t${at}`);
   const answer = connection.query(`SELECT REPEAT('x', 1000000) FROM ${rowsOfTwo.join(' JOIN ')}`);
@@ -227,7 +226,7 @@ test('a client with TLS that reads slowly holds its server up, and fills no memo
   });
   await until(() => Promise.resolve(rows > 0));
 
-  // The question itself is answered with less.
+  // The response to the status query itself is smaller than this.
   const stillBytes = 100_000;
   let before = await sent();
   await until(async () => {

@@ -6,13 +6,13 @@ import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';
 
-// What a real mysqld remembers of sessions that turned their binlog off (HAZARDS H10, N8). Goal:
-// each way of doing it leaves a trace that the sidecar reads, what merely looks like it leaves
-// none. Method: one server; before each test it forgets everything.
+// Each way to turn off a session's binlog must leave a trace that the node detects, and similar
+// harmless statements must leave none (HAZARDS H10, N8). The tests share one real server, whose
+// statement history is cleared before each.
 
 let mysql: TestMySql;
 let admin: MySqlAdmin;
-let keeper: Connection;
+let root: Connection;
 
 beforeAll(async () => {
   mysql = await startTestMySql();
@@ -20,8 +20,8 @@ beforeAll(async () => {
   const { version } = mysql.installation;
   const clock = new SystemClock();
   admin = await MySqlAdmin.connect({ adminPort, socketPath, account: testAccount, version, clock });
-  keeper = await mysql.connect();
-  await keeper.query(
+  root = await mysql.connect();
+  await root.query(
     'SET GLOBAL read_only = OFF; SET GLOBAL rpl_semi_sync_source_enabled = OFF; CREATE DATABASE d; USE d; CREATE TABLE t (id INT)',
   );
 });
@@ -32,13 +32,13 @@ afterAll(async () => {
 });
 
 beforeEach(async () => {
-  await keeper.query(
+  await root.query(
     `TRUNCATE TABLE performance_schema.events_statements_summary_by_digest;
      TRUNCATE TABLE performance_schema.events_statements_history_long`,
   );
 });
 
-/** Another session, there until the server ends. */
+/** Opens another session, which lasts until the server stops. */
 async function session(): Promise<Connection> {
   const connection = await mysql.connect();
   await connection.query('USE d');
@@ -49,7 +49,7 @@ async function found(): Promise<string | null> {
   return unloggedWrite((await admin.bypasses()).traces);
 }
 
-/** A client may have its answer a moment before the server has written down what it asked. */
+/** MySQL may record a statement shortly after it has responded to the client. */
 async function trace(): Promise<string> {
   return await eventually(found, 'a trace is there');
 }
@@ -60,13 +60,13 @@ test.for([
   'SET autocommit = 1, /*!80000 LOCAL sql_log_bin = 0 */',
   'SET @off = 0; SET sql_log_bin = @off',
   "PREPARE s FROM 'SET sql_log_bin = 0'; EXECUTE s",
-])('a session that sends %s leaves a trace, and who it is (H10)', async (sql) => {
+])('a session that sends %s leaves a trace that identifies it (H10)', async (sql) => {
   await (await session()).query(sql);
 
   expect(await trace()).toMatch(/^MYSQL_BINLOG_OFF: .*sql_log_bin.*by binraft@localhost/i);
 });
 
-test('what mysqldump writes into a file turns the binlog off where it is read in (H10)', async () => {
+test('loading a mysqldump file turns the binlog off, and leaves a trace (H10)', async () => {
   const connection = await session();
   for (const line of [
     '/*!40103 SET @OLD_TIME_ZONE=@@TIME_ZONE */',
@@ -88,13 +88,13 @@ test('a statement prepared through the protocol leaves a trace, too (H10)', asyn
   expect(await trace()).toContain('SET SESSION sql_log_bin = ?');
 });
 
-test('a session that is gone, with all that was in the history, is told from its form alone (H10)', async () => {
+test('the digest alone reveals a session that has ended and left the history (H10)', async () => {
   const connection = await session();
   await connection.query('SET sql_log_bin = 0');
   // MySQL records a statement after its answer, and before it reads the next command.
   await connection.ping();
   await connection.end();
-  await keeper.query('TRUNCATE TABLE performance_schema.events_statements_history_long');
+  await root.query('TRUNCATE TABLE performance_schema.events_statements_history_long');
 
   expect(await trace()).toMatch(
     /SET `sql_log_bin` = \?, by a session that is gone, at \d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ UTC$/,
@@ -123,8 +123,8 @@ test.for([
 );
 
 test('an event of the server leaves a trace (H10, H20)', async () => {
-  await keeper.query('SET GLOBAL event_scheduler = ON');
-  await keeper.query(
+  await root.query('SET GLOBAL event_scheduler = ON');
+  await root.query(
     'CREATE EVENT d.e ON SCHEDULE AT CURRENT_TIMESTAMP ON COMPLETION PRESERVE DO SET sql_log_bin = 0',
   );
   const clock = new SystemClock();
@@ -133,13 +133,13 @@ test('an event of the server leaves a trace (H10, H20)', async () => {
     await clock.delay(50);
     reason = await found();
   }
-  await keeper.query('SET GLOBAL event_scheduler = OFF');
+  await root.query('SET GLOBAL event_scheduler = OFF');
 
   expect(reason).toContain('in d.e');
 });
 
-test('what an application may do leaves none (H10)', async () => {
-  await keeper.query(
+test("an application's ordinary statements leave no trace (H10)", async () => {
+  await root.query(
     "CREATE USER app IDENTIFIED BY 'app'; GRANT SELECT, EXECUTE, CREATE ROUTINE ON d.* TO app",
   );
   const { socketPath } = mysql.server;
@@ -158,7 +158,7 @@ test('what an application may do leaves none (H10)', async () => {
   expect(await found()).toBeNull();
 });
 
-test('what MySQL ships, and turning the binlog on, leave none (H10)', async () => {
+test("MySQL's built-in programs, and turning the binlog on, leave no trace (H10)", async () => {
   const connection = await session();
   await connection.query('SET sql_log_bin = ON; SET SESSION sql_log_bin = DEFAULT');
   await connection.query('CALL sys.ps_setup_save(1); CALL sys.ps_setup_reload_saved()');
@@ -167,7 +167,7 @@ test('what MySQL ships, and turning the binlog on, leave none (H10)', async () =
   expect(await found()).toBeNull();
 });
 
-test('the sidecar itself never does it: a server after a change of role has no trace', async () => {
+test("the node's own statements leave no trace in a change of role", async () => {
   await admin.setWritable(false, { timeoutMs: 60_000 });
   await admin.setFlush('replica');
   await admin.setFlush('primary');
@@ -176,12 +176,12 @@ test('the sidecar itself never does it: a server after a change of role has no t
   expect((await admin.bypasses()).traces).toEqual([]);
 });
 
-test('forms of statements that fill the memory of the server are forgotten, and none of ours is lost', async () => {
+test('a full digest table is cleared without losing a trace', async () => {
   const connection = await session();
   for (let form = 0; form < 300; form += 1)
     await connection.query(`SET @a = (SELECT 1 AS form_${form})`);
   expect(await found()).toBeNull();
-  const [rows] = await keeper.query(
+  const [rows] = await root.query(
     'SELECT COUNT(*) AS held FROM performance_schema.events_statements_summary_by_digest',
   );
   await connection.query('SET sql_log_bin = 0');
@@ -207,11 +207,16 @@ test.for([
     "DELETE FROM performance_schema.setup_actors WHERE USER = 'root'",
     'performance_schema setup_actors is NO, allowed: YES',
   ],
-] as const)('a server told not to remember is unsafe: %s', async ([harm, undo, fault]) => {
-  await keeper.query(harm);
-  const faults = await admin.settingsFaults();
-  await keeper.query(undo);
+] as const)(
+  'a server whose statement history is disabled is unsafe: %s',
+  async ([harm, undo, fault]) => {
+    await root.query(harm);
+    const faults = await admin.settingsFaults();
+    await root.query(undo);
 
-  expect(faults).toContain(fault);
-  expect((await admin.settingsFaults()).filter((text) => text.includes('performance'))).toEqual([]);
-});
+    expect(faults).toContain(fault);
+    expect((await admin.settingsFaults()).filter((text) => text.includes('performance'))).toEqual(
+      [],
+    );
+  },
+);
