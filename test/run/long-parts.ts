@@ -53,6 +53,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'log-files': load('log-files'),
   logins: load('logins'),
   'many-sessions-and-tables': load('many'),
+  moves: load('moves'),
   outcomes: load('outcomes'),
   'partition-outcomes': load('partition-outcomes'),
   'planned-stop': load('planned-stop'),

@@ -77,7 +77,7 @@ const programs = [
   "SET sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES,TRADITIONAL', NAMES latin1",
   `CREATE PROCEDURE "quoted"(n INT(3)) SELECT 'ü\\' || "v" FROM "names"`,
   'SET sql_mode = DEFAULT, NAMES utf8mb4',
-  'ALTER DATABASE CHARSET latin1',
+  'ALTER DATABASE CHARACTER SET latin1',
   'CREATE FUNCTION one() RETURNS INT DETERMINISTIC RETURN 1',
 ];
 

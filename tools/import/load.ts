@@ -140,9 +140,12 @@ async function loadAndVerify(
   const loaded = await load(dumpSnapshot(snapshot, 'everything'));
   if (loaded === null) return null;
   const { findings } = loaded.planner;
-  const evidence = await compareWithServer({ source: snapshot, findings }, plan, context);
-  for (const what of await server.writtenTables(schemas, began))
-    findings.note(what, 'changed at the source during the import; --follow brings such changes');
+  const writtenTables = (): Promise<readonly string[]> => server.writtenTables(schemas, began);
+  const evidence = await compareWithServer(
+    { source: snapshot, findings, writtenTables },
+    plan,
+    context,
+  );
   return { ...loaded, from: null, evidence };
 }
 

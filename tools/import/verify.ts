@@ -61,9 +61,16 @@ export async function compareWithDump(
   ];
 }
 
+export interface CopiedSnapshot {
+  readonly source: Snapshot;
+  readonly findings: FindingList;
+  /** The labels of the tables that the source has written to since the snapshot began. */
+  writtenTables(): Promise<readonly string[]>;
+}
+
 /** Compares the cluster with the snapshot that was copied. */
 export async function compareWithServer(
-  { source, findings }: { readonly source: Snapshot; readonly findings: FindingList },
+  { source, findings, writtenTables }: CopiedSnapshot,
   plan: ImportPlan,
   context: ImportContext,
 ): Promise<readonly string[]> {
@@ -73,9 +80,14 @@ export async function compareWithServer(
   const { differences, undecided, evidence } = await withClusterSnapshot(plan, context, (cluster) =>
     compareSnapshots({ source, cluster, skipped, onProgress }),
   );
-  for (const difference of differences) findings.add(difference);
-  for (const what of undecided)
-    findings.refuse(what, 'was altered, truncated or dropped before it could be compared');
+  const written = await writtenTables();
+  // Only InnoDB has snapshots, so in other engines a write explains a difference.
+  const findTable = definitionFinder(source);
+  const unstable = written.filter((what) => findTable(what)?.properties['engine'] !== 'InnoDB');
+  for (const difference of differences)
+    if (!unstable.includes(difference.what)) findings.add(difference);
+  for (const what of [...written, ...undecided])
+    findings.note(what, 'changed at the source during the import; --follow brings such changes');
   return evidence;
 }
 
