@@ -152,7 +152,7 @@ test('sessions move whatever their account, plugin and way of logging in', async
   const hasNative = await administer(`SELECT COUNT(*) FROM information_schema.plugins
     WHERE plugin_name = 'mysql_native_password' AND plugin_status = 'ACTIVE'`);
   if (hasNative) await create('native', '', 'mysql_native_password');
-  // The server learns this password behind the back of its node.
+  // A direct login puts this password in MySQL's cache without the node seeing it.
   (await connect(loginOf('cached', (await cluster.leader()).ports.mysql))).destroy();
   const logins: ConnectionOptions[] = [
     ...['site', 'near', "'shop'", 'sealed', 'rotated'].map((user) => ({ user })),
@@ -198,7 +198,7 @@ test('a move gives no access that a new login would not get, and locks no accoun
   expect(await scalarOf(again, 'SELECT 1')).toBe(1);
 });
 
-test('a session whose connection was replaced at its login is told the truth after a crash', async () => {
+test('a session whose connection was replaced at login gets the correct outcome after a crash', async () => {
   const leader = await cluster.leader();
   await using stack = new AsyncDisposableStack();
   const outcomes = [];

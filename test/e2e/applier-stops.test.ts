@@ -12,11 +12,10 @@ import { kill, pause, whilePaused } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { SmallDisk } from '../support/small-disk.ts';
 
-// A transaction that the primary accepted and a follower cannot apply. Goal: no error of an applier
-// costs a node its data while another try, a plug-in, or room on the disk would do, and none costs
-// it twice (G3, G5). Method: one cluster, whose third node has a small disk for its server; root
-// makes the difference on a node's own socket. The tests build on one another's cluster, in this
-// order.
+// Transactions that the primary accepted but a follower cannot apply. An applier error must not
+// cause a rebuild if a retry, a plugin or free disk space would resolve it, and never the same
+// rebuild twice (G3, G5). Root creates the differences directly on a node's server. The tests run
+// in order on one cluster, whose third node has a small disk for MySQL.
 
 const directory = mkdtempSync(join(tmpdir(), 'binraft-e2e-'));
 const small = 'n3';
@@ -50,7 +49,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-test('an account of a plug-in that the primary alone has is on all nodes, and no server was rebuilt', async () => {
+test('an account whose plugin only the primary has reaches all nodes without a rebuild', async () => {
   await using root = await rootOf(await primary());
   await root.query("INSTALL PLUGIN auth_socket SONAME 'auth_socket.so'");
 
@@ -62,7 +61,7 @@ test('an account of a plug-in that the primary alone has is on all nodes, and no
   expect(nodesSetAside()).toEqual([]);
 });
 
-test('a follower whose disk is full says so, is read from, and goes on with its data once there is room (N7)', async () => {
+test('a follower with a full disk reports it, serves reads, and resumes with its data once space is free (N7)', async () => {
   const node = cluster.node(small);
   await using app = await writer();
   await app.query('CREATE TABLE shop.large (id INT AUTO_INCREMENT PRIMARY KEY, text LONGTEXT)');
@@ -73,7 +72,7 @@ test('a follower whose disk is full says so, is read from, and goes on with its 
   const filler = disk.fill(30);
 
   await app.query('ALTER TABLE shop.large ADD COLUMN added INT, ALGORITHM=COPY');
-  const { mysql } = await standing(node);
+  const { mysql } = await untilStopped(node);
   await using reader = await connectApp(cluster, node.readOnlyPort);
   const [stale] = await reader.query('SELECT COUNT(*) AS n FROM shop.large');
   rmSync(filler);
@@ -87,7 +86,7 @@ test('a follower whose disk is full says so, is read from, and goes on with its 
   await app.query('DROP TABLE shop.large');
 });
 
-test('followers whose data differs from the log are rebuilt once, one after the other', async () => {
+test('followers whose data differs from the log are rebuilt once, one at a time', async () => {
   // After a statement that is not verified, they would be reseeded from the primary.
   await expectEqualNodes();
   const leader = await primary();
@@ -118,7 +117,7 @@ test('followers whose data differs from the log are rebuilt once, one after the 
 test('a replica that was rebuilt from the log and stops again is reseeded from the primary, and the other recovers too', async () => {
   const leader = await primary();
   const others = all.filter((id) => id !== leader.id);
-  // There would be no room for one more beside them on the small disk.
+  // The small disk has no space for another copy beside these.
   for (const node of cluster.nodes)
     rmSync(join(folderOf(node), 'data.previous'), { recursive: true, force: true });
   await withoutTrace(leader, 'CREATE TABLE shop.hidden (id INT PRIMARY KEY)');
@@ -137,7 +136,7 @@ test('a replica that was rebuilt from the log and stops again is reseeded from t
   expect((await primary()).id).toBe(leader.id);
 });
 
-test('a server that lacks what the primary has stands still with its data', async () => {
+test('a server that lacks a feature of the primary stops replicating and keeps its data', async () => {
   const leader = await primary();
   const before = nodesSetAside();
   await using root = await rootOf(leader);
@@ -148,14 +147,14 @@ test('a server that lacks what the primary has stands still with its data', asyn
   );
 
   for (const id of all.filter((each) => each !== leader.id)) {
-    const { mysql } = await standing(cluster.node(id));
+    const { mysql } = await untilStopped(cluster.node(id));
     expect(mysql.standstill).toMatchObject({ number: 1128, kind: 'server' });
     expect(mysql.complaints.join()).toContain('CREATE TABLE shop.words');
   }
   expect(nodesSetAside()).toEqual(before);
 });
 
-// The replicas still stand where the last test has left them.
+// Replication is still stopped from the previous test.
 test('while no replica can apply the log, only the old leader takes writes again', async () => {
   const leader = await cluster.leader();
   const others = all.filter((id) => id !== leader.node);
@@ -204,18 +203,15 @@ async function onEach(sql: string): Promise<readonly unknown[]> {
   return await Promise.all(answers);
 }
 
-/** Waits until this node says what it cannot apply. */
-async function standing(node: TestNode): Promise<NodeStatus> {
+/** Waits until the node reports a transaction that it cannot apply. */
+async function untilStopped(node: TestNode): Promise<NodeStatus> {
   return await eventually(async () => {
     const status = await cluster.nodeStatus(node.id);
     return status.mysql.standstill === null ? null : status;
   }, `${node.id} cannot apply something`);
 }
 
-/**
- * Changes the data of one server so that nothing tells of it: nobody watches, and the server is
- * made to forget.
- */
+/** Changes the data of one server without leaving a trace that its node could detect. */
 async function withoutTrace(node: TestNode, sql: string): Promise<void> {
   const { pid, mysql } = await cluster.nodeStatus(node.id);
   await using root = await rootOf(node);

@@ -18,12 +18,12 @@ import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/ru
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 import { untilVerified } from '../support/verified-nodes.ts';
 
-// The minute before a DROP TABLE comes back, row for row.
+// Backs up a running cluster, and restores exactly the rows from before a DROP TABLE.
 
 const basePort = basePortOf('backup');
 const folder = mkdtempSync(join(tmpdir(), 'binraft-backup-test-'));
-const archive = join(folder, 'archive');
-/** The backup that the nodes run by themselves. `archive` is written by commands. */
+const manualBackup = join(folder, 'archive');
+/** The backup that the nodes run by themselves. `manualBackup` is written by commands. */
 const unattended = join(folder, 'unattended');
 const settings = `
   mysql: { options: { div_precision_increment: 8, default_week_format: 3 } }
@@ -44,7 +44,7 @@ afterAll(async () => {
 const admin = (): readonly string[] => ['--admin', `127.0.0.1:${cluster.nodes[0]?.adminPort}`];
 
 function follow(): ChildProcess {
-  following = followWithBackup(archive, admin());
+  following = followWithBackup(manualBackup, admin());
   return following;
 }
 
@@ -87,11 +87,11 @@ async function checksums(connection: Connection, ...tables: readonly string[]): 
   return rows;
 }
 
-/** The archive has everything up to now, while it is being written. */
+/** Waits until the running backup has everything that is committed now. */
 async function caughtUp(): Promise<void> {
   const nowMs = Date.now();
   await eventually(
-    async () => (await completeUntilMs(archive)) > nowMs || null,
+    async () => (await completeUntilMs(manualBackup)) > nowMs || null,
     'the backup has caught up',
   );
 }
@@ -105,7 +105,7 @@ async function backupRunner(before = ''): Promise<BackupReport> {
   }, 'a node runs the backup');
 }
 
-test('a backup outlives leaders and itself, and brings back what was before a DROP TABLE', async () => {
+test('a backup survives leader changes and its own restart, and restores the state before a DROP TABLE', async () => {
   const before = await connect();
   await before.query('CREATE DATABASE shop');
   // A restored server computes these columns itself, so it needs the cluster's server options.
@@ -144,8 +144,8 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
   const closed = new Promise((resolve) => second.once('close', resolve));
   second.kill('SIGINT');
   expect(await closed).toBe(0);
-  expect(await runCommand(['backup', archive, ...admin()])).toMatchObject({ status: 0 });
-  const verified = await runCommand(['backup', 'verify', archive]);
+  expect(await runCommand(['backup', manualBackup, ...admin()])).toMatchObject({ status: 0 });
+  const verified = await runCommand(['backup', 'verify', manualBackup]);
   expect(verified.output).toContain('The backup is whole');
   expect(verified.status).toBe(0);
 
@@ -153,7 +153,7 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
   expect(beside).toEqual({ status: 0, output: expect.stringContaining('and has everything') });
   expect(await backupRunner()).toMatchObject({ writer: successor.writer });
 
-  const into = (name: string, target = archive): readonly string[] => [
+  const into = (name: string, target = manualBackup): readonly string[] => [
     ...['restore', target, '--into', join(folder, name), '--port', String(basePort + 400)],
     ...admin(),
   ];
@@ -168,7 +168,7 @@ test('a backup outlives leaders and itself, and brings back what was before a DR
   expect(restored.output).toContain('default_week_format=3, div_precision_increment=8 (from the');
   expect(await checksums(connection, 'shop.orders')).toEqual(orders);
 
-  expect(await runCommand(['backup', archive, ...admin()])).toMatchObject({ status: 0 });
+  expect(await runCommand(['backup', manualBackup, ...admin()])).toMatchObject({ status: 0 });
   await whileRunning(into('end'), /Ctrl-C stops it/, async () => {
     const password = readFileSync(join(folder, 'end', 'root.password'), 'utf8').trim();
     const socketPath = join(folder, 'end', 'run', 'mysqld.sock');
@@ -234,7 +234,7 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     return output;
   };
   const proving = ['--prove-in', folder, ...port];
-  const proof = await succeeds('backup', archive, '--snapshot', ...proving, ...admin());
+  const proof = await succeeds('backup', manualBackup, '--snapshot', ...proving, ...admin());
   expect(proof).toMatch(/has a snapshot of log index.*copying a snapshot/s);
   expect(proof).toMatch(/proven restorable at log index \d+: 2 tables and \d+ definitions equal/);
   expect(await succeeds('status', ...admin())).toMatch(/last\s+proven\s+restorable/);
@@ -243,15 +243,22 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   const old = await connect();
   const orders = await checksums(old, 'shop.orders').finally(() => old.destroy());
   await caughtUp();
-  const [{ name: note = '' } = {}] = readdirSync(archive, { withFileTypes: true }).filter(
+  const [{ name: note = '' } = {}] = readdirSync(manualBackup, { withFileTypes: true }).filter(
     ({ name }) => /^snapshot.*json$/.test(name),
   );
-  expect(readFileSync(join(archive, note), 'utf8')).toContain('"rootPassword":""');
+  expect(readFileSync(join(manualBackup, note), 'utf8')).toContain('"rootPassword":""');
   await cluster[Symbol.asyncDispose]();
   await killAndAwait(backup.pid ?? 0);
 
   const directory = join(folder, 'new');
-  const restored = await succeeds('restore', archive, '--cluster', '--into', directory, ...port);
+  const restored = await succeeds(
+    'restore',
+    manualBackup,
+    '--cluster',
+    '--into',
+    directory,
+    ...port,
+  );
   expect(restored).toMatch(/all that was acknowledged until 2.*copying the snapshot/s);
   cluster = await BinraftCluster.start({
     basePort,
@@ -271,7 +278,9 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   expect(await checksums(connection, 'shop.orders').finally(() => connection.destroy())).toEqual(
     orders,
   );
-  expect((await runCommand(['backup', archive, ...admin()])).output).toContain('BACKUP_FOREIGN');
+  expect((await runCommand(['backup', manualBackup, ...admin()])).output).toContain(
+    'BACKUP_FOREIGN',
+  );
 
   writeFileSync(join(folder, 'key'), 'a key of our own\n');
   const second = [join(folder, 'second'), '--key-file', join(folder, 'key')];

@@ -17,10 +17,10 @@ import { StockMySql } from '../support/stock-mysql.ts';
 import { strikeLeader } from '../support/strike-leader.ts';
 import { Workload } from '../support/workload.ts';
 
-// A MySQL that knows nothing of this project follows the cluster through its binlog port. Goal: it
-// gets every committed transaction once, in order, whoever leads and whichever node it is attached
-// to (G6, G9). Method: load, two dead leaders, then the node it is attached to dies and it is
-// pointed at another; in the end its rows and GTIDs are those of the cluster.
+// A stock MySQL replica follows the cluster through a binlog port. It must get every committed
+// transaction once and in order (G6, G9). Two leaders are killed under load, and then the replica's
+// own node, after which it is pointed at another. Its final rows and GTIDs must equal the
+// cluster's.
 
 const table = 'shop.orders';
 let cluster: BinraftCluster;
@@ -57,7 +57,7 @@ test('a stock replica follows through failovers, and from another node’s port,
     await strikeLeader(cluster, 'both');
   }
   await workload.progress(200);
-  // It may have led meanwhile and be on its way back from its own death.
+  // This node may have been one of the killed leaders, and may still be restarting.
   const attached = await eventually(() => cluster.nodeStatus(follower.id), 'its node answers');
   kill(attached.pid, 'SIGKILL');
   const other = cluster.nodes.find((node) => node.id !== follower.id) ?? follower;
@@ -78,7 +78,7 @@ test('a stock replica follows through failovers, and from another node’s port,
   await readsWholeLog(other, executed);
 });
 
-test('a tool of the administrator has tables and binlog at one address', async () => {
+test("an administrator's tool reaches both the tables and the binlog at one address", async () => {
   await runAsApp(cluster, ['CREATE DATABASE IF NOT EXISTS tool']);
   await cluster.settled();
   const { binlogPort: port } = await followerOf();
@@ -143,7 +143,7 @@ test('a tool of the administrator has tables and binlog at one address', async (
   await dump.close();
 });
 
-test('with mysql.statistics a monitor finds what was done to a table', async () => {
+test('with mysql.statistics, a monitor can read the statistics of a table', async () => {
   await runAsApp(cluster, ['CREATE DATABASE IF NOT EXISTS watched']);
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await app.query(
@@ -181,7 +181,7 @@ async function readsWholeLog(node: TestNode, executed: string): Promise<void> {
   expect(named.length).toBe(countOf(executed));
 }
 
-/** Of a GTID set in text without tags. */
+/** Counts the transactions in a GTID set without tags. */
 function countOf(gtids: string): number {
   const intervals = [...gtids.matchAll(/:(\d+)(?:-(\d+))?/g)];
   return intervals.reduce((sum, [, from, to = from]) => sum + Number(to) - Number(from) + 1, 0);

@@ -16,8 +16,8 @@ import { testClusterSecret } from '../support/mysql-server.ts';
 import { processesNaming } from '../support/processes.ts';
 import { runCommand } from '../support/run-command.ts';
 
-// What nodes show to clients and to each other is replaced while they run, and nobody notices.
-// Method: the clock of the nodes is moved; what a certificate is worth, the machine's clock says.
+// Certificates and secrets are replaced on running nodes without disturbing clients. The tests
+// shift the nodes' clock, while TLS validates certificates by the machine's clock.
 
 const ids = ['n1', 'n2', 'n3'];
 let nodes: LoneNodes;
@@ -76,7 +76,7 @@ function startBy(clock: string, id: string): void {
   nodes.start(id);
 }
 
-/** All follow one leader. */
+/** Waits until all nodes follow one leader. */
 function settled(): Promise<readonly NodeStatus[]> {
   return eventually(async () => {
     const statuses = await Promise.all(ids.map((id) => nodes.status(id)));
@@ -97,7 +97,7 @@ function authorityOf(id: string): string {
   return readFileSync(join(nodes.folder(id), 'ca.pem'), 'utf8');
 }
 
-/** A client that verifies the node by the file that all clients have. */
+/** Connects a client that verifies the node's certificate with the cluster's CA file. */
 async function verifiedClient(id: string, ca = authorityOf(id)): Promise<Connection> {
   const client = await createConnection({
     host: '127.0.0.1',
@@ -110,8 +110,8 @@ async function verifiedClient(id: string, ca = authorityOf(id)): Promise<Connect
   return client;
 }
 
-/** Until when the certificates hold that this node shows to a node, and to a client. */
-async function endsOf(id: string): Promise<readonly number[]> {
+/** The expiry times of the certificates that a node presents to other nodes and to clients. */
+async function expiriesOf(id: string): Promise<readonly number[]> {
   const { clusterId } = parse(readFileSync(join(nodes.folder(id), 'node.yaml'), 'utf8'));
   const node = await makeNodeCredentials({ secret: testClusterSecret, clusterId, node: 'n9' });
   const { admin: port, raft } = nodes.ports(id);
@@ -135,8 +135,8 @@ async function certificateAt(options: ConnectionOptions): Promise<PeerCertificat
   }
 }
 
-/** Other processes, and another leader or term, are another life. */
-function lifeOf({ pid, raft }: NodeStatus): unknown {
+/** This value changes with any restart or election. */
+function processAndTermOf({ pid, raft }: NodeStatus): unknown {
   return [pid, raft.term, raft.leaderId];
 }
 
@@ -144,7 +144,7 @@ test('certificates are renewed without a lost session, a restart or an election'
   const before = await settled();
   const clients = await Promise.all(ids.map((id) => verifiedClient(id)));
   for (const client of clients) await client.query('BEGIN');
-  const old = await Promise.all(ids.map(endsOf));
+  const old = await Promise.all(ids.map(expiriesOf));
   const writers = await startWriters();
 
   moveClock(clockFile, 2);
@@ -152,7 +152,7 @@ test('certificates are renewed without a lost session, a restart or an election'
   for (const [at, id] of ids.entries()) {
     const [forNodes = 0, forClients = 0] = old[at] ?? [];
     await eventually(async () => {
-      const [newForNodes = 0, newForClients = 0] = await endsOf(id);
+      const [newForNodes = 0, newForClients = 0] = await expiriesOf(id);
       return newForNodes > forNodes && newForClients > forClients ? true : null;
     }, `${id} shows new certificates`);
   }
@@ -168,7 +168,7 @@ test('certificates are renewed without a lost session, a restart or an election'
     expect(rows).toHaveLength(ids.length);
     client.destroy();
   }
-  expect((await settled()).map(lifeOf)).toEqual(before.map(lifeOf));
+  expect((await settled()).map(processAndTermOf)).toEqual(before.map(processAndTermOf));
 });
 
 test('a node with expired certificates gets no link, and has new ones once its clock is right', async () => {
@@ -216,13 +216,13 @@ test('the cluster secret is changed without a lost session, a restart or an elec
     await client.query('COMMIT');
     client.destroy();
   }
-  expect((await settled()).map(lifeOf)).toEqual(before.map(lifeOf));
+  expect((await settled()).map(processAndTermOf)).toEqual(before.map(processAndTermOf));
   await expect(verifiedClient('n1', oldAuthority)).rejects.toThrow(/certificate/);
   const binlog = { host: '127.0.0.1', port: nodes.ports('n1').binlog, user: 'binlog' };
   const login = { ...binlog, password: passwordOf('binlog') };
   (await createConnection({ ...login, ssl: { ca: authorityOf('n1') } })).destroy();
-  // Made with the old secret: the certificate of a node, and the account on its server.
-  await expect(endsOf('n1')).rejects.toThrow();
+  // The node certificate and the internal account's password were derived from the old secret.
+  await expect(expiriesOf('n1')).rejects.toThrow();
   await nodes.stop('n1');
   nodes.start('n1');
   await settled();
@@ -277,7 +277,7 @@ test('passwords are changed without a lost session, a restart or an election', a
     ]);
   }
   await writers.stop();
-  expect((await settled()).map(lifeOf)).toEqual(before.map(lifeOf));
+  expect((await settled()).map(processAndTermOf)).toEqual(before.map(processAndTermOf));
 });
 
 test.each([

@@ -16,10 +16,10 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 import { isVerified, queryEach, untilVerified } from '../support/verified-nodes.ts';
 import { Workload } from '../support/workload.ts';
 
-// Goal: `binraft check` says "equal" when all nodes hold the same, whatever is written meanwhile,
-// and finds what nothing else can; nodes verify statements, and repair what those made different.
-// Method: one cluster; rows and definitions are changed on one server alone, without a trace, or by
-// statements that MySQL replicates wrongly.
+// `binraft check` must report equal nodes as equal under any load, and find differences that
+// nothing else detects. Nodes also verify statements, and repair the differences that these cause.
+// The tests share one cluster. They change single servers without a trace, or run statements that
+// MySQL replicates wrongly.
 
 let cluster: BinraftCluster;
 
@@ -44,7 +44,7 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
-test('statements are verified without anybody asking, and another spelling is no difference', async () => {
+test('statements are verified automatically, and another spelling is not a difference', async () => {
   const before = await cluster.settled();
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
 
@@ -99,7 +99,7 @@ test('nodes are equal under load', async () => {
   expect({ status, output }).toMatchObject({ status: 0, output: expect.stringContaining('EQUAL') });
 });
 
-test('a follower that holds a row otherwise is repaired, and rebuilt if that happens again', async () => {
+test('a follower with a differing row is repaired, and rebuilt if that happens again', async () => {
   const statuses = await cluster.settled();
   const follower = statuses.find(({ mysql }) => mysql.role === 'replica');
   if (follower === undefined) throw new Error('a settled cluster has followers');
@@ -129,7 +129,7 @@ test('a follower that holds a row otherwise is repaired, and rebuilt if that hap
   expect(await check()).toMatchObject({ status: 0 });
 });
 
-test('nothing is rebuilt when the primary is the odd one; a transfer makes it a follower, and then it is', async () => {
+test('a diverged primary is rebuilt only after a transfer has made it a follower', async () => {
   const primary = await cluster.leader();
   await writeHidden(cluster.node(primary.node), primary, [
     'DELETE FROM shop.orders WHERE id = 5',
@@ -282,7 +282,7 @@ test('the primary compares by itself, and a follower that differs is repaired', 
   for (const { node, pid } of before) {
     const settings = join(cluster.node(node).directory, 'node.yaml');
     appendFileSync(settings, 'check:\n  percent: 50\n  pauseMinutes: 0.1\n');
-    // Started again with them.
+    // The node restarts with the new settings.
     kill(pid, 'SIGKILL');
   }
   await eventually(async () => {

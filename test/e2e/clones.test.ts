@@ -15,8 +15,8 @@ import { type Ended, runCommand } from '../support/run-command.ts';
 import { verify, verifyRows } from '../support/verify.ts';
 import { Workload } from '../support/workload.ts';
 
-// A cluster without standing snapshots, under writes: its nodes compact their logs, and whoever
-// needs the data gets it from a running server.
+// A cluster under load that keeps no snapshots. Its nodes compact their logs, and a node that needs
+// the data clones a running server.
 
 const basePort = basePortOf('clones');
 const table = 'shop.writes';
@@ -235,7 +235,7 @@ async function compactPast(ids: readonly string[]): Promise<void> {
   });
 }
 
-/** The primary comes first, once all servers are well. */
+/** Waits until all servers are healthy, and returns their ids with the primary first. */
 function healthy(): Promise<string[]> {
   return eventually(async () => {
     const statuses = await Promise.all(servers.map((id) => nodes.status(id)));

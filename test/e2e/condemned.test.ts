@@ -9,13 +9,13 @@ import { eventually } from '../support/eventually.ts';
 import { isDead, kill, lifeOf } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 
-// Goal: a condemnation on a server outlives the node that found it (G2, G5, H10). Method: the
-// rebuild is held, so that the node can be killed between the two; an administrator resets the
-// GTIDs of a primary, which then hands an old one out for something else.
+// A server's rebuild mark must survive a crash of its node (G2, G5, H10). An administrator resets
+// the primary's GTIDs, so that it reuses one. The rebuild is then held, so that the node can be
+// killed between the mark and the rebuild.
 
 const holdRebuild = new URL('../support/hold-rebuild.ts', import.meta.url).href;
 
-test('a node killed between condemnation and rebuild condemns its server still, says why, and ends up without what it wrote', async () => {
+test('a rebuild mark and its reason survive a kill of the node, and the errant write is discarded', async () => {
   vi.stubEnv('NODE_OPTIONS', `--import=${holdRebuild}`);
   onTestFinished(() => {
     vi.unstubAllEnvs();
@@ -35,17 +35,17 @@ test('a node killed between condemnation and rebuild condemns its server still, 
   {
     await using root = await connectRoot(node);
     const reset = root.query('RESET BINARY LOGS AND GTIDS').catch(() => undefined);
-    // On the same session, right behind it: under a GTID of the log, or not at all.
+    // This write follows at once in the same session, so it either reuses a GTID or fails.
     const write = root.query("INSERT INTO harm.marks VALUES ('again')").catch(() => undefined);
     await Promise.all([reset, write]);
   }
-  const before = await condemned(cluster, node);
+  const before = await untilMarkedForRebuild(cluster, node);
   const mark = readMark(node, 'data');
   const sidecar = lifeOf((await cluster.nodeStatus(id)).pid);
   kill(sidecar.pid, 'SIGKILL');
   await eventually(() => Promise.resolve(isDead(sidecar) ? true : null), 'the sidecar is gone');
 
-  const after = await condemned(cluster, node);
+  const after = await untilMarkedForRebuild(cluster, node);
   expect(after.pid).not.toBe(before.pid);
   expect(after.mysql).toMatchObject({ role: 'rebuilding', pid: null, reason: before.mysql.reason });
   expect(mark).toMatchObject({ version: 1, reason: before.mysql.reason });
@@ -64,7 +64,7 @@ test('a node killed between condemnation and rebuild condemns its server still, 
 });
 
 /** Waits until the node says that it rebuilds its server, with no mysqld left. */
-async function condemned(
+async function untilMarkedForRebuild(
   cluster: BinraftCluster,
   node: TestNode,
 ): ReturnType<BinraftCluster['nodeStatus']> {

@@ -42,7 +42,7 @@ import {
   type TestLogin,
 } from './consumer-support.ts';
 
-// Who gets in at the binlog, gRPC and admin ports of a real cluster, and for how long.
+// Tests who may log in at the binlog, gRPC and admin ports, and when access ends.
 
 const basePort = basePortOf('consumer-accounts');
 const host = '127.0.0.1';
@@ -180,7 +180,7 @@ test.each([
   ['DROP USER leaving', 'was dropped'],
   ['REVOKE REPLICATION SLAVE ON *.* FROM leaving', 'needs the privilege'],
   ["ALTER USER leaving IDENTIFIED BY 'other'", 'has changed'],
-])('%s ends its streams, also on a node whose MySQL has not heard of it', async (sql, reason) => {
+])('%s ends its streams, also on a node whose MySQL has not applied it', async (sql, reason) => {
   const { id, binlog, grpc } = await follower();
   await run('DROP USER IF EXISTS leaving');
   await using stale = await connectRoot(cluster.node(id));

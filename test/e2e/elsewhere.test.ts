@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { runInOwnNetwork } from '../support/own-network.ts';
 
-/** Of the table in docs/reference/configuration.md, by the names of its first column. */
+/** The rows of the table in docs/reference/configuration.md, keyed by their first column. */
 function promises(): ReadonlyMap<string, string> {
   const page = readFileSync(
     new URL('../../docs/reference/configuration.md', import.meta.url),
@@ -43,6 +43,6 @@ test('another host gets from each port what docs/reference/configuration.md says
     'ECONNREFUSED',
     'ECONNREFUSED',
   ]);
-  // The command there has shown the administrator's password to this node, over TLS.
+  // The remote command has sent the administrator's password to this node over TLS.
   expect(said).toMatch(/^n1 +read-write +app +10\.77\.0\.1:\d+ +no /m);
 });

@@ -18,8 +18,8 @@ import { chosenMysqld } from '../support/mysql-server.ts';
 import { makeOtherHost } from '../support/other-host.ts';
 import { prepareServers } from '../support/prepare-servers.ts';
 
-// Runs in a network of its own: a node that listens at 10.77.0.1, and what the host 10.77.0.2 gets
-// from it. Prints a line for each port, then what a command says there.
+// Runs in an isolated network, where a node listens at 10.77.0.1 and the host 10.77.0.2 connects to
+// it. Prints each port's response, and then the output of a command on that host.
 
 const host = '10.77.0.1';
 const programs = {
@@ -46,7 +46,7 @@ await prepareServers(directory, [node.id]);
 const config = parse(readFileSync(node.configPath, 'utf8'));
 config.listen.host = host;
 config.members[0].host = host;
-// Nobody serves the read-only port of a single node, which then says so soon.
+// A single node has no replica for its read-only port. A short wait makes it report that soon.
 config.proxy = { failoverWaitMs: 500 };
 writeFileSync(node.configPath, stringify(config));
 

@@ -16,10 +16,9 @@ import { connectRoot } from '../support/root-connection.ts';
 import { verify } from '../support/verify.ts';
 import { Workload, type WriteHistory } from '../support/workload.ts';
 
-// What an administrator with root on a node's own socket can break (HAZARDS N8, H9, H10). Goal:
-// whatever is changed behind the bridge's back, no node keeps what the log does not hold, and all
-// nodes end equal (G2, G5, G8). Method: one cluster, each test does its harm to a settled one and
-// waits until it is settled again.
+// Changes that root makes directly on a node's MySQL (HAZARDS N8, H9, H10). No node may keep data
+// that the log lacks, and all nodes must end up equal (G2, G5, G8). The tests share one cluster,
+// and each waits until it has recovered.
 
 let cluster: BinraftCluster;
 let runs = 0;
@@ -35,7 +34,7 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
-test('a follower copies its MySQL at a place of the log when told to', async () => {
+test('a follower takes a snapshot at a log index on request', async () => {
   await cluster.settled();
   const lines: string[] = [];
   const terminal: Terminal = {
@@ -73,7 +72,7 @@ test('a write on a follower made writable by hand never commits (G2, H10)', asyn
   const before = await mysqldOf(follower);
   await using root = await connectRoot(follower);
 
-  // Both settings at once, and the write right behind it: the settings alone are found, too.
+  // Change both settings and write at once, because the node also detects the settings alone.
   await root.query('SET GLOBAL read_only = 0').catch(() => undefined);
   await expect(insertMark(root, 'errant')).rejects.toThrow();
 
@@ -82,14 +81,14 @@ test('a write on a follower made writable by hand never commits (G2, H10)', asyn
   expect(await nodesHolding('errant')).toEqual([]);
 });
 
-test('an errant write let through while the sidecar was stopped is found, and the node rebuilt, from its snapshot of before (G5, H9)', async () => {
+test('an errant write made while the node was paused is detected, and the server is rebuilt from an earlier snapshot (G5, H9)', async () => {
   const follower = await someFollower();
   const snapshot = await settledSnapshot(follower);
   const before = await mysqldOf(follower);
-  const sidecar = (await cluster.nodeStatus(follower.id)).pid;
+  const nodePid = (await cluster.nodeStatus(follower.id)).pid;
   {
     await using root = await connectRoot(follower);
-    await whilePaused(sidecar, async () => {
+    await whilePaused(nodePid, async () => {
       await root.query('SET GLOBAL rpl_semi_sync_source_enabled = 0');
       await root.query('SET GLOBAL super_read_only = 0');
       await root.query('SET GLOBAL read_only = 0');
@@ -107,14 +106,14 @@ test('an errant write let through while the sidecar was stopped is found, and th
   );
 });
 
-test('what an import without binlog wrote on a follower is found, and the node rebuilt (G2, G5, H10)', async () => {
+test('an import with the binlog off is detected on a follower, which is rebuilt (G2, G5, H10)', async () => {
   const follower = await someFollower();
   const before = await mysqldOf(follower);
   {
     await using root = await connectRoot(follower);
-    const sidecar = (await cluster.nodeStatus(follower.id)).pid;
+    const nodePid = (await cluster.nodeStatus(follower.id)).pid;
     // Otherwise the node may restart its server for the first statement alone.
-    await whilePaused(sidecar, async () => {
+    await whilePaused(nodePid, async () => {
       await root.query('SET GLOBAL read_only = 0');
       // As mysqldump writes it.
       await root.query('SET @MYSQLDUMP_TEMP_LOG_BIN = @@SESSION.SQL_LOG_BIN');
@@ -130,7 +129,7 @@ test('what an import without binlog wrote on a follower is found, and the node r
   expect(reasonsOf(follower)).toContainEqual(expect.stringContaining('MYSQL_BINLOG_OFF'));
 });
 
-test('a write without binlog on a primary under load: it gives leadership away and is rebuilt, and nothing is lost (G2, G3, H10)', async () => {
+test('after a write with the binlog off, a primary under load steps down and is rebuilt, and nothing is lost (G2, G3, H10)', async () => {
   const leader = await cluster.leader();
   const primary = cluster.node(leader.node);
   await using workload = await load();
@@ -185,7 +184,7 @@ test('a follower whose GTIDs were reset is rebuilt instead of applying its data 
   const before = await mysqldOf(follower);
   {
     await using root = await connectRoot(follower);
-    // Found as soon as it takes effect: the server may be killed before it answers.
+    // The node detects this at once, and may kill the server before it responds.
     await root.query('RESET BINARY LOGS AND GTIDS').catch(() => undefined);
   }
 
@@ -271,7 +270,7 @@ test('an event runs on one server at a time, and moves with the primary (H20)', 
   expect(changes, 'one server ran it, then the other').toHaveLength(2);
 });
 
-test('a node whose MySQL folder is gone comes back equal, with what it wrote as primary (N10)', async () => {
+test('a node that lost its MySQL directory recovers all data, including its own writes as primary (N10)', async () => {
   const { node, pid, mysql } = await cluster.leader();
   await using workload = await load();
   await workload.progress(100);
@@ -287,7 +286,7 @@ test('a node whose MySQL folder is gone comes back equal, with what it wrote as 
   expect(await violationsOf(history)).toEqual([]);
 });
 
-/** Waits until the newest tick is of the present primary. */
+/** Waits until the event's latest run was on the current primary. */
 async function ticksOnPrimary(): Promise<void> {
   await eventually(async () => {
     await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
@@ -313,7 +312,7 @@ async function load(): Promise<Workload> {
   });
 }
 
-/** Of the newest load. */
+/** Checks the table of the latest load. */
 async function violationsOf(history: WriteHistory): Promise<readonly string[]> {
   const { violations } = await verify(cluster, `harm.writes_${runs}`, [history]);
   return violations;
@@ -325,7 +324,7 @@ async function someFollower(): Promise<TestNode> {
   return cluster.node(follower?.node ?? '');
 }
 
-/** Waits until the newest copy of a node is surely older than what comes next. */
+/** Waits until the node's newest snapshot is certain to predate the next change. */
 async function settledSnapshot({ id }: TestNode): Promise<number> {
   return await eventually(async () => {
     const newest = (await cluster.nodeStatus(id)).snapshots?.held.at(-1);
@@ -352,7 +351,7 @@ async function insertMark(connection: Connection, id: string): Promise<void> {
   await connection.query('INSERT INTO harm.marks VALUES (?)', [id]);
 }
 
-/** Which nodes' own engines show a row. */
+/** The nodes whose own server has this row. */
 async function nodesHolding(id: string): Promise<readonly string[]> {
   const found = cluster.nodes.map(async (node) => {
     await using root = await connectRoot(node);
@@ -374,7 +373,7 @@ async function expectEqualNodes(): Promise<void> {
   expect(new Set(statuses.map((status) => status.mysql.logHash)).size).toBe(1);
 }
 
-/** Why its roles changed, by its log. */
+/** The reasons for a node's role changes, from its log. */
 function reasonsOf(node: TestNode): readonly unknown[] {
   return cluster.logOf(node.id).map((line) => Object(line)['reason']);
 }

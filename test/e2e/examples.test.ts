@@ -99,7 +99,7 @@ test('only old keys are forgotten, however many there are', async () => {
 test('the example places every order once while the leader is killed', async () => {
   const args = [example, cluster.directory, String(orders), String(basePort + 101)];
   const ended = promisify(execFile)(process.execPath, args);
-  // Its failure is told when it is asked for, below.
+  // A failure is reported below, where this promise is awaited.
   ended.catch(() => undefined);
   await eventually(async () => Number((await placed())[0]) > 20 || null, 'orders come in');
   await strikeLeader(cluster, 'both');

@@ -8,8 +8,7 @@ import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 
-// Whatever somebody does on a follower, it does not keep that node from serving when its turn
-// comes. One cluster for all.
+// No session on a follower may keep that node from being promoted. The tests share one cluster.
 
 let cluster: BinraftCluster;
 beforeAll(async () => {
@@ -36,7 +35,7 @@ async function followers(): Promise<readonly TestNode[]> {
   return cluster.nodes.filter(({ id }) => id !== node);
 }
 
-/** Everything that a session can do to stand in an applier's way, and stays. */
+/** Opens sessions that block the applier in every possible way, until they are disposed of. */
 async function occupy(node: TestNode): Promise<AsyncDisposable> {
   const sessions = new AsyncDisposableStack();
   const idle = sessions.use(await connectApp(cluster, node.readOnlyPort));
@@ -55,7 +54,7 @@ async function occupy(node: TestNode): Promise<AsyncDisposable> {
   return sessions;
 }
 
-test('a reader in front of a schema change is seen, refuses a transfer to its node, and ends after its time', async () => {
+test('a reader that blocks DDL is reported, prevents a transfer to its node, and is ended after its time limit', async () => {
   const { ports } = await cluster.leader();
   const [held, free] = await followers();
   if (held === undefined || free === undefined) throw new Error('three nodes have two followers');
@@ -118,8 +117,8 @@ function leaderAfter(deadPid: number | null): Promise<ServingNode> {
 }
 
 /**
- * Runs a statement on the primary until its server is killed, as a bug of MySQL would; answers the
- * process that died.
+ * Kills the primary's server during a statement, as a MySQL bug would. Returns the id of the killed
+ * process.
  */
 async function killServerWith(sql: string, lastPid: number | null): Promise<number> {
   const leader = await leaderAfter(lastPid);
@@ -141,7 +140,7 @@ async function killServerWith(sql: string, lastPid: number | null): Promise<numb
   return leader.mysql.pid;
 }
 
-test('a statement that ran while two servers died does not get to the third, until somebody allows it', async () => {
+test('a statement that ran during two server crashes is refused until an operator allows it', async () => {
   // Each hand-over needs a successor whose server runs.
   await cluster.settled();
   const first = await killServerWith('SELECT SLEEP(600) AS deadly', null);

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { interruptRun, startUpMoments } from '../faults/interrupted-run.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 
-// Ctrl-C at any moment leaves nothing behind. What takes a cluster that runs is in `node
-// test/faults/interrupt.ts`.
+// Ctrl-C must leave nothing behind. `node test/faults/interrupt.ts` covers the cases that need a
+// running cluster.
 
 test.each(startUpMoments(basePortOf('faults-interrupted')))(
   'a run of fault tests that is interrupted leaves nothing behind: $name',
@@ -11,7 +11,7 @@ test.each(startUpMoments(basePortOf('faults-interrupted')))(
     const { remains, output, status, signal } = await interruptRun(moment);
 
     expect(remains, output).toEqual([]);
-    // One that is told twice may end by the second, and one that is killed has no status.
+    // A run that ends by a second signal or by SIGKILL has no exit status.
     expect([130, null], `${output} ${signal}`).toContain(status);
   },
 );

@@ -8,20 +8,21 @@ import { catalogue } from '../faults/nemesis/catalogue.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 
 // One round of `npm run test:faults` with every workload. The round runs to its end however slow
-// the machine is, and no rate or duration is judged. The seed is fixed, so the plan stays the same.
+// the machine is, and no rate or duration is checked. The seed is fixed, so the plan stays the
+// same.
 
 const program = fileURLToPath(new URL('../faults/run.ts', import.meta.url));
 /** These rebuild a node or write for a long time, so `npm run test:long` runs them. */
 const leftOut: readonly string[] = ['keyless', 'operators', 'lag', 'replace'];
 const nemeses = catalogue.map(({ name }) => name).filter((name) => !leftOut.includes(name));
 
-test('a list of mixed faults breaks no promise, and every fault is seen to happen', {
+test('mixed faults violate no guarantee, and every fault is confirmed', {
   timeout: 1_800_000,
 }, async ({ annotate, signal }) => {
   const args = ['--rounds', '1', '--seed', '144', '--nemesis', nemeses.join()];
   args.push('--rate', '40', '--tick-ms', '100', '--base-port', String(basePortOf('faults-mixed')));
   process.stdout.write(`fault tests; again: npm run test:faults -- ${args.join(' ')}\n`);
-  // Stays when something was found: histories, logs and a page to look at.
+  // After a failure, this directory keeps the histories, the logs and the report page.
   const out = mkdtempSync(join(tmpdir(), 'binraft-faults-mixed-'));
   const child = spawn(process.execPath, [program, ...args, '--out', out], {
     stdio: ['ignore', 'pipe', 'pipe'],

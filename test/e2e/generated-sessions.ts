@@ -10,7 +10,7 @@ export type SessionStep =
 
 export interface GeneratedSession {
   readonly steps: readonly SessionStep[];
-  /** So many steps come before the switchover. */
+  /** The number of steps before the switchover. */
   readonly cut: number;
   /** The other steps run during the switchover, instead of after it. */
   readonly isRacing: boolean;
@@ -113,7 +113,7 @@ const unusual: readonly (readonly SessionStep[])[] = [
   [dynamic("CONCAT('SET ', CHAR(64 USING utf8mb4), REPEAT('日', 60), 'd = 1')")],
 ];
 
-/** What every session is asked in the end. */
+/** Every session ends with these steps. */
 export const finalSteps: readonly SessionStep[] = [
   'SELECT FOUND_ROWS(), DATABASE(), LAST_INSERT_ID()',
   'ROLLBACK TO a',

@@ -9,8 +9,8 @@ import { eventually, until } from '../support/eventually.ts';
 import { HostNetwork } from '../support/host-network.ts';
 import { chosenMysqld, testInstallation } from '../support/mysql-server.ts';
 
-// Three hosts as an operator sets them up: by the commands of the README, each typed on its host,
-// in a folder there, at a terminal. Only the network of the hosts is made for this test.
+// Sets up three hosts with the commands of the README, each run in a terminal on its host. Only the
+// network between the hosts is specific to this test.
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const [, section = ''] = readFileSync(join(checkout, 'README.md'), 'utf8').split(
@@ -42,7 +42,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** A command as somebody types it at a terminal of that host. */
+/** A command that runs in a terminal on a host. */
 class Typed {
   output = '';
   readonly ended: Promise<number | null>;
@@ -66,7 +66,7 @@ class Typed {
     this.ended = new Promise((resolve) => child.once('close', resolve));
   }
 
-  /** What the group of `pattern` holds, once it is on the screen. */
+  /** Waits until the output matches `pattern`, and returns its capture group. */
   async shows(pattern: RegExp): Promise<string> {
     let isOver = false;
     void this.ended.then(() => {
@@ -120,7 +120,7 @@ test('an application writes after two commands on each host', async ({ annotate 
   expect(output).toContain('2026-07-01 14:00');
 });
 
-test('join tells a host that cannot be reached from an invitation that is over', async () => {
+test('join distinguishes an unreachable host from an invitation that has ended', async () => {
   const joinAt = async (host: string): Promise<string> => {
     const key = Buffer.alloc(keyBytes);
     const token = writeInvitation({ host, port: 7100, key, fingerprint: key });
@@ -131,7 +131,7 @@ test('join tells a host that cannot be reached from an invitation that is over',
   expect(await joinAt('10.0.0.1')).toContain('INVITATION_OVER');
 });
 
-test('on every host the other two are found well, and no command needs an address', async () => {
+test('doctor on each host finds the other two healthy, and no command needs an address', async () => {
   const found = await Promise.all(addresses.map((at) => typedToEnd(at, 'binraft doctor')));
   for (const [at, { status, output }] of found.entries()) {
     expect(status, output).toBe(0);

@@ -27,9 +27,9 @@ import { isBroken, linksOf } from '../support/page-links.ts';
 import { isDead, kill, lifeOf, processesNaming } from '../support/processes.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-// The program as people get it and end it: packed and installed with npm, run by an ordinary user
-// with whatever Node the machine has, and ended by a signal to npm, which need not pass it on.
-// Goal: all four uses in the README work, and no process stays.
+// Tests the package as users get it: packed and installed with npm, and run by an ordinary user
+// with the machine's Node.js. It is stopped by a signal to npm, which may not forward it. All four
+// uses in the README must work, and no process may remain.
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const basePort = basePortOf('installed');
@@ -37,9 +37,9 @@ const statusArgs = ['status', '--admin', String(basePort + 105)];
 const run = promisify(execFile);
 const password = 'installed-password';
 const stopped = 'stopped; the data stays where it is';
-/** Nobody in particular. */
+/** An arbitrary unprivileged user id. */
 const plainUser = 54_321;
-/** As in a shell of the machine: without what npm puts in front for this test. */
+/** The PATH without the entries that npm adds for this test. */
 const machinePath = (process.env['PATH'] ?? '')
   .split(':')
   .filter((each) => !each.includes('node_modules') && !each.includes('node-gyp-bin'))
@@ -153,7 +153,7 @@ test('npm pack fails in a checkout that cannot build the program, and says what 
   expect(readdirSync(fresh)).toEqual(['package.json']);
 });
 
-test('a cluster that npm started stops in order with it, whatever ended npm; under nohup it lives on', async () => {
+test('a cluster started by npm stops gracefully however npm ends, except under nohup', async () => {
   const data = join(folder, 'data');
   const start = (launcher: readonly string[] = []): Started =>
     new Started([...launcher, 'npm', 'start', '--', '--nodes', '1', '--data-dir', data], {
@@ -168,11 +168,11 @@ test('a cluster that npm started stops in order with it, whatever ended npm; und
     expect(cluster.output, signal).toContain(stopped);
   }
 
-  // The name is what bash and zsh add when somebody types it.
+  // bash and zsh set `_` to the path of the command.
   await using cluster = start(['env', '_=/usr/bin/nohup', 'nohup']);
   await cluster.serves();
   const npm = lifeOf(cluster.pid);
-  // As the terminal does that is closed.
+  // A terminal sends this when it is closed.
   process.kill(-cluster.pid, 'SIGHUP');
   await until(() => isDead(npm), 'npm is gone');
   const command = ['run', '--silent', 'binraft', '--', ...statusArgs];
@@ -231,8 +231,8 @@ async function query(port: number, sql: string): Promise<unknown> {
 }
 
 /**
- * With the MySQL that was fetched for these tests, if one was: in the cache of this user nobody
- * else may look.
+ * Creates a home directory with the downloaded MySQL, if any, because other users cannot read this
+ * user's cache.
  */
 async function homeOfPlainUser(): Promise<string> {
   const home = join(folder, 'home');
@@ -256,10 +256,7 @@ function isRoot(): boolean {
   return process.getuid?.() === 0;
 }
 
-/**
- * A command that runs a cluster, as the head of a process group of its own, and all that it
- * printed.
- */
+/** A command that runs a cluster in its own process group, with its output. */
 class Started implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #dataDirectory: string;
@@ -295,7 +292,7 @@ class Started implements AsyncDisposable {
     expect(this.#child.exitCode, this.output).toBeNull();
   }
 
-  /** No process of the cluster is left, and all that they printed is here. */
+  /** Waits until all processes of the cluster have exited, and their output is complete. */
   async leavesNothing(): Promise<void> {
     const isClosed = (): boolean => this.#child.stdout?.closed === true;
     await until(

@@ -10,7 +10,7 @@ import { LoneNodes } from '../support/lone-nodes.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { runCommand } from '../support/run-command.ts';
 
-// A cluster without any IPv4 address: all that nodes, clients and operators do with an address.
+// Tests each use of addresses by nodes, clients and operators, on an IPv6-only cluster.
 
 let nodes: LoneNodes;
 const three = ['n1', 'n2', 'n3'];

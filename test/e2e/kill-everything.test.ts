@@ -5,9 +5,8 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { verify } from '../support/verify.ts';
 import { Workload, type WriteHistory } from '../support/workload.ts';
 
-// Goal: a start after everything was killed at once has everything acknowledged. Method: writers
-// write, every process of every node gets SIGKILL, the same command starts the cluster again;
-// twice, the second time into the recovery of the first (N3).
+// All processes of all nodes get SIGKILL under load, and the same command restarts the cluster.
+// This happens twice, the second time during recovery (N3). No acknowledged write may be lost.
 
 test('after kill -9 of every process at once the next start has everything acknowledged (G3)', async () => {
   await using cluster = await BinraftCluster.start({ basePort: basePortOf('kill-everything') });

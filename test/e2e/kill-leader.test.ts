@@ -6,9 +6,8 @@ import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 import { verify } from '../support/verify.ts';
 import { createWritesTable, Workload } from '../support/workload.ts';
 
-// Goal: nothing acknowledged is lost, nothing unsent or refused appears, all nodes end equal,
-// whatever of the leader is killed. Method: eight writers, faults under load, histories against
-// contents (N3, N5).
+// Injects faults into the leader while eight writers run (N3, N5). No acknowledged write may be
+// lost, no unsent or refused write may appear, and all nodes must end up equal.
 
 let cluster: BinraftCluster;
 
@@ -39,7 +38,7 @@ test.for([
     });
 
     for (let round = 0; round < rounds; round += 1) {
-      // Nothing written before or after a fault would prove nothing (C11).
+      // The test proves nothing without writes before and after each fault (C11).
       await workload.progress(200);
       await strikeLeader(cluster, fault);
       await workload.progress(200);
@@ -52,7 +51,7 @@ test.for([
   },
 );
 
-test('sessions are told truly what became of their last command when the primary dies', async () => {
+test('sessions get the correct outcome of their last command when the primary dies', async () => {
   await using load = await OutcomeLoad.start(cluster, 'outcomes');
   for (const fault of ['mysqld', 'both'] as const) {
     await load.progress(100);

@@ -9,18 +9,18 @@ import {
 } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { readGreeting } from '../../mysql-bridge/formats/protocol/handshake.ts';
 
-// Says what each port of a node answers to a client without a password or a certificate.
-// Arguments: the host, and a port for each line of the answer.
+// Prints the response of each port of a node to a client without a password or a certificate. The
+// arguments are the host and the ports.
 
 const [host = '', ...ports] = process.argv.slice(2);
 const silenceMs = 2000;
 
-/** What comes first, or within the silence after that was said; null: nothing. */
-async function firstWords(port: number, said: string | null): Promise<Buffer | null> {
+/** Returns the first bytes that the port sends, or null if it stays silent. */
+async function firstBytes(port: number, request: string | null): Promise<Buffer | null> {
   const socket = connect({ host, port });
   try {
     const signal = AbortSignal.timeout(silenceMs);
-    if (said !== null) socket.write(said);
+    if (request !== null) socket.write(request);
     const [bytes] = await Promise.race([
       once(socket, 'data', { signal }),
       once(socket, 'close', { signal }).then(() => [null]),
@@ -34,7 +34,7 @@ async function firstWords(port: number, said: string | null): Promise<Buffer | n
   }
 }
 
-/** Whether TLS goes on behind the handshake, in which this client shows no certificate. */
+/** Whether the TLS connection stays open after a handshake without a client certificate. */
 async function letsInWithoutCertificate(port: number): Promise<boolean> {
   const socket = connectSecurely({ host, port, rejectUnauthorized: false });
   const ended = new Promise<boolean>((resolve) => {
@@ -47,14 +47,14 @@ async function letsInWithoutCertificate(port: number): Promise<boolean> {
 }
 
 async function answerOf(port: number): Promise<string> {
-  const greeting = (await firstWords(port, null))?.subarray(wireHeaderBytes);
+  const greeting = (await firstBytes(port, null))?.subarray(wireHeaderBytes);
   if (greeting?.[0] === ResponseHeader.err) return /PROXY_\w+/.exec(greeting.toString())?.[0] ?? '';
   if (greeting !== undefined) {
     const { capabilities } = readGreeting(greeting);
     return `a log-in of MySQL ${(capabilities & Capability.ssl) === 0 ? 'without' : 'with'} TLS`;
   }
   const request = `GET /status HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`;
-  const response = await firstWords(port, request);
+  const response = await firstBytes(port, request);
   const [line = ''] = response?.toString().split('\r\n', 1) ?? [];
   if (line.startsWith('HTTP/')) return line;
   return (await letsInWithoutCertificate(port)) ? 'TLS' : 'nothing without a certificate';

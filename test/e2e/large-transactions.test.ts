@@ -19,13 +19,13 @@ import {
 } from '../support/large-transactions.ts';
 import { requestMemberChange } from '../support/request-member-change.ts';
 
-// Goal: the size of a transaction is no reason to lose it, to see half of it, to change the leader,
-// or to grow without bound. Method: real sizes on a real cluster, memory of every sidecar sampled
-// meanwhile. G9, H29. Long form: `test/load/large.ts`, where a leader is missed after half a
-// second: here it may get no CPU for longer than that, and is not judged by it.
+// A large transaction must not be lost, be partly visible, cause an election, or need unbounded
+// memory (G9, H29). The memory of each node process is sampled meanwhile. These tests may get no
+// CPU time for longer than the default election timeout, so only `test/load/large.ts` uses that
+// timeout.
 
 const mebibyte = 1024 * 1024;
-/** A transaction may cost a sidecar so much memory, whatever its size. */
+/** The limit on a node process's memory growth, for a transaction of any size. */
 const growthMiBMax = 256;
 
 let cluster: BinraftCluster;
@@ -81,7 +81,7 @@ test('a row of 40 MiB given to a prepared statement reaches every node', async (
   expect(largeViolations(report, growthMiBMax)).toEqual([]);
 });
 
-test('a transaction that is on its way when members change commits, under the same leader (G3, G9)', async () => {
+test('a transaction in flight during a membership change commits under the same leader (G3, G9)', async () => {
   const before = await cluster.leader();
   const node = cluster.nodes.find(({ id }) => id !== before.node)?.id ?? '';
   const password = derivePassword(readSecret(join(cluster.directory, 'cluster.secret')), 'admin');

@@ -7,8 +7,8 @@ import { LoneNodes } from '../support/lone-nodes.ts';
 import { answerAtTerminal, type Ended, mustSucceed, runCommand } from '../support/run-command.ts';
 import { Workload } from '../support/workload.ts';
 
-// What people do to the list of members and to folders: who belongs to the cluster is in its log,
-// and a disk that was replaced has no say until the others have admitted it.
+// Changes to the member list and to data directories. The log defines the membership, and a node
+// with a replaced disk may not vote until the others have admitted it.
 
 let nodes: LoneNodes;
 const three = ['n1', 'n2', 'n3'];
@@ -39,7 +39,7 @@ async function count(through: string): Promise<number> {
   return Number(found[0]?.['n']);
 }
 
-/** All three vote, follow one leader and have applied its log. */
+/** Waits until all three nodes vote, follow one leader and have applied its log. */
 function settled(): Promise<string> {
   return eventually(async () => {
     const statuses = await Promise.all(three.map((id) => nodes.status(id)));
@@ -66,7 +66,7 @@ test('status shows the address of every member', async () => {
   );
 });
 
-test('a follower whose folder was emptied is admitted again, by the leader that was there (H27)', async () => {
+test('a follower with an emptied directory is admitted again, without a leader change (H27)', async () => {
   await insert('n1');
   const leader = await settled();
   const { term } = (await nodes.status(leader)).raft;
@@ -82,11 +82,11 @@ test('a follower whose folder was emptied is admitted again, by the leader that 
   expect(await count(follower)).toBe(rows);
 });
 
-test('an emptied follower helps nobody to lead who lacks what was acknowledged', async () => {
+test('an emptied follower cannot elect a node that lacks acknowledged writes', async () => {
   const leader = await settled();
   const [behind = '', emptied = ''] = three.filter((id) => id !== leader);
   await nodes.stop(behind);
-  // On the disks of the leader and of the other follower alone.
+  // Only the leader and the other follower have this row.
   await insert(leader);
   await nodes.stop(leader, 'SIGKILL');
   await nodes.stop(emptied, 'SIGKILL');
@@ -94,7 +94,8 @@ test('an emptied follower helps nobody to lead who lacks what was acknowledged',
 
   nodes.start(emptied);
   nodes.start(behind);
-  // Long enough for some campaigns: both are there, and would be a majority by their names.
+  // Allow several campaigns. The two running nodes would be a majority if the emptied one could
+  // vote.
   await eventually(async () => {
     const { raft, uptimeMs } = await nodes.status(behind);
     return raft.role !== 'leader' && uptimeMs > 15_000 ? true : null;
@@ -110,7 +111,7 @@ test('an emptied follower helps nobody to lead who lacks what was acknowledged',
   expect(await count(behind)).toBe(rows);
 });
 
-test('a dead node is removed by a command, never one that is needed, and taken back when it runs', async () => {
+test('a dead node can be removed and added again later, but a needed node cannot be removed', async () => {
   const leader = await settled();
   const [dead = '', needed = ''] = three.filter((id) => id !== leader);
   const order = (...args: readonly string[]): Promise<Ended> =>
@@ -278,7 +279,7 @@ test('a list of other members is refused with both lists, and makes no second pr
   expect(await count(edited)).toBe(rows);
 });
 
-test('an old copy of a folder, put back, is noticed and brought up to date', async () => {
+test('a data directory restored from an old copy is detected and brought up to date', async () => {
   const leader = await settled();
   const [restored = ''] = three.filter((id) => id !== leader);
   await nodes.stop(restored);

@@ -49,7 +49,7 @@ test('latency shows where the time of commits went: a sample per commit and stag
 
   for (const stage of commitStages) {
     const { count, sumUs } = countedBetween(before.stages[stage], after.stages[stage]);
-    // One commit more is the table's. What the server does on its own account may add a few.
+    // CREATE TABLE adds one commit, and the server's own work may add a few.
     expect(count, stage).toBeGreaterThanOrEqual(timedInserts + 1);
     expect(count, stage).toBeLessThanOrEqual(timedInserts + 10);
     expect(sumUs, stage).toBeGreaterThan(0);
@@ -57,7 +57,7 @@ test('latency shows where the time of commits went: a sample per commit and stag
     if (stage !== 'propose-to-durable') expect(sumUs, stage).toBeLessThan(elapsedUs);
   }
 
-  // Commits of many sessions share groups, and so acks: each has its own samples all the same.
+  // Concurrent commits share groups and acks, but each still gets its own samples.
   await Promise.all(Array.from({ length: timedSessions }, (_, at) => insertBatch(leader, at)));
   const shared = await latencyOf(leader.ports.admin, after);
   for (const stage of commitStages) {
@@ -131,7 +131,7 @@ test('a leader that is asked to stop under load hands over first, and nothing is
   expect(verdict.violations).toEqual([]);
 });
 
-test('up bounds the young generations of its nodes on their command line, where alone V8 looks', async () => {
+test("up limits the young generation on each node's command line, the only place where V8 reads it", async () => {
   for (const { id } of cluster.nodes) {
     const { pid } = await cluster.nodeStatus(id);
     for (const flag of youngGenerationFlags) expect(processesNaming(flag)).toContain(pid);
@@ -148,7 +148,7 @@ test('a second process of the same node is refused, and the first goes on', asyn
   await cluster.settled();
 });
 
-test('a data folder that cannot be made is refused by name', async () => {
+test('a data directory that cannot be created gives a specific error', async () => {
   const ended = await runCommand([
     'up',
     '--data-dir',
@@ -163,7 +163,7 @@ test('a data folder that cannot be made is refused by name', async () => {
   expect(ended.output).not.toMatch(/\n {4}at /);
 });
 
-test('a file in place of the data folder is refused by name', async () => {
+test('a file in place of the data directory gives a specific error', async () => {
   const ended = await runCommand([
     'up',
     '--data-dir',
@@ -207,8 +207,8 @@ async function insertBatch({ ports }: NodeStatus, at: number): Promise<void> {
 }
 
 /**
- * Once what a quorum of others held first is on the leader's own disk too. With `since`: once every
- * insert behind that report is counted, which happens just after its answer has left.
+ * Returns the latency report once the leader's own disk has all committed entries. With `since`, it
+ * also waits until every later insert is counted, which happens just after its response.
  */
 async function latencyOf(
   adminPort: number,

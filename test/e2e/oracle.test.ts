@@ -31,7 +31,7 @@ test('an answer counts as different only if the plain server never gives it', as
   expect(await findsOf('SELECT RAND() < 0.5, @@port')).toEqual(['an answer differs in its rows']);
 });
 
-test('a default that only information_schema lacks on the primary is no difference', async () => {
+test('a default that only information_schema lacks on the primary is not a difference', async () => {
   const copy = ["CREATE TABLE v (c TEXT DEFAULT ('x'))", 'CREATE TABLE u SELECT * FROM v'];
   expect(await findsOf(...copy, 'INSERT INTO u VALUES ()')).toEqual([]);
 });
@@ -67,13 +67,13 @@ test('generated SQL gets the answers of a plain server, and leaves all nodes wit
   );
 });
 
-test('a stopped applier is a find, and the generator provokes one on a stock replica', async () => {
+test('a stopped applier is a finding, and the generator provokes one on a stock replica', async () => {
   await using stock = await StockReplica.start();
   const { finds } = await runCase(stock, { seed, number: 32 });
   expect(finds).toMatchObject([{ kind: stopKind(1062) }]);
 });
 
-test('a repair is a find, although the nodes are equal afterwards', async () => {
+test('a repair is a finding, although the nodes are equal afterwards', async () => {
   // Written in lower case, this known cause is not recognised as a documented one.
   const renumber = 'alter table t modify id int, drop primary key, add n serial';
   const statements = [

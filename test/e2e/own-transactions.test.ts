@@ -7,12 +7,12 @@ import { eventually } from '../support/eventually.ts';
 import { kill, pause } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 
-// A commit that no quorum had when its server died. Goal: the log alone says whether it happened,
-// and every node says the same, the one that wrote it included (G2, G6, H4). Method: both followers
-// are stopped, so that an insert waits; its mysqld is killed; one follower goes on, which needs the
-// old leader and its log to elect anybody, so the entry commits in a later term.
+// If a server dies before its commit has a quorum, the log alone decides the outcome on all nodes,
+// including that server's (G2, G6, H4). Both followers are paused so that an insert waits, and its
+// mysqld is killed. One follower resumes. An election then needs the old leader and its log, so the
+// entry commits in a later term.
 
-test('a commit that its server did not live to see is on every node once the log has it', async () => {
+test('a transaction that commits in the log after its server died reaches every node', async () => {
   await using cluster = await BinraftCluster.start({
     basePort: basePortOf('own-transactions'),
     isPatient: true,

@@ -15,12 +15,12 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
 
-// Finding a mistake in the archived log, copying tables back exactly, and the proof of a backup.
+// Finding a mistake in a backup's log, copying tables back exactly, and the proof of a backup.
 
 /** Between the ports of the cluster in backup.test.ts. */
 const basePort = basePortOf('backup') + 20;
 const folder = mkdtempSync(join(tmpdir(), 'binraft-restore-table-'));
-const archive = join(folder, 'archive');
+const backup = join(folder, 'archive');
 const admin = ['--admin', String(basePort + 105)];
 let cluster: BinraftCluster;
 let session: Connection;
@@ -86,7 +86,7 @@ beforeAll(async () => {
   original = await contents();
   await session.query(`DELETE FROM orders WHERE id IN (0, 2); INSERT INTO orders (id) VALUES (50);
     DROP TABLE \`Köln ?\`; TRUNCATE cart`);
-  await mustSucceed(['backup', archive, ...admin]);
+  await mustSucceed(['backup', backup, ...admin]);
 });
 
 afterAll(async () => {
@@ -98,7 +98,7 @@ afterAll(async () => {
 test('a statement that ran twice in two spellings is listed twice, and none is chosen', async () => {
   const refused = await runCommand([
     'restore',
-    archive,
+    backup,
     '--dry-run',
     '--before',
     'TRUNCATE TABLE shop.cart',
@@ -110,7 +110,7 @@ test('a statement that ran twice in two spellings is listed twice, and none is c
 });
 
 test('a wrong DELETE is found in the log, and tables are copied back exactly', async () => {
-  const log = await mustSucceed(['backup', 'log', archive, '--table', 'shop.orders', '--json']);
+  const log = await mustSucceed(['backup', 'log', backup, '--table', 'shop.orders', '--json']);
   const { transactions } = JSON.parse(log) as {
     transactions: { gtid: string; changes: { operation: string; rows: number }[] }[];
   };
@@ -129,7 +129,7 @@ test('a wrong DELETE is found in the log, and tables are copied back exactly', a
   const gtid = transactions.find((one) => one.changes[0]?.operation === 'delete')?.gtid ?? '';
 
   const output = await mustSucceed([
-    ...['restore', archive, '--into', join(folder, 'then'), '--before-gtid', gtid],
+    ...['restore', backup, '--into', join(folder, 'then'), '--before-gtid', gtid],
     ...['--copy-back', 'shop.orders', '--copy-back', 'shop.Köln ?'],
     ...['--port', String(basePort + 50), ...admin],
   ]);
@@ -175,8 +175,8 @@ test('a proof that needs several read views stops the restore at the log index o
     },
     archiveUpTo: async () => {
       await session.query('DELETE FROM cart');
-      await mustSucceed(['backup', archive, ...admin]);
-      return await openArchive(folderStore(archive));
+      await mustSucceed(['backup', backup, ...admin]);
+      return await openArchive(folderStore(backup));
     },
   };
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
@@ -196,8 +196,8 @@ test('a proof that needs several read views stops the restore at the log index o
 test('a proof fails when a restore computes other rows than the cluster, and status says so', async () => {
   await session.query(`CREATE TABLE shop.thirds (n INT PRIMARY KEY, v TEXT AS (n / 3) STORED);
     INSERT INTO shop.thirds (n) VALUES (100)`);
-  await mustSucceed(['backup', archive, ...admin]);
-  const store = folderStore(archive);
+  await mustSucceed(['backup', backup, ...admin]);
+  const store = folderStore(backup);
   const { clusterId, serverSettings } = (await openArchive(store)).identity;
   const options = { div_precision_increment: '8' };
   const writer = await ArchiveWriter.open({ store, clusterId });
@@ -205,7 +205,7 @@ test('a proof fails when a restore computes other rows than the cluster, and sta
 
   const proof = await runCommand([
     'backup',
-    archive,
+    backup,
     '--prove-in',
     folder,
     '--port',

@@ -7,9 +7,9 @@ import { until } from '../support/eventually.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { triedSessionVariables } from '../support/session-variables.ts';
 
-// What the binlog does not carry, each row of docs/concepts/replica-consistency.md: all nodes do
-// the same, or the statement is refused. One cluster runs all rows, each in a schema of its own,
-// and is compared once.
+// Covers each row of docs/concepts/replica-consistency.md, which lists what the binlog does not
+// carry. Either all nodes get the same result, or the statement is refused. One cluster runs each
+// case in its own schema, and is compared once.
 
 interface Row {
   readonly name: string;
@@ -444,7 +444,7 @@ const schemaOf = (at: number): string => `same${at}`;
 let cluster: BinraftCluster;
 const errors = new Map<string, string>();
 const results = new Map<string, unknown>();
-/** Of each node, what each schema holds. */
+/** The contents of each schema, by node. */
 const contents = new Map<string, ReadonlyMap<string, string>>();
 
 beforeAll(async () => {
@@ -496,7 +496,7 @@ test('a prepared statement that numbers rows is executed as prepared, without wa
   expect(result).toMatchObject({ warningStatus: 0 });
 });
 
-test('no replica had to be repaired for any of this', () => {
+test('none of these cases needed a repair of a replica', () => {
   const events = cluster.nodes.flatMap(({ id }) => cluster.logOf(id));
   expect(events.filter((event) => /condemn|rebuild/.test(JSON.stringify(event)))).toEqual([]);
 });
@@ -522,7 +522,7 @@ test('a grant on an escaped database name gives access, and one on a pattern is 
   await expect(dba.query('GRANT SELECT ON `x%`.* TO xdev')).rejects.toThrow('would have no effect');
 });
 
-test('no session variable is new to us', async () => {
+test('every session variable of this MySQL has been examined', async () => {
   await using root = await connectRoot(cluster.node('n1'));
   const [found] = await root.query<RowDataPacket[]>(
     "SELECT variable_name AS name FROM performance_schema.variables_metadata WHERE variable_scope <> 'GLOBAL'",

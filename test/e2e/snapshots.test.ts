@@ -14,15 +14,15 @@ import { runCommand } from '../support/run-command.ts';
 import { verify } from '../support/verify.ts';
 import { Workload } from '../support/workload.ts';
 
-// One cluster through its years, with writers all along: its log ends somewhere, machines die and
-// others come, and in the end most of it is lost.
+// One cluster under continuous load: its log is compacted, machines are replaced, and finally a
+// majority is lost.
 
 const basePort = basePortOf('snapshots');
 const table = 'years.writes';
 const snapshots = { everyLogMiB: 1, kept: 1, heldLogMiB: 24, mebibytesPerSecond: 200 };
 let nodes: LoneNodes;
 let writers: Workload;
-/** Those that run, with a server. */
+/** The running nodes that have a MySQL server. */
 let servers = ['n1', 'n2', 'n3'];
 /** A member that is off when the cluster is recovered. */
 let lost = '';
@@ -54,7 +54,7 @@ afterAll(async () => {
   await nodes?.[Symbol.asyncDispose]();
 });
 
-/** The primary first, once all servers are well. */
+/** Waits until all servers are healthy, and returns their ids with the primary first. */
 function healthy(): Promise<string[]> {
   return eventually(async () => {
     const statuses = await Promise.all(servers.map((id) => nodes.status(id)));
@@ -93,7 +93,7 @@ async function growAndSnapshot(mebibytes: number): Promise<number> {
   return commitIndex;
 }
 
-test('every node compacts its log behind a snapshot, the primary behind one of a replica', async () => {
+test("every node compacts its log up to a snapshot, and the primary uses a replica's snapshot", async () => {
   const index = await growAndSnapshot(8);
 
   for (const id of servers) await seen(id, 'compacts', ({ raft }) => raft.firstIndex > index);
@@ -226,7 +226,7 @@ test('a witness takes the place of a server, and one server with it takes writes
   expect((await order('n5', 'status')).output).toMatch(/n5 +follower .* witness +ok/);
 });
 
-test('what is left of a cluster becomes a new one with every acknowledged write, and never runs again', async () => {
+test('the surviving nodes are recovered into a new cluster with every acknowledged write, and are retired', async () => {
   const [last = ''] = servers;
   expect(await runCommand(['recover', nodes.folder(last), '--plan'])).toEqual({
     status: 1,

@@ -15,9 +15,9 @@ import { connectRoot } from '../support/root-connection.ts';
 import { runCommand } from '../support/run-command.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-// An account with every privilege does what people do with one, through the ports of applications.
-// Goal: what works on one server works here, and what would take the cluster apart is refused at
-// that statement, by a code, while nobody else notices.
+// An account with all privileges works through the client ports. Ordinary administration must work
+// as on a single server. A statement that would break the cluster must be refused with an error
+// code, without affecting other sessions.
 
 const boss = { user: 'boss', password: 'of-all' } as const;
 let cluster: BinraftCluster;
@@ -31,7 +31,7 @@ beforeAll(async () => {
   await using app = await connectApp(cluster, leader.readWritePort);
   await app.query('CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY, v VARCHAR(99))');
   await app.query("INSERT INTO shop.t VALUES (1, 'a; DROP TABLE mysql.user'), (2, 'SHUTDOWN')");
-  // Of root's: an account without the right to define things for others could not bring them in.
+  // Root is the definer, so loading these objects needs the privilege to set another definer.
   await root.query('CREATE VIEW shop.whole AS SELECT id, v FROM shop.t');
   await root.query('CREATE TRIGGER shop.shout BEFORE UPDATE ON shop.t FOR EACH ROW SET NEW.v = 1');
   await root.query('CREATE PROCEDURE shop.one() SELECT 1');
@@ -67,8 +67,8 @@ async function connectAs(login: Login, port: number): Promise<Connection & Async
   });
 }
 
-/** Term and servers: the same afterwards means that nobody else has noticed. */
-async function lives(): Promise<readonly unknown[]> {
+/** The term and the server processes, which change with any election or restart. */
+async function termsAndPids(): Promise<readonly unknown[]> {
   const statuses = await cluster.settled();
   return statuses.map(({ node, raft, mysql }) => [node, raft.term, mysql.role, mysql.pid]);
 }
@@ -96,17 +96,17 @@ test.for([
   ['SELECT 1; SHUTDOWN', 'PROXY_STATEMENT_REFUSED'],
   ["INSTALL PLUGIN mysql_no_login SONAME 'mysql_no_login.so'", 'PROXY_NOT_REPLICATED'],
 ] as const)('%s is refused, and the session goes on (G2, G3, S1)', async ([sql, words]) => {
-  const before = await lives();
+  const before = await termsAndPids();
   for (const node of cluster.nodes) {
     await using session = await connectAs(boss, node.readWritePort);
     expect(await answerTo(session, sql)).toMatch(new RegExp(words, 's'));
     expect(await answerTo(session, 'SELECT 1')).toBe('done');
   }
-  expect(await lives()).toEqual(before);
+  expect(await termsAndPids()).toEqual(before);
 });
 
-test('maintenance on a read-only port costs no server', async () => {
-  const before = await lives();
+test('maintenance statements on a read-only port restart no server', async () => {
+  const before = await termsAndPids();
   const answers: Record<string, string> = {};
   for (const node of cluster.nodes) {
     await using session = await connectAs(boss, node.readOnlyPort);
@@ -129,10 +129,10 @@ test('maintenance on a read-only port costs no server', async () => {
     'FLUSH TABLES': expect.stringContaining('FLUSH LOCAL TABLES'),
     'FLUSH LOCAL TABLES': 'done',
   });
-  expect(await lives()).toEqual(before);
+  expect(await termsAndPids()).toEqual(before);
 });
 
-test('what people do on one server works', async () => {
+test('ordinary administration works as on a single server', async () => {
   const { ports } = await cluster.leader();
   await using session = await connectAs(boss, ports.readWrite);
   for (const sql of [
@@ -151,7 +151,7 @@ test('what people do on one server works', async () => {
 });
 
 test("the administrator's row above the size limit is refused, and it may still end sessions", async () => {
-  const before = await lives();
+  const before = await termsAndPids();
   const { node, ports } = await cluster.leader();
   const port = cluster.nodes.find(({ id }) => id !== node)?.readWritePort ?? 0;
   const password = readSecret(join(cluster.directory, 'administrator.password'));
@@ -175,7 +175,7 @@ test("the administrator's row above the size limit is refused, and it may still 
     administrator.query("INSERT INTO shop.wide VALUES (REPEAT('x', 6e6), REPEAT('x', 6e6))"),
   ).rejects.toMatchObject({ errno: 4082 });
   administrator.destroy();
-  expect(await lives()).toEqual(before);
+  expect(await termsAndPids()).toEqual(before);
 });
 
 /** The rows that a statement gives on each server. */
@@ -190,7 +190,7 @@ async function onAllServers(sql: string): Promise<readonly string[]> {
 }
 
 test('the administrator revokes and rotates logs through every node, while writes go on', async () => {
-  const before = await lives();
+  const before = await termsAndPids();
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await app.query('CREATE TABLE shop.busy (id SERIAL) ENGINE = MyISAM');
   const stop = new AbortController();
@@ -213,11 +213,11 @@ test('the administrator revokes and rotates logs through every node, while write
   expect(await onAllServers('SELECT COUNT(*) FROM shop.busy')).toEqual([count, count, count]);
   const grants = await onAllServers('SHOW GRANTS FOR tool');
   expect(new Set(grants)).toEqual(new Set(['GRANT USAGE ON *.* TO `tool`@`%`']));
-  expect(await lives()).toEqual(before);
+  expect(await termsAndPids()).toEqual(before);
 });
 
 test('the administrator loads the output of mysqlbinlog --skip-gtids, under its own connection id', async () => {
-  const before = await lives();
+  const before = await termsAndPids();
   const leader = cluster.node((await cluster.leader()).node);
   await using root = await connectRoot(leader);
   const file = join(cluster.directory, 'binlog.sql');
@@ -245,7 +245,7 @@ test('the administrator loads the output of mysqlbinlog --skip-gtids, under its 
   expect(loader).toHaveLength(1);
   expect(Number(loader[0])).toBeGreaterThan(root.threadId);
   expect(await onAllServers('SELECT id FROM shop.replayed')).toEqual(['2,3', '2,3', '2,3']);
-  expect(await lives()).toEqual(before);
+  expect(await termsAndPids()).toEqual(before);
 });
 
 test.for(['FLUSH TABLES WITH READ LOCK', 'LOCK INSTANCE FOR BACKUP'])(
@@ -273,20 +273,20 @@ test.for(['FLUSH TABLES WITH READ LOCK', 'LOCK INSTANCE FOR BACKUP'])(
 
 test('a dump with the defaults of mysqldump is refused at the line that would harm', async () => {
   const leader = cluster.node((await cluster.leader()).node);
-  const before = await lives();
+  const before = await termsAndPids();
   const file = await dumpOf(leader, []);
 
   const loading = await load(leader, file);
 
   expect(loading.output).toMatch(/PROXY_SETTING_REFUSED.*--set-gtid-purged=OFF/s);
   expect(loading.status).toBe(1);
-  expect(await lives()).toEqual(before);
+  expect(await termsAndPids()).toEqual(before);
 });
 
-test('a dump of everything comes in, and the cluster lives, after a restart too', async () => {
+test('a dump of all databases loads, and the cluster still works, also after a restart', async () => {
   const leader = cluster.node((await cluster.leader()).node);
   const file = await dumpOf(leader, ['--set-gtid-purged=OFF', '--routines', '--events']);
-  const before = await lives();
+  const before = await termsAndPids();
   {
     await using session = await connectAs(boss, leader.readWritePort);
     await session.query('DROP DATABASE shop');
@@ -301,7 +301,7 @@ test('a dump of everything comes in, and the cluster lives, after a restart too'
 
   expect(loading.output).toContain('left a statement of this dump out');
   expect(loading.status).toBe(0);
-  expect(await lives()).toEqual(before);
+  expect(await termsAndPids()).toEqual(before);
   await cluster.stop();
   await cluster.up();
   await cluster.settled();
@@ -321,7 +321,7 @@ test('a dump of everything comes in, and the cluster lives, after a restart too'
   }
 }, 240_000);
 
-/** Of all databases, as root makes it on the machine of a node. */
+/** Dumps all databases as root on a node's host. */
 async function dumpOf(node: TestNode, args: readonly string[]): Promise<string> {
   const directory = join(node.directory, 'mysql');
   const file = join(cluster.directory, 'dump.sql');

@@ -6,11 +6,10 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill, pause } from '../support/processes.ts';
 
-// H15, C8. Goal: who reads through the old leader's read-write port while its sidecar is stopped
-// and goes on never gets a value older than one already acknowledged. Method: a register that only
-// grows; readers note what was acknowledged before they asked. They read by itself, under a lock
-// within a transaction, and by an UPDATE that changes nothing: it begins as one that commits does,
-// so that its own commit is expected to confirm its answer, and none comes.
+// A leader that is paused and resumed must never return a value older than an acknowledged one
+// (H15, C8). A register only grows, and readers record its acknowledged value before each read.
+// They use a plain SELECT, a locking read in a transaction, and an UPDATE that changes nothing.
+// That UPDATE looks like a write whose commit will confirm its result, but commits nothing.
 
 test('a paused leader never answers with a value older than one already acknowledged (C8, H15, N5)', async () => {
   await using cluster = await BinraftCluster.start({ basePort: basePortOf('stale-read') });
@@ -64,7 +63,7 @@ test('a paused leader never answers with a value older than one already acknowle
   expect(lockedReads).toBeGreaterThan(10);
   expect(idleUpdates).toBeGreaterThan(10);
 
-  /** Again and again, in sessions that end with their primary. */
+  /** Repeats the work, and reconnects when a session ends with its primary. */
   async function onSessions(
     port: number,
     use: (session: Awaited<ReturnType<typeof connectApp>>) => Promise<void>,
@@ -74,7 +73,7 @@ test('a paused leader never answers with a value older than one already acknowle
         await using session = await connectApp(cluster, port);
         while (!isOver) await use(session);
       } catch {
-        // The next one waits for the new primary.
+        // The next session waits for the new primary.
       }
     }
   }

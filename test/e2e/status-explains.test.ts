@@ -28,9 +28,9 @@ import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
 import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
 
-// What a person reads when something is wrong, and whether it helps: each command that is shown is
-// run. One cluster for all; each test but the last leaves it as it was. As root it has a disk of
-// its own, which can be made smaller and larger.
+// Checks what `binraft status` reports for each problem, and runs each command that it suggests.
+// The tests share one cluster, and all but the last leave it healthy. As root, the cluster gets its
+// own resizable disk.
 
 const isRoot = process.getuid?.() === 0;
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
@@ -60,7 +60,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('of a healthy cluster it says that writes are possible, since when, and how much may fail', async () => {
+test('the status of a healthy cluster shows since when it is writable, and how many nodes may fail', async () => {
   for (const { id } of cluster.nodes)
     await eventually(
       async () => (await cluster.nodeStatus(id)).disk ?? null,
@@ -141,14 +141,14 @@ test('a node with another cluster secret says so everywhere, and the command sho
         detail: expect.stringContaining('give all nodes the same cluster secret'),
       }),
     );
-  // Its process is known to itself alone.
+  // Only the node itself knows its process id.
   expect(command).toBe('kill PID');
   writeFileSync(config, right);
   kill((await cluster.nodeStatus(node.id)).pid, 'SIGTERM');
   await cluster.settled();
 });
 
-test('a node whose port is taken has told the others by whom, and comes back when it is free', async () => {
+test('a node whose port is in use reports the owner to the others, and returns when the port is free', async () => {
   const node = anotherThan((await cluster.leader()).node);
   const config = join(node.directory, 'node.yaml');
   const right = readFileSync(config, 'utf8');
@@ -175,7 +175,7 @@ test('a node whose port is taken has told the others by whom, and comes back whe
   await cluster.settled();
 });
 
-test('the commands that are shown for anything else work as they are', async () => {
+test('the suggested commands of all other problems run unchanged', async () => {
   const { node } = await cluster.leader();
   // Only declared members have the last problem: `declared-members.test.ts` runs its command.
   const ownTests: readonly ProblemCode[] = [
@@ -218,7 +218,7 @@ test('the command for an even number of voters invites a witness, once its blank
 });
 
 test.skipIf(!isRoot)(
-  'nodes whose disks are full say so to everybody, and go on by themselves once there is room',
+  'nodes report full disks to the whole cluster, and resume by themselves once space is free',
   async () => {
     const { readWritePort } = anotherThan('n1');
     const filler = join(folder, 'filler');
@@ -226,13 +226,13 @@ test.skipIf(!isRoot)(
     resize(Math.ceil(((blocks - bavail) * bsize) / mebibyte) + 4);
 
     const seen = await eventually(async () => {
-      takeAllRoom(filler);
+      fillDisk(filler);
       const ended = await statusFrom(cluster.node('n1'));
       return ended.status === 3 && ended.output.includes('full') ? ended : null;
     }, 'writes are not possible, and the disk is why');
     expect(seen.output).toMatch(/^No writes since /);
     await eventually(async () => {
-      takeAllRoom(filler);
+      fillDisk(filler);
       const error = await connectApp(cluster, readWritePort).then(
         (session) => session.destroy(),
         (thrown: unknown) => String(thrown),
@@ -309,7 +309,7 @@ async function problemSeen(
   }, `${code} is said of ${id}`);
 }
 
-/** As a person sees it, in a terminal of 80 columns. */
+/** Runs `binraft status` in a terminal of 80 columns. */
 async function statusFrom(node: TestNode): Promise<Ended> {
   const ended = await runCommand(['status', '--admin', `127.0.0.1:${node.adminPort}`]);
   // A long path stays whole on a line of its own, so that it can be copied.
@@ -324,8 +324,8 @@ function anotherThan(id: string): TestNode {
   return found;
 }
 
-/** Again and again: a server that ends leaves some. */
-function takeAllRoom(filler: string): void {
+/** This must be repeated, because a server frees some space when it exits. */
+function fillDisk(filler: string): void {
   const bytes = new Uint8Array(64 * 1024);
   expect(() => {
     for (;;) appendFileSync(filler, bytes);

@@ -64,7 +64,7 @@ test('a planned transfer under load loses nothing and restarts no server', async
   expect((await cluster.settled()).map((status) => status.mysql.pid)).toEqual(pidsBefore);
 });
 
-test('a transfer is given up when a transaction stays open past the deadline, and names the session in the way', async () => {
+test('a transfer is abandoned if a transaction stays open past the deadline, and names the blocking session', async () => {
   const leader = await cluster.leader();
   await using session = await connectApp(cluster, leader.ports.readWrite);
   await session.query('CREATE TABLE moves.held (id INT PRIMARY KEY)');
@@ -273,7 +273,7 @@ test('writers go on while a switchover waits for a long statement, and fails', a
   await sleeping;
 });
 
-test('a primary that is stopped ends the sessions in its way, and hands over', async () => {
+test('a primary that is stopped ends the blocking sessions, and hands over', async () => {
   const { node, pid } = await cluster.leader();
   const port = cluster.nodes.find(({ id }) => id !== node)?.readWritePort ?? 0;
   await using bystander = await connectApp(cluster, port);

@@ -56,7 +56,7 @@ const whatApplicationsExpect = `SELECT LEFT(MD5('a'), 4), LEFT(SHA1('a'), 4),
   HOUR(CONVERT_TZ('2026-07-01 12:00', 'UTC', 'Europe/Berlin')),
   (SELECT COUNT(*) FROM performance_schema.session_variables WHERE VARIABLE_NAME = 'sql_mode')`;
 
-test('up refuses a number of nodes that is none, before it looks for a MySQL', async () => {
+test('up refuses an invalid number of nodes before it searches for MySQL', async () => {
   const ended = await up('--nodes', '4', '--mysqld', '/nowhere/mysqld');
 
   expect(ended).toMatchObject({ status: 10 });
@@ -64,7 +64,7 @@ test('up refuses a number of nodes that is none, before it looks for a MySQL', a
   expect(existsSync(data())).toBe(false);
 });
 
-test('up names the port that is taken and who has it, and leaves the folder as it was', async () => {
+test('up names a port in use and its owner, and leaves the directory unchanged', async () => {
   const server = createServer().listen(basePort + 101, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   try {
@@ -78,7 +78,7 @@ test('up names the port that is taken and who has it, and leaves the folder as i
   }
 });
 
-test('up refuses a folder that holds more nodes, and one whose identity is unreadable', async () => {
+test('up refuses a directory that holds more nodes, and one whose identity is unreadable', async () => {
   mkdirSync(data());
   const identity = join(data(), 'cluster.json');
   writeFileSync(identity, '{"clusterId":"11111111-2222","nodes":3}');
@@ -100,7 +100,7 @@ test('node lists every fault of its configuration at once', async () => {
   }
 });
 
-test('status and transfer say when nobody answers', async () => {
+test('status and transfer report that no node responds', async () => {
   for (const command of ['status', 'transfer']) {
     const ended = await runCommand([command, '--admin', `127.0.0.1:${basePort + 99}`]);
     expect(ended).toMatchObject({ status: 1 });
@@ -122,7 +122,7 @@ test('a cluster is used, refused to others, stopped, and starts again with its d
     await using session = await connectApp(cluster, basePort + 201);
     await session.query('CREATE DATABASE kept; CREATE TABLE kept.rows (id INT PRIMARY KEY)');
     await session.query('INSERT INTO kept.rows VALUES (1)');
-    // As MySQL refuses it to this account, and with the way to do it.
+    // MySQL would refuse these to this account too. The error also names the alternative.
     for (const [sql, code] of [
       ['SET GLOBAL read_only = 1', 'PROXY_SETTING_REFUSED'],
       ['DELETE FROM mysql.user', 'PROXY_SYSTEM_TABLE'],
@@ -190,8 +190,8 @@ test('nodes stop when the up that started them is killed', async () => {
 });
 
 /**
- * As it stands on the screen, and with the port of each other node: no server but the primary knows
- * the account's hash yet.
+ * Runs the printed client command, also with each other node's port. Only the primary has cached
+ * the account's password so far.
  */
 async function expectPrintedCommand(cluster: BinraftCluster): Promise<void> {
   const [printed] = /^ {2}\S.* --user=app .*$/m.exec(cluster.output) ?? [];
@@ -208,7 +208,7 @@ async function expectPrintedCommand(cluster: BinraftCluster): Promise<void> {
   };
   for (const { readWritePort, readOnlyPort } of cluster.nodes) {
     expect(await askAt(readWritePort)).toBe('1\n');
-    // Stale: a replica may be behind the row, and have its table already.
+    // A lagging replica may have the table, but not yet the row.
     const whenThere = async (): Promise<string | null> => (await askAt(readOnlyPort)) || null;
     expect(await eventually(whenThere, 'a replica has the row')).toBe('1\n');
     for (const port of [readWritePort, readOnlyPort])

@@ -8,8 +8,7 @@ import { LoneNodes } from '../support/lone-nodes.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
 
-// A cluster of the first release becomes one of this program, node by node, while an application
-// writes.
+// A cluster of the first release is upgraded to this version node by node, under load.
 
 const firstRelease = 'b4f8604';
 const ids = ['n1', 'n2', 'n3'];
@@ -172,7 +171,7 @@ async function isTlsRequired(): Promise<readonly (boolean | undefined)[]> {
   return statuses.map((status) => status.isTlsRequired);
 }
 
-/** All have one leader, and have applied its log. */
+/** Waits until all nodes follow one leader, and have applied its log. */
 function settled(): Promise<readonly NodeStatus[]> {
   return eventually(async () => {
     const statuses = await Promise.all(ids.map((id) => nodes.status(id)));
@@ -185,7 +184,7 @@ function settled(): Promise<readonly NodeStatus[]> {
   }, 'all nodes follow one leader');
 }
 
-/** One row after the other, through whichever node answers. */
+/** Inserts one row at a time, through any node that responds. */
 class Writer {
   readonly acknowledged: number[] = [];
   #next = 0;
@@ -201,7 +200,7 @@ class Writer {
           this.acknowledged.push(this.#next);
         }
       } catch {
-        // That node is being replaced, or the leader is: what was not acknowledged is not counted.
+        // This node or the leader is restarting. An unacknowledged row is not counted.
       }
     }
   }
