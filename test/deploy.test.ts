@@ -6,12 +6,12 @@ import { parse } from 'yaml';
 import { commandOf } from '../tools/text/own-command.ts';
 import { temporaryFolder } from './support/temporary-folder.ts';
 
-// What is shipped for systemd and for containers, as far as neither is needed to judge it.
+// Checks the shipped systemd and container files, without running systemd or Docker.
 
 const deploy = new URL('../deploy/', import.meta.url).pathname;
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 
-test.skipIf(!hasSystemd)('systemd takes the unit as it is', () => {
+test.skipIf(!hasSystemd)('systemd accepts the unit file', () => {
   using folder = temporaryFolder();
   const unit = readFileSync(join(deploy, 'binraft.service'), 'utf8');
   const path = join(folder.path, 'binraft.service');
@@ -21,7 +21,7 @@ test.skipIf(!hasSystemd)('systemd takes the unit as it is', () => {
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
 });
 
-test('a container is healthy while its node answers, and so during a recovery', () => {
+test('a container is healthy while its node responds, also during a recovery', () => {
   using folder = temporaryFolder();
   const dockerfile = readFileSync(join(deploy, 'Dockerfile'), 'utf8');
   const [, check = ''] = /^HEALTHCHECK[^\n]*\\\n +CMD (.*)$/m.exec(dockerfile) ?? [];
@@ -34,14 +34,14 @@ test('a container is healthy while its node answers, and so during a recovery', 
   expect(statuses).toEqual([0, 1, 0]);
 });
 
-test('the containers of compose.yaml have a root that nobody can write, and no rights to spare', () => {
+test('the containers of compose.yaml have a read-only root and minimal privileges', () => {
   const compose = parse(readFileSync(join(deploy, 'compose.yaml'), 'utf8'), { merge: true });
   expect(Object.keys(compose.services)).toEqual(['files', 'n1', 'n2', 'n3', 'db']);
   for (const service of Object.values(compose.services))
     expect(service).toMatchObject({ read_only: true, cap_drop: ['ALL'], tmpfs: ['/tmp'] });
 });
 
-test('people are told the command as they type it where the program is', () => {
+test('messages name the command in the form that fits the installation', () => {
   expect(commandOf('file:///home/me/binraft/cli/own-command.ts')).toBe('npm run -s binraft --');
   const installed = 'node_modules/binraft/dist/cli/own-command.js';
   expect(commandOf(`file:///usr/local/lib/${installed}`)).toBe('binraft');

@@ -2,8 +2,8 @@ import { globSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { expect, test } from 'vitest';
 
-// What `docs/internals/hazards.md` and `docs/internals/mysql-facts.md` say is there, and what is
-// cited is on the page.
+// Checks that the files named in `docs/internals/hazards.md` and `docs/internals/mysql-facts.md`
+// exist, and that every cited hazard is documented.
 
 const root = new URL('../', import.meta.url).pathname;
 const folders =

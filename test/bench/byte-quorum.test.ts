@@ -12,7 +12,7 @@ async function startFollower(path: string): Promise<{ server: Server; port: numb
   return { server, port: (server.address() as AddressInfo).port };
 }
 
-test('a length is reached when two of three files have it, and in the end all have the same bytes', async () => {
+test('an append completes when two of three files have it, and all files end up equal', async () => {
   using folder = temporaryFolder();
   const paths = ['leader', 'first', 'second'].map((name) => join(folder.path, name));
   const [leader = '', ...others] = paths;
@@ -39,7 +39,7 @@ test('a length is reached when two of three files have it, and in the end all ha
   await waitFor(async () => expect(await holders()).toBe(3));
 });
 
-test('the leader and one follower are enough while the other one says nothing', async () => {
+test('the leader and one follower are enough while the other does not respond', async () => {
   using folder = temporaryFolder();
   const first = await startFollower(join(folder.path, 'first'));
   const silent = await startFollower(join(folder.path, 'silent'));

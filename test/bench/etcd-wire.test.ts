@@ -7,7 +7,7 @@ import { mustReach } from '../support/must-reach.ts';
 const text = new TextEncoder();
 const uint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 
-test('a put is two fields, each with its length, as Protocol Buffers have it', () => {
+test('a put is encoded as two length-delimited protobuf fields', () => {
   expect([...encodePut(text.encode('key'), text.encode('v'))]).toEqual([
     ...[0x0a, 3, ...text.encode('key')],
     ...[0x12, 1, ...text.encode('v')],
@@ -29,7 +29,7 @@ test('the answer to a put is a header with a revision and a term', () => {
   ]);
 });
 
-test('a status reads as it was written, ids of 64 bits too', () => {
+test('a status survives encoding and decoding, including 64-bit ids', () => {
   fc.assert(
     fc.property(
       fc.record({ memberId: uint64, leaderId: uint64, term: uint64, index: uint64 }),
@@ -40,7 +40,7 @@ test('a status reads as it was written, ids of 64 bits too', () => {
   );
 });
 
-test('fields of a status that are not asked for are skipped, and missing numbers are 0', () => {
+test('unknown fields of a status are skipped, and missing numbers are 0', () => {
   const header = [0x08, 9, 0x10, 7];
   const version = [0x12, 3, 0x33, 0x2e, 0x34];
   const fixed = [0x49, 1, 2, 3, 4, 5, 6, 7, 8, 0x55, 1, 2, 3, 4];
@@ -49,7 +49,7 @@ test('fields of a status that are not asked for are skipped, and missing numbers
   expect(decodeStatus(bytes)).toEqual({ memberId: 7n, leaderId: 7n, term: 0n, index: 0n });
 });
 
-test('whatever bytes arrive, the answer is a status or null, and a status cut short is not one with a whole header', () => {
+test('any bytes decode to a status or null, and a truncated header is not taken as complete', () => {
   const valid = fc
     .record({ memberId: uint64, leaderId: uint64, term: uint64, index: uint64 })
     .map(encodeStatus);

@@ -11,7 +11,7 @@ function leaderWithQueue(): { raft: ArrayRaft; queue: PutQueue } {
   return { raft, queue: new PutQueue(raft) };
 }
 
-/** What has become of a put so far. */
+/** Tracks the outcome of a put. */
 function follow(put: Promise<{ readonly index: number }>): { outcome: string } {
   const state = { outcome: 'open' };
   put.then(
@@ -41,7 +41,7 @@ test('puts are acknowledged when they are committed, not when they are appended'
   expect(second.outcome).toBe('at 2');
 });
 
-test('a put larger than an entry is cut, proposed as far as there is room, and acknowledged with its last piece', async () => {
+test('a large put is split, proposed as capacity allows, and acknowledged with its last chunk', async () => {
   const { raft, queue } = leaderWithQueue();
   const put = follow(queue.put(new Uint8Array(12 * mebibyte + 1)));
   await nextGo();
@@ -60,7 +60,7 @@ test('a put larger than an entry is cut, proposed as far as there is room, and a
   expect(put.outcome).toBe('at 13');
 });
 
-test('when leadership is lost, all puts under way fail, those that wait for room too', async () => {
+test('when leadership is lost, both proposed and queued puts fail', async () => {
   const { raft, queue } = leaderWithQueue();
   const proposed = follow(queue.put(Uint8Array.of(1)));
   const large = follow(queue.put(new Uint8Array(9 * mebibyte)));
@@ -83,7 +83,7 @@ test('a commit of a later term acknowledges nothing that was proposed in an earl
   expect(put.outcome).toBe('RAFT_NOT_LEADER');
 });
 
-test('room that was taken by puts that failed is free again', async () => {
+test('failed puts release their capacity', async () => {
   const { raft, queue } = leaderWithQueue();
   const failed = follow(queue.put(new Uint8Array(8 * mebibyte)));
   await nextGo();

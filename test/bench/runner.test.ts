@@ -60,7 +60,7 @@ function record(turn: Turn, measure: string): Promise<void> {
   return Promise.resolve();
 }
 
-test('contenders take turns A B A B, each in a folder of its own that is gone behind it', async () => {
+test('contenders alternate, each in its own directory that is removed afterwards', async () => {
   using work = temporaryFolder();
   const folders: string[] = [];
   const run = (turn: Turn): Promise<void> => {
@@ -85,7 +85,7 @@ test('contenders take turns A B A B, each in a folder of its own that is gone be
   expect(readdirSync(work.path)).toEqual([]);
 });
 
-test('a turn planned with a part of a second that no number holds exactly is run', async () => {
+test('a turn runs although its planned duration is not a whole number of milliseconds', async () => {
   using work = temporaryFolder();
   // As planned for failover, by default.
   const turnSeconds = 12 + 17 * 11.2 + 35;
@@ -102,7 +102,7 @@ test('a turn planned with a part of a second that no number holds exactly is run
   expect(samples).toHaveLength(2);
 });
 
-test('a turn that fails is told with its code, nothing it measured counts, and the others go on', async () => {
+test('a failed turn is reported with its code, its samples are discarded, and the run continues', async () => {
   using work = temporaryFolder();
   const comparison = comparisonOf({
     async a(turn) {
@@ -119,7 +119,7 @@ test('a turn that fails is told with its code, nothing it measured counts, and t
   expect(readdirSync(work.path)).toEqual([]);
 });
 
-test('an interrupted run rejects, starts nobody else, and removes the folder of the turn', async () => {
+test('an interrupted run rejects, starts no further turn, and removes the directory of the turn', async () => {
   using work = temporaryFolder();
   const stop = new AbortController();
   const began: string[] = [];
@@ -142,7 +142,7 @@ test('an interrupted run rejects, starts nobody else, and removes the folder of 
   expect(readdirSync(work.path)).toEqual([]);
 });
 
-test('what a reader should know is told once, with whose it is', async () => {
+test('a repeated remark is reported once, with its contender', async () => {
   using work = temporaryFolder();
   const comparison = comparisonOf({
     a(turn) {

@@ -17,7 +17,7 @@ function optionsIn(folder: string): Parameters<typeof findTools>[1] {
   };
 }
 
-test('a program on the search path is used, with the version it says', async () => {
+test('a program on the search path is used, and its version is recorded', async () => {
   using folder = temporaryFolder();
   const path = join(folder.path, 'mysqlrouter');
   writeFileSync(path, '#!/bin/sh\necho "MySQL Router 1.2.3"\necho more\n');
@@ -32,7 +32,7 @@ test('a program on the search path is used, with the version it says', async () 
   });
 });
 
-test('all that is missing is named in one line, with the command that installs it', async () => {
+test('all missing programs are named in one line, with the command that installs them', async () => {
   using folder = temporaryFolder();
   const broken = join(folder.path, 'mysqlrouter');
   writeFileSync(broken, '#!/bin/sh\nexit 1\n');
@@ -45,7 +45,7 @@ test('all that is missing is named in one line, with the command that installs i
   });
 });
 
-test('a program that was not asked for in the beginning is not looked for in the middle of a run', async () => {
+test('a program that was not requested at the start is not searched for later', async () => {
   using folder = temporaryFolder();
   const tools = await findTools([], optionsIn(folder.path));
 

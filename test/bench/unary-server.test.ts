@@ -6,7 +6,7 @@ import { serveUnary, type UnaryHandler } from '../../bench/unary-server.ts';
 const path = '/test.Service/Method';
 const requestBytesMax = 4 * 1024 * 1024;
 
-/** A client of grpc-js, as the benchmark's is, of a server with this one method. */
+/** Starts a server with one method, and returns a grpc-js client like the benchmark's. */
 async function clientOf(handler: UnaryHandler): Promise<Client> {
   const server = await serveUnary({
     port: 0,
@@ -42,7 +42,7 @@ async function refusal(answered: Promise<unknown>): Promise<Partial<ServiceError
   );
 }
 
-test('a client of gRPC gets the answer to its message, a large one too', async () => {
+test('a gRPC client gets the response to its message, also to a large one', async () => {
   const client = await clientOf(async (request) => request.map((byte) => byte + 1));
   expect([...(await call(client, Uint8Array.of(1, 2)))]).toEqual([2, 3]);
   expect([...(await call(client, new Uint8Array(0)))]).toEqual([]);
@@ -51,7 +51,7 @@ test('a client of gRPC gets the answer to its message, a large one too', async (
   expect(large.every((byte) => byte === 8)).toBe(true);
 });
 
-test('what the handler throws is told with its code', async () => {
+test('an error of the handler reaches the client with its code', async () => {
   const client = await clientOf(() =>
     Promise.reject(new OperationalError('RAFT_NOT_LEADER', '100 % elsewhere: ask n2')),
   );
@@ -60,7 +60,7 @@ test('what the handler throws is told with its code', async () => {
   expect(error.details).toBe('RAFT_NOT_LEADER: 100 % elsewhere: ask n2');
 });
 
-test('a message above the maximum, and a method that is none, are refused', async () => {
+test('an oversize message and an unknown method are refused', async () => {
   const client = await clientOf(async (request) => request);
   const tooLarge = await refusal(call(client, new Uint8Array(requestBytesMax + 1)));
   expect(tooLarge.code).toBe(status.RESOURCE_EXHAUSTED);
@@ -68,7 +68,7 @@ test('a message above the maximum, and a method that is none, are refused', asyn
   expect(unknown.code).toBe(status.UNIMPLEMENTED);
 });
 
-test('an answer to a caller that hung up goes nowhere, and the next one is answered', async () => {
+test('a client that disconnects before its response does not affect the next call', async () => {
   const begun = Promise.withResolvers<void>();
   const held = Promise.withResolvers<Uint8Array>();
   let calls = 0;

@@ -1,7 +1,7 @@
 import { onceObjects } from '../../tools/once/once-objects.ts';
 import { ClientSession, type Login } from './session.ts';
 
-/** For tools that change tables and read the binlog. */
+/** The login of a tool that changes tables and reads the binlog. */
 export interface ToolLogin {
   readonly user: string;
   readonly password: string;
@@ -9,24 +9,24 @@ export interface ToolLogin {
   readonly binlogPort: number;
 }
 
-/** A server, or a cluster of them, that clients are tried on. */
+/** The plain server or the cluster against which clients are tested. */
 export interface Site {
-  /** A plain server has one port for all. */
+  /** A plain server uses one port for all purposes. */
   readonly ports: () => Promise<{
     readonly leader: number;
     readonly follower: number;
     readonly readOnly: number;
   }>;
   toolLogin(): Promise<ToolLogin>;
-  /** Settles when every node has it. */
+  /** Resolves when every node has applied the statements. */
   administer(statements: readonly string[]): Promise<void>;
   /** Ends or moves all sessions, as in maintenance. */
   interrupt(): Promise<void>;
-  /** Takes the power from the primary, but never from the node with this port. */
+  /** Kills the primary, but never the node with the port `spared`. */
   kill(spared: number): Promise<void>;
 }
 
-/** What a client said, and what it says when all is well. */
+/** A client's actual and expected output. */
 export interface Answer {
   readonly statement: string;
   readonly text: string;
@@ -49,7 +49,7 @@ export const checkNames = [
 export type CheckName = (typeof checkNames)[number];
 
 const user = 'client';
-/** Programs of the command line take 16 MiB, unless told otherwise. */
+/** Command-line clients accept packets of up to 16 MiB by default. */
 const largeRowLength = 10_000_000;
 
 /** One client on one site. */
@@ -62,7 +62,7 @@ export class Trial {
     this.#site = site;
   }
 
-  /** An account that the servers have never seen, and tables. */
+  /** Creates the tables, and an account that has never logged in. */
   async prepare(): Promise<void> {
     await this.#site.administer([
       `DROP USER IF EXISTS ${user}`,

@@ -5,31 +5,31 @@ export interface Client {
   readonly name: string;
   /** Debian packages; the first one has the client's version. */
   readonly debian?: readonly string[];
-  /** A package of npm. It is fetched into a folder of its own, or comes with this project. */
+  /** An npm package, which is either installed separately or a dependency of this project. */
   readonly npm?: {
     readonly name: string;
     readonly isOurs?: boolean;
-    /** Other packages that it needs, and does not bring along. */
+    /** Other packages that it needs but does not depend on. */
     readonly companions?: readonly string[];
   };
   /** Run once before all sessions. */
   readonly build?: readonly string[];
-  /** Host, port, user, password and database follow. */
+  /** Host, port, user, password and database are appended as arguments. */
   readonly command: readonly string[];
 }
 
 export interface Places {
-  /** The `mysql` that lies beside the server; empty when there is none. */
+  /** The `mysql` client of the server's installation; empty if there is none. */
   readonly mysqlCommand: readonly string[];
-  /** Has the `node_modules` of what npm fetched. */
+  /** The directory whose `node_modules` has the installed npm packages. */
   readonly npmFolder: string;
-  /** For what compilers write. */
+  /** The directory for compiler output. */
   readonly buildFolder: string;
 }
 
 const here: string = import.meta.dirname;
 const ourFolder = join(here, '../../');
-/** The system's own, which has the packages of the distribution. */
+/** The system's Python, which has the distribution's packages. */
 const python = ['/usr/bin/python3', join(here, 'python.py')];
 const commandLine = [process.execPath, join(here, 'command-line.ts')];
 const javascript = [process.execPath, join(here, 'javascript.ts')];

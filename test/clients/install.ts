@@ -8,8 +8,8 @@ const run = promisify(execFile);
 const ourFolder = join(import.meta.dirname, '../../');
 
 /**
- * Debian packages with `apt-get`, for the whole machine; packages of npm in their newest versions,
- * in a folder of their own.
+ * Installs Debian packages system-wide with `apt-get`, and the newest npm packages in a separate
+ * directory.
  */
 export async function installClients(
   clients: readonly Pick<Client, 'debian' | 'npm'>[],
@@ -40,7 +40,7 @@ export async function installClients(
   await run('npm', ['install', '--prefix', npmFolder, '--no-audit', '--no-fund', ...newest]);
 }
 
-/** Null when something of it is missing. */
+/** Returns null if a part of the client is not installed. */
 export async function versionOf(
   { debian, npm }: Client,
   places: { readonly npmFolder: string; readonly serverVersion: string },
@@ -57,14 +57,14 @@ export async function versionOf(
   return versions.includes(null) ? null : (versions[0] ?? null);
 }
 
-/** Without epoch and revision; null when it is not installed. */
+/** The version without epoch and revision; null if the package is not installed. */
 export async function debianVersion(name: string): Promise<string | null> {
   const { stdout } = await run('dpkg-query', ['--status', name]).catch(() => ({ stdout: '' }));
   if (!/^Status: .* installed$/m.test(stdout)) return null;
   return /^Version: (?:\d+:)?([\d.]+)/m.exec(stdout)?.[1] ?? null;
 }
 
-/** Debian packages as files: they are not installed. */
+/** Downloads Debian packages without installing them. */
 export async function fetchPackages(names: readonly string[], folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
   for (const name of names)

@@ -1,4 +1,4 @@
-/** What is not as with a plain server, on purpose. */
+/** An intended difference from a plain server. */
 export interface KnownDifference {
   readonly check: string;
   readonly plain: RegExp;

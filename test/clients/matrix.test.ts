@@ -13,7 +13,7 @@ const known = [
   { check: 'transfer', plain: /^1$/, cluster: /2013/, reason: 'sessions move' } as const,
 ];
 
-test('a client that gets the same answers from both differs in nothing', () => {
+test('a client with the same answers from the plain server and the cluster has no differences', () => {
   expect(differencesOf(fine)).toEqual([]);
   expect(renderMatrix([fine], { colours: false })).toMatch(/^fine +1\.0( +✓){10}$/m);
 });
@@ -27,13 +27,13 @@ test('a client that fails with a plain server, too, is shown as such and does no
   expect(text).toContain('fine, types: SELECT 1\n  error 2013');
 });
 
-test('a client that cannot log in has no signs for the other checks', () => {
+test('a client that cannot log in has no results for the other checks', () => {
   const refused = { 'log-in': lost };
   const text = renderMatrix([{ ...fine, plain: refused, cluster: refused }], { colours: false });
   expect(text).toMatch(/^fine +1\.0 +–$/m);
 });
 
-test('what only the cluster says is a difference, with both answers', () => {
+test('a different answer from the cluster is reported with both answers', () => {
   const client = { ...fine, cluster: answers({ transfer: lost }) };
   expect(differencesOf(client, [])).toEqual([
     {
@@ -48,12 +48,12 @@ test('what only the cluster says is a difference, with both answers', () => {
   expect(renderMatrix([client], { colours: false })).toMatch(/✗$/m);
 });
 
-test('an answer that one of both never gave is a difference', () => {
+test('an answer that is missing on one side is a difference', () => {
   const client = { ...fine, cluster: answers({ rows: [] }) };
   expect(differencesOf(client)).toMatchObject([{ check: 'rows', plain: '1', cluster: '' }]);
 });
 
-test('a difference on purpose has its reason, for its own check alone', () => {
+test('a known difference shows its reason, and applies only to its own check', () => {
   const client = { ...fine, cluster: answers({ transfer: lost, rows: lost }) };
   expect(differencesOf(client, known).map((one) => one.known?.reason)).toEqual([
     undefined,

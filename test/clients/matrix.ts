@@ -2,7 +2,7 @@ import { type Cell, renderTable } from '../../tools/text/table.ts';
 import type { Answer } from './checks.ts';
 import { type KnownDifference, knownDifferences } from './known-differences.ts';
 
-/** By check. A client that cannot log in is asked nothing else. */
+/** The answers of each check. If a client cannot log in, the other checks are skipped. */
 export type Answers = Readonly<Record<string, readonly Answer[]>>;
 
 export interface TriedClient {
@@ -12,7 +12,7 @@ export interface TriedClient {
   readonly cluster: Answers;
 }
 
-/** An answer that only one of both servers gave. */
+/** An answer that only one of the two sides gave. */
 interface Difference {
   readonly client: string;
   readonly check: string;
@@ -46,12 +46,12 @@ export function differencesOf(
   });
 }
 
-/** In the order in which they were made. */
+/** The checks in the order in which they ran. */
 function checksOf(clients: readonly TriedClient[]): readonly string[] {
   return [...new Set(clients.flatMap(({ plain }) => Object.keys(plain)))];
 }
 
-/** One row for each client, one column for each check. Below it, all that needs a word. */
+/** Renders a row for each client and a column for each check, followed by remarks. */
 export function renderMatrix(
   clients: readonly TriedClient[],
   options: { readonly colours: boolean; readonly known?: readonly KnownDifference[] },
@@ -74,7 +74,7 @@ export function renderMatrix(
   return [table, '', legend, ...reasonsOf(clients, known), ...remarks].join('\n');
 }
 
-/** Without what differs from session to session, and without repeated lines. */
+/** Removes session-specific values and repeated lines. */
 function comparable(text: string): string {
   const lines = text
     .replaceAll(/\bconn[:=]-?\d+|\bport=\d+|\d{4}[-/]\d\d[-/]\d\d \d\d:\d\d:\d\d/g, '…')
@@ -93,7 +93,7 @@ function signOf(client: TriedClient, check: string, known: readonly KnownDiffere
     : { text: signs.fails, style: 'yellow' };
 }
 
-/** What is different, and what no server could answer; each once for a client and a check. */
+/** Describes the differences, and the failures on both sides, once for each check. */
 function remarksOn(client: TriedClient, known: readonly KnownDifference[]): string[] {
   const differences = differencesOf(client, known)
     .filter((one) => one.known === null)
@@ -128,9 +128,9 @@ function firstDifference({ plain, cluster }: Difference): number {
   return at;
 }
 
-/** With what must be seen, and some text before it. */
-function excerpt(text: string, place: number): string {
-  const start = place < textLengthMax ? 0 : place - textBefore;
+/** Returns the text at `offset`, with some context before it. */
+function excerpt(text: string, offset: number): string {
+  const start = offset < textLengthMax ? 0 : offset - textBefore;
   const line = text.slice(start, start + textLengthMax).replaceAll('\n', ' / ');
   return `${start > 0 ? '…' : ''}${line}${text.length > start + textLengthMax ? '…' : ''}`;
 }

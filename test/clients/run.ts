@@ -118,10 +118,10 @@ function exitStatus(
   return tried.length === 0 ? 2 : 0;
 }
 
-/** Whatever can be asked the same on both sites. */
+/** A client, tool or application that runs the same checks on both sites. */
 interface Candidate {
   readonly name: string;
-  /** Null: something of it is missing. */
+  /** Null if a part of it is not installed. */
   readonly version: string | null;
   readonly ask: (site: Site) => Promise<Answers>;
 }
@@ -156,7 +156,7 @@ async function askClient({ build, command }: Client, site: Site): Promise<Answer
   return answers;
 }
 
-/** Null after what is wrong was said. */
+/** Prints the error and returns null if the arguments are invalid. */
 function readOptions(): {
   readonly names: readonly string[];
   readonly installs: boolean;

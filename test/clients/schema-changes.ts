@@ -15,13 +15,13 @@ const rowCount = 1000;
 const runMsMax = 300_000;
 
 export interface SchemaTool {
-  /** Its program too, unless it is played. */
+  /** This is also the name of its program, unless the tool is imitated. */
   readonly name: string;
   readonly isPlayed?: boolean;
   readonly debian?: readonly string[];
   /** The table that it fills. */
   readonly copy: string;
-  /** What somebody types whose first run has ended early. */
+  /** The clean-up that a user runs after an interrupted attempt. */
   readonly tidying: readonly string[];
   change(login: ToolLogin): Promise<unknown>;
 }
@@ -47,7 +47,7 @@ export const schemaTools: readonly SchemaTool[] = [
       ]),
   },
   {
-    // No package has it: it is tried where it is on the PATH.
+    // gh-ost has no package, so it is tested only if it is on the PATH.
     name: 'gh-ost',
     copy: '_t_gho',
     tidying: [],
@@ -129,7 +129,7 @@ async function changeDuring(
   }
 }
 
-/** Answers how many transactions were acknowledged. */
+/** Returns the number of acknowledged transactions. */
 async function keepWriting(pool: Pool, signal: AbortSignal): Promise<number> {
   let written = 0;
   while (!signal.aborted) {

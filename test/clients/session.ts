@@ -56,7 +56,7 @@ export class ClientSession implements AsyncDisposable {
     return answer.join('\n');
   }
 
-  /** Ends the program; what it wrote to standard error. */
+  /** Ends the program, and returns its standard error. */
   async finish(): Promise<string> {
     this.#child.stdin.end();
     await this.#gone;

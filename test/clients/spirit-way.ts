@@ -8,9 +8,10 @@ import { eventually } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import type { ToolLogin } from './checks.ts';
 
-// No package has spirit, so its way of working is played on `changed.t`, through one address: look
-// at rights and settings, copy in parallel, copy again the keys that the binlog names, kill who
-// holds the table, and rename under a lock once the binlog has been read up to `gtid_executed`.
+// Spirit has no package, so this imitates its steps on `changed.t`, through one address. It checks
+// privileges and settings, copies in parallel, recopies the keys that appear in the binlog, and
+// kills the sessions that hold the table. Once it has read the binlog up to `gtid_executed`, it
+// renames the table under a lock.
 
 const host = '127.0.0.1';
 const chunkRows = 20;
@@ -29,7 +30,7 @@ const holdersSql = `SELECT DISTINCT processlist_id AS id FROM performance_schema
   LEFT JOIN information_schema.innodb_trx ON processlist_id = trx_mysql_thread_id
   WHERE object_schema = 'changed' AND object_name = 't' AND lock_type = 'SHARED_READ'`;
 
-/** Rejects where the tool would end early. */
+/** Rejects in the cases in which Spirit would abort. */
 export async function changeAsSpirit(login: ToolLogin, alteration: string): Promise<void> {
   using open = new DisposableStack();
   const connect = async (): Promise<Connection> => {

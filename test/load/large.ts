@@ -28,7 +28,7 @@ const { values } = parseArgs({
     /** For an idle machine: the leader must stay even with the default deadlines. */
     timing: { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '16500' },
-    /** Kept, logs and all; a temporary folder otherwise. */
+    /** This directory is kept, with its logs. The default is a temporary directory. */
     'data-dir': { type: 'string' },
   },
 });
@@ -60,7 +60,7 @@ async function measure(cluster: BinraftCluster, table: string, statement: string
   violations.push(...largeViolations(report, growthMiBMax), ...(await differences(cluster, table)));
 }
 
-/** One that no binlog event can carry ends its own session, and nobody else notices. */
+/** A row that is too large for a binlog event must end only its own session. */
 async function refuseRow(cluster: BinraftCluster): Promise<void> {
   const { ports, raft } = await cluster.leader();
   const password = readSecret(join(cluster.directory, 'administrator.password'));

@@ -6,9 +6,9 @@ import { renderTable } from '../../tools/text/table.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { kill } from '../support/processes.ts';
 
-// A thousand clients lose their leader, and log in again at once at the other nodes: each gets in,
-// or is told why not. Shows how long that took, and who needed the processor. `node
-// test/load/logins.ts [--clients 1000] [--tls] [--base-port 16000]`
+// A thousand clients lose their leader, and log in again at once at the other nodes. Each must
+// succeed or get an error. Prints the time that this took, and the CPU time of each program.
+// `node test/load/logins.ts [--clients 1000] [--tls] [--base-port 16000]`
 
 const { values } = parseArgs({
   options: {
@@ -18,8 +18,8 @@ const { values } = parseArgs({
   },
 });
 
-/** Far longer than a node leaves anybody without a word. */
-const patienceMs = 60_000;
+/** Far longer than a node may take to respond. */
+const responseTimeoutMs = 60_000;
 const ticksPerSecond = 100;
 
 interface Outcome {
@@ -73,7 +73,7 @@ async function logIn(port: number): Promise<Outcome> {
       port,
       user: 'app',
       password: cluster.appPassword,
-      connectTimeout: patienceMs,
+      connectTimeout: responseTimeoutMs,
       ...(values.tls && { ssl: { rejectUnauthorized: false } }),
     });
     connection.on('error', () => undefined);
@@ -87,7 +87,7 @@ async function logIn(port: number): Promise<Outcome> {
   }
 }
 
-/** Of each program since its start, in milliseconds. */
+/** The CPU time of each program since its start, in milliseconds. */
 function processorTimes(): ReadonlyMap<string, number> {
   return new Map(
     [...programs].map(([name, pid]) => {

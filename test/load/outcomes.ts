@@ -3,8 +3,8 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { OutcomeLoad, type Told } from '../support/outcome-load.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 
-// Kills the leader again and again under load, and holds what each client was told against the
-// table. `node test/load/outcomes.ts [--kills 100]`
+// Kills the leader repeatedly under load, and checks each reported outcome against the table.
+// `node test/load/outcomes.ts [--kills 100]`
 
 const { values } = parseArgs({
   options: {

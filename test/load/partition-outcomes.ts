@@ -4,9 +4,10 @@ import { renderTable } from '../../tools/text/table.ts';
 import { cutOff, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
 import { OutcomeLoad, type OutcomeReport, type Told } from '../support/outcome-load.ts';
 
-// Cuts the leader off again and again under load, and holds what each client was told against the
-// table. Exits with status 1 if an answer is wrong, or if a client of the majority does not learn
-// the outcome of a plain command. `node test/load/partition-outcomes.ts [--partitions 10]`
+// Isolates the leader repeatedly under load, and checks each reported outcome against the table.
+// Exits with status 1 if an outcome is wrong, or if a client of the majority does not learn the
+// outcome of a plain command.
+// `node test/load/partition-outcomes.ts [--partitions 10]`
 
 const { values } = parseArgs({
   options: {

@@ -24,7 +24,7 @@ const clientsEach = 4;
 const pauseMs = 40;
 const safeToRetry = /PROXY_(?:NOT_EXECUTED|TRANSACTION_ROLLED_BACK|SESSION_MOVED)/;
 
-/** An application with a pool of its own, and what it was told about each of its rows. */
+/** An application with its own pool, which records the outcome of each insert. */
 class Application {
   readonly name: string;
   readonly checksConnections: boolean;

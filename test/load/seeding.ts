@@ -8,12 +8,12 @@ import { LoneNodes } from '../support/lone-nodes.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
 
 // A new member is seeded more slowly than the log grows, the log is short, the donor is killed, and
-// the member stands still while it catches up. It must become a healthy voter with one snapshot.
+// the member is paused while it catches up. It must become a healthy voter with one snapshot.
 // `node test/load/seeding.ts [--written 20]`
 
 const { values } = parseArgs({
   options: {
-    /** MiB per second, both. */
+    /** Both rates are in MiB per second. */
     seeded: { type: 'string', default: '5' },
     written: { type: 'string', default: '20' },
     /** Removes a follower first, which leaves a third more processor time to the others. */
@@ -22,15 +22,15 @@ const { values } = parseArgs({
   },
 });
 
-/** One alone waits for disks more than it writes. */
+/** A single session would mostly wait for syncs. */
 const sessions = 4;
-/** Longer than the others take to look for it, and to give up on its answer. */
+/** Longer than the other nodes need to poll the member and time out. */
 const pauseMs = 5000 + 3000 * deadlineScale;
 const snapshots = { everyLogMiB: 64, heldLogMiB: 32, mebibytesPerSecond: 200 };
 await using nodes = await LoneNodes.prepared(Number(values['base-port']));
 const founders = ['n1', 'n2', 'n3'];
 for (const id of founders) {
-  // The primary stays, though the processors are full.
+  // Long ticks prevent elections while the processors are saturated.
   nodes.configure(id, { snapshots, timings: { tickMs: 200 } });
   nodes.start(id);
 }

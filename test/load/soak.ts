@@ -5,23 +5,24 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { MixedLoad } from '../support/mixed-load.ts';
 import { diskUseOf, type NodeSample, sampleNode } from '../support/node-metrics.ts';
 
-// Hours of work in minutes: `node test/load/soak.ts [--minutes 10] [--threads 16]`. Memory and open
-// handles of every sidecar must be flat: the average of the last quarter within ten percent of that
-// of the second; below 3 minutes caches still fill. Prints what grows on disk, too.
+// Checks for leaks under heavy load. The memory and open handles of each node process must stay
+// flat: the average of the last quarter must be within 10% of that of the second. In runs under 3
+// minutes, caches are still filling. It also prints the growth on disk.
+// `node test/load/soak.ts [--minutes 10] [--threads 16]`
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '10' },
     threads: { type: 'string', default: '16' },
     'base-port': { type: 'string', default: '15000' },
-    /** Kept, logs and all; a temporary folder otherwise. */
+    /** This directory is kept, with its logs. The default is a temporary directory. */
     'data-dir': { type: 'string' },
   },
 });
 
 const sampleEveryMs = 5000;
 const driftMax = 0.1;
-/** Below it ten percent are noise of the collector's rhythm. */
+/** Smaller changes are noise from garbage collection, even if they exceed 10%. */
 const driftMiBMin = 16;
 const driftHandlesMin = 4;
 
@@ -117,7 +118,7 @@ function diskTable(
   return renderTable(['node', 'on disk', 'MiB before', 'MiB after'], rows, { colours: false });
 }
 
-/** Only growth is a leak: what shrinks after the start was the start. */
+/** Only growth counts as a leak, because usage may shrink after start-up. */
 function drifts(node: string): readonly string[] {
   const answers = samples.flat().filter((sample) => sample.node === node).length;
   if (answers < samples.length / 2)

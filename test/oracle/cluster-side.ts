@@ -17,9 +17,9 @@ import { reset } from './reset.ts';
 import { type Answer, connect, type Login, Sessions } from './sessions.ts';
 import type { Statement } from './statement.ts';
 
-/** What the nodes hold when nothing changes any more. */
+/** The state of the nodes once nothing changes any more. */
 interface Outcome {
-  /** What the primary holds; null if it could not be read. */
+  /** The primary's contents; null if they could not be read. */
   readonly contents: Contents | null;
   /** Null if all nodes hold the same, and have applied everything. */
   readonly find: Find | null;
@@ -28,11 +28,11 @@ interface Outcome {
 /** A case as the cluster has run it. */
 export interface ClusterRun {
   readonly answers: readonly Answer[];
-  /** What the primary holds in the end; null if it could not be read. */
+  /** The primary's final contents; null if they could not be read. */
   readonly contents: Contents | null;
-  /** What is wrong in the end. */
+  /** The findings in the final state. */
   readonly finds: readonly Find[];
-  /** The stops and repairs on the way there. */
+  /** The replication stops and repairs during the case. */
   readonly incidents: readonly Find[];
 }
 
@@ -42,7 +42,7 @@ interface Reading extends Outcome {
 }
 
 const pollMs = 200;
-/** A node looks for statements to verify five times in a second. */
+/** A node polls for statements to verify five times a second. */
 const logReadMs = 250;
 /** Ample time for a node to read a new statement in its log, and to count it as unverified. */
 const noticeMs = 3000;

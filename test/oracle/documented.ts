@@ -12,7 +12,7 @@ export interface Refusal {
   readonly code: string;
   /** A word that the error message and the documentation both contain. */
   readonly subject: string;
-  /** What the session must have sent to deserve it. */
+  /** The refusal is accepted only if the session sent a matching statement. */
   readonly cause: RegExp;
 }
 
@@ -182,9 +182,9 @@ export function withAccountOnce({ sql }: Statement, answer: Answer): Answer {
 }
 
 /**
- * Before an ALTER TABLE that numbers rows behind other statements, the proxy runs one of its own,
- * in which MySQL writes the strings of CHECK constraints with another character set. That shows if
- * the client's statement then fails. This returns what can still be compared.
+ * Before an ALTER TABLE that numbers rows and follows other statements, the proxy runs one of its
+ * own, in which MySQL writes the strings of CHECK constraints with another character set. That
+ * shows if the client's statement then fails. This returns what can still be compared.
  */
 export function withoutRewrittenChecks(
   session: { readonly statements: readonly Statement[]; readonly answers: readonly Answer[] },

@@ -2,7 +2,7 @@ import type { Mismatch } from './contents.ts';
 import type { Answer } from './sessions.ts';
 import { renderStatement, type Statement } from './statement.ts';
 
-/** A broken property. */
+/** A finding: a property that a case has violated. */
 export interface Find {
   /** Names neither tables nor values. Finds are grouped by it, and shrinking preserves it. */
   readonly kind: string;

@@ -12,7 +12,7 @@ export class Incidents {
     this.#cluster = cluster;
   }
 
-  /** Those since the last call. */
+  /** Returns the incidents since the last call. */
   take(): readonly Find[] {
     return this.#cluster.nodes.flatMap(({ id }) => {
       const lines = this.#cluster.logOf(id) as readonly LogLine[];

@@ -6,7 +6,7 @@ import type { Statement } from './statement.ts';
 /** What happens to the cluster after the last statement of a case. */
 export type Ending = 'none' | 'kill' | 'restore';
 
-/** One case, run and judged. */
+/** The result of running and checking one case. */
 export interface Verdict {
   readonly statements: readonly Statement[];
   /** The answers of the system under test. */
@@ -14,7 +14,9 @@ export interface Verdict {
   /** False if a race or a refusal ended the comparison with the plain server early. */
   readonly isFullyCompared: boolean;
   readonly finds: readonly Find[];
-  /** What is reported but is no find: limits that the manual names, and crashes of plain MySQL. */
+  /**
+   * Events that are reported but are not failures: documented limits, and crashes of plain MySQL.
+   */
   readonly documented: readonly Find[];
 }
 

@@ -27,7 +27,7 @@ export class Oracle implements Judge {
   readonly #plain: PlainSide;
   #cluster: ClusterSide;
   /** Set after a find, which may have left the cluster unfit for another case. */
-  #isSuspect = false;
+  #needsReset = false;
 
   private constructor(options: TestClusterOptions, plain: PlainSide, cluster: ClusterSide) {
     this.#options = options;
@@ -43,7 +43,7 @@ export class Oracle implements Judge {
     return new Oracle(options, plain, cluster);
   }
 
-  /** Believes a difference from the plain server only if that server repeats its own answer. */
+  /** Reports a difference from the plain server only if that server repeats its own answer. */
   async judge(steps: readonly Step[], ending: Ending = 'none'): Promise<Verdict> {
     const expected = await this.#plain.run(steps);
     if (expected.contents === null) return crashVerdict(expected);
@@ -79,12 +79,12 @@ export class Oracle implements Judge {
   async #runOnCluster(statements: readonly Statement[], ending: Ending): Promise<ClusterRun> {
     await this.#prepareCluster();
     const run = await this.#cluster.run(statements, ending);
-    this.#isSuspect = run.finds.length > 0;
+    this.#needsReset = run.finds.length > 0;
     return run;
   }
 
   async #prepareCluster(): Promise<void> {
-    if (!this.#isSuspect) return await this.#cluster.reset();
+    if (!this.#needsReset) return await this.#cluster.reset();
     if (await this.#cluster.recover()) return;
     await this.#cluster[Symbol.asyncDispose]();
     this.#cluster = await ClusterSide.start(this.#options);

@@ -62,7 +62,7 @@ export class PlainSide implements AsyncDisposable {
     return this.#server.port;
   }
 
-  /** Turns steps into statements one after the other, each against the tables of that moment. */
+  /** Turns steps into statements one at a time, each for the tables that exist by then. */
   async run(steps: readonly Step[]): Promise<Expectation> {
     await reset(this.root);
     const statements: Statement[] = [];

@@ -86,8 +86,8 @@ export async function shrink(
 }
 
 /**
- * Shrinks the case against a stock replica, and lets the cluster judge the result. Null unless both
- * have a find, which may be of another kind than the one that the whole case had.
+ * Shrinks the case against a stock replica, and runs the result on the cluster. Returns null unless
+ * both have a finding, which may be of another kind than that of the whole case.
  */
 export async function shrinkOnStock(
   { stock, cluster }: { readonly stock: Judge; readonly cluster: Judge },

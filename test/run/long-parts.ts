@@ -3,7 +3,7 @@ function script(command: string): readonly string[] {
   return ['npm', 'run', '--silent', name, '--', ...args];
 }
 
-/** A run by rounds judges no rates or durations, so a slow machine is not a finding. */
+/** A run by rounds checks no rates or durations, so a slow machine is not a finding. */
 function faults(options: string): readonly string[] {
   return script(`test:faults --rate 40 --tick-ms 100 ${options}`);
 }

@@ -21,7 +21,7 @@ test('the shards together run every part once', () => {
   expect(shards.flat().map(nameOf).sort()).toEqual(full.map(nameOf).sort());
 });
 
-test('a subject selects by a piece of the name, unless it is a whole name', () => {
+test('a subject selects by substring, unless it is a whole name', () => {
   const parts = ['faults', 'faults-with-backup', 'backup-stores'];
 
   expect(partsAbout(parts, 'backup')).toEqual(['faults-with-backup', 'backup-stores']);

@@ -36,7 +36,7 @@ test('a ratio is taken round by round, and its median counts', () => {
   expect(missed).toMatchObject({ outcome: 'missed' });
 });
 
-test('a bar whose contender did not run is not measured, and never met', () => {
+test('a target whose contender did not run is not measured, and never met', () => {
   const [verdict] = judge(
     [bar(ratio, { kind: 'at most', value: 100 })],
     throughput('ours', 1, 2, 3),

@@ -17,7 +17,7 @@ test('writes that stop for a quarter of the second around an event dip by 25 per
   expect(dipPercentAround(times, 5000)).toBeCloseTo(25, 5);
 });
 
-test('more writes around an event are a dip below nothing', () => {
+test('more writes around an event give a negative dip', () => {
   expect(dipPercentAround([...acks(0, 4500, 10), ...acks(4500, 6000, 5)], 5000)).toBe(-100);
 });
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeGrpcMessage, GrpcMessageReader } from '../../../bench/core/grpc-message.ts';
 
-test('a message is whole again however its bytes were cut', () => {
+test('a message is reassembled however its bytes are split', () => {
   const cuts = fc.array(fc.nat({ max: 300 }), { maxLength: 6 });
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), cuts, (message, places) => {
@@ -18,13 +18,13 @@ test('a message is whole again however its bytes were cut', () => {
   );
 });
 
-test('a message is refused for its length before there is room for it', () => {
+test('an oversize message is refused before its buffer is allocated', () => {
   const reader = new GrpcMessageReader({ bytesMax: 10 });
   const [prefix] = [encodeGrpcMessage(new Uint8Array(11)).subarray(0, 5)];
   expect(reader.add(prefix)).toEqual({ kind: 'fault', reason: 'too-large' });
 });
 
-test('a compressed message, and bytes behind the only one, are refused', () => {
+test('a compressed message, and bytes after the message, are refused', () => {
   const compressed = encodeGrpcMessage(Uint8Array.of(1)).with(0, 1);
   const reader = (): GrpcMessageReader => new GrpcMessageReader({ bytesMax: 10 });
   expect(reader().add(compressed)).toEqual({ kind: 'fault', reason: 'compressed' });

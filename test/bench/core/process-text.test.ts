@@ -6,7 +6,7 @@ const io =
 /** proc(5): the fields after the name begin with the third; the 14th and 15th are the ticks. */
 const stat = '42 (node) S 1 42 42 0 -1 4194560 100 0 0 0 130 45 0 0 20 0 11 0 5000 1000 200';
 
-test('the work of a process is its ticks in both modes, what went to the disk, and what it wrote', () => {
+test('the CPU ticks, disk bytes and written bytes of a process are parsed', () => {
   expect(parseProcessWork(stat, io)).toEqual({
     cpuTicks: 175,
     diskBytes: 4096,
@@ -14,7 +14,7 @@ test('the work of a process is its ticks in both modes, what went to the disk, a
   });
 });
 
-test('a program may be called anything', () => {
+test('a program name may contain spaces and brackets', () => {
   const odd = stat.replace('(node)', '(a) R 1 (b 7)');
   expect(parseProcessWork(odd, io)).toEqual(parseProcessWork(stat, io));
 });
@@ -24,6 +24,6 @@ test.each([
   [stat, ''],
   [stat.slice(0, 40), io],
   [stat, io.replace('write_bytes: 4096', 'write_bytes: many')],
-])('what is cut short or no number is nothing: %j, %j', (statText, ioText) => {
+])('truncated or non-numeric input gives null: %j, %j', (statText, ioText) => {
   expect(parseProcessWork(statText, ioText)).toBeNull();
 });

@@ -65,7 +65,7 @@ test('the summary has a column for each contender, with throughput, p50 and p99 
   ]);
 });
 
-test('a row tells medians with their spread, percentiles of all rounds, and ours to it pair by pair', () => {
+test('a row shows medians with their spread, pooled percentiles, and paired ratios', () => {
   expect(resultTable(plan, samples)).toEqual({
     headers: [
       'measure',
@@ -83,14 +83,14 @@ test('a row tells medians with their spread, percentiles of all rounds, and ours
   });
 });
 
-test('bars say what is asked, what was measured and whether that is enough', () => {
+test('each target shows its limit, the measured value and whether it is met', () => {
   expect(barTable(judge(plan.bars, samples)).rows).toEqual([
     ['throughput to the peer', '≥ 2', '3.00', 'met'],
     ['followers caught up', '≤ 1000 ms', '-', 'not measured'],
   ]);
 });
 
-test('a bar in a cell does not end it', () => {
+test('a pipe character in a cell is escaped', () => {
   expect(markdownTable({ headers: ['a'], rows: [['x|y']] })).toBe('| a |\n|---|\n| x\\|y |');
 });
 

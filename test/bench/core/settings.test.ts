@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { settingDifferences } from '../../../bench/core/settings.ts';
 
-test('settings in which servers differ are listed; equal ones, who a server is, and what one alone has are not', () => {
+test('differing settings are listed, except server identity and variables that only one server has', () => {
   const server = (name: string, settings: Readonly<Record<string, string>>) => ({
     name,
     settings: new Map(Object.entries(settings)),
@@ -33,6 +33,6 @@ test('settings in which servers differ are listed; equal ones, who a server is, 
   });
 });
 
-test('one server alone differs from nobody', () => {
+test('a single server has no differences', () => {
   expect(settingDifferences([{ name: 'ours', settings: new Map([['a', '1']]) }]).rows).toEqual([]);
 });

@@ -25,7 +25,7 @@ test('the output of a run is read with its whole histogram', () => {
   expect(latencies.at(-1)).toEqual([292.601, 1]);
 });
 
-test('every transaction is in the histogram, and its 99th percentile is the one sysbench tells', () => {
+test('the histogram has every transaction, and gives the 99th percentile that sysbench reports', () => {
   const parsed = parseSysbench(output);
   const latencies = parsed.kind === 'report' ? parsed.report.latenciesMs : [];
 
@@ -45,7 +45,7 @@ test.each([
   });
 });
 
-test('a run in which nothing was committed is no measurement', () => {
+test('a run without commits is refused', () => {
   const none = output
     .replace(
       /transactions: +1391 +\(1111.53 per sec.\)/,

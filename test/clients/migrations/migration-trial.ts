@@ -22,7 +22,7 @@ export type Stage = (typeof stages)[number];
 const account = { user: 'migrator', password: 'migrator', database: 'migrated' };
 const rowsPerStage = 3;
 
-/** What one framework makes of the table on one site. It stops at the first failed migration. */
+/** Runs one framework's migrations on one site, and stops at the first failure. */
 export async function askFramework({ command }: Client, site: Site): Promise<Answers> {
   const { user, password, database } = account;
   await site.administer([

@@ -1,7 +1,7 @@
 import type { Login } from '../session.ts';
 import type { Browser, Page } from './browser.ts';
 
-/** An application in PHP, used as people use it: by its pages. */
+/** A PHP application, which the test uses through its web pages. */
 export interface WebApplication {
   readonly name: string;
   /** Debian packages to install; the first one has the version if nothing is unpacked. */
@@ -11,14 +11,14 @@ export interface WebApplication {
    * starts at once. The first one has the version.
    */
   readonly unpacked: readonly string[];
-  /** `folder` has what was unpacked. Answers the folder with the pages. */
+  /** Configures the unpacked packages, and returns the document root. */
   configure(folder: string, login: Login): string;
   install(browser: Browser): Promise<Page>;
   logIn(browser: Browser, login: Login): Promise<Page>;
-  /** Answers the page that confirms it. */
+  /** Stores a text, and returns the confirmation page. */
   write(browser: Browser, text: string): Promise<Page>;
-  /** The newest texts among others, as people see them. */
+  /** Returns an ordinary page that includes the newest texts. */
   read(browser: Browser): Promise<Page>;
-  /** At least the newest hundred. */
+  /** Returns a page with at least the newest hundred texts. */
   list(browser: Browser): Promise<Page>;
 }

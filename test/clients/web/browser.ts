@@ -1,11 +1,11 @@
-/** What a person would see, and what is wrong with it. */
+/** A loaded page, and any error that it shows. */
 export interface Page {
   readonly html: string;
-  /** Null: it is as it should be. */
+  /** Null if the page shows no error. */
   readonly problem: string | null;
 }
 
-/** What PHP, WordPress and phpMyAdmin show when their database, or something else, failed them. */
+/** The error messages of PHP, WordPress and phpMyAdmin. */
 const complaints: readonly RegExp[] = [
   /Error establishing a database connection/,
   /WordPress database error[^<]*/,
@@ -34,7 +34,7 @@ export class Browser {
     return this.#ask(path, { method: 'GET' });
   }
 
-  /** A form that was filled in. */
+  /** Submits a form. */
   post(path: string, fields: Readonly<Record<string, string>>): Promise<Page> {
     return this.#ask(path, { method: 'POST', body: new URLSearchParams(fields) });
   }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { eventually } from '../../support/eventually.ts';
 import { lowPort } from '../../support/low-port.ts';
 
-/** PHP's own web server with a folder of pages. It sends no mail. */
+/** PHP's built-in web server for one directory. It sends no mail. */
 export class PhpServer implements AsyncDisposable {
   readonly port: number;
   readonly #child: ChildProcess;
@@ -19,7 +19,7 @@ export class PhpServer implements AsyncDisposable {
     const log = openSync(join(folder, 'php.log'), 'a');
     const defined = ['sendmail_path=true', ...settings].flatMap((setting) => ['-d', setting]);
     const child = spawn('php', [...defined, '-S', `127.0.0.1:${port}`, '-t', folder], {
-      // A group of its own, as its workers outlive it.
+      // PHP's workers outlive their parent, so they need a process group that can be killed.
       detached: true,
       stdio: ['ignore', log, log],
       env: { ...process.env, PHP_CLI_SERVER_WORKERS: '3' },

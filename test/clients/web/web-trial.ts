@@ -15,12 +15,12 @@ import { wordpress } from './wordpress.ts';
 export const webApplications: readonly WebApplication[] = [wordpress, phpMyAdmin];
 
 const people = 2;
-/** Each writes so many texts at least while the database is away. */
+/** The minimum number of texts that each user writes around an outage. */
 const textsMin = 3;
 const firstText = 'first text';
 const excerptLength = 100;
 
-/** Null when something of it is missing. */
+/** Returns null if a part of the application is not installed. */
 export async function applicationVersion(
   { debian, unpacked }: WebApplication,
   packageFolder: string,
@@ -31,7 +31,7 @@ export async function applicationVersion(
   return versions.includes(null) ? null : (versions[0] ?? null);
 }
 
-/** What one application shows on one site, check by check. */
+/** Runs all checks of one application on one site. */
 export async function askApplication(
   application: WebApplication,
   site: Site,
@@ -59,7 +59,7 @@ export async function askApplication(
     noneOf('lost texts', moved.lost),
   ];
   const killed = await useDuring('kill', () => site.kill(login.port), crowd);
-  // A page under way may say that the database is gone.
+  // A request in flight may show a database error.
   answers['kill'] = [noneOf('lost texts', killed.lost)];
   return answers;
 }
@@ -68,7 +68,7 @@ function noneOf(statement: string, found: readonly string[]): Answer {
   return { statement, text: found.join('\n'), isRight: found.length === 0 };
 }
 
-/** Another address than the primary's, as that one dies. */
+/** The returned login avoids the primary's address, because the primary will be killed. */
 async function prepare(site: Site): Promise<Login> {
   await site.administer([
     'DROP USER IF EXISTS web',
@@ -82,7 +82,7 @@ async function prepare(site: Site): Promise<Login> {
   return { port: follower, user: 'web', password: 'web', database: 'web' };
 }
 
-/** Without numbers: times, ports and tokens are others on each page. */
+/** Removes numbers, because times, ports and tokens differ on each page. */
 function answerOf({ html, problem }: Page, wanted = ''): Answer {
   const text = problem ?? textOf(html).replaceAll(/\d+/g, '#');
   return { statement: 'page', text, isRight: problem === null && html.includes(wanted) };
@@ -90,7 +90,7 @@ function answerOf({ html, problem }: Page, wanted = ''): Answer {
 
 interface Crowd {
   readonly application: WebApplication;
-  /** One for each person; they are logged in. */
+  /** One logged-in browser for each user. */
   readonly browsers: readonly Browser[];
   readonly reader: Browser;
   readonly login: Login;
@@ -125,7 +125,7 @@ async function useDuring(
     progress.isOver = true;
   });
   await Promise.all([happening, ...browsers.map(use)]);
-  // Some applications end the session of a person when the database is away.
+  // Some applications log the user out when the database is unavailable.
   await application.logIn(reader, login);
   const all = (await application.list(reader)).html;
   return { problems: [...problems], lost: written.filter((text) => !all.includes(text)) };

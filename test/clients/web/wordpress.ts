@@ -13,7 +13,7 @@ export const wordpress: WebApplication = {
   configure(folder, login) {
     const pages = join(folder, 'usr/share/wordpress');
     const file = join(pages, 'wp-config.php');
-    // Debian's own looks for others in /etc.
+    // Debian's configuration file would load others from /etc.
     rmSync(file);
     writeFileSync(file, configuration(login));
     return pages;
@@ -46,7 +46,7 @@ function configuration({ port, user, password, database }: Login): string {
     DB_HOST: `'127.0.0.1:${port}'`,
     DB_CHARSET: "'utf8mb4'",
     DB_COLLATE: "''",
-    // Nobody is asked for news and newer versions.
+    // Prevents requests for news and updates.
     WP_HTTP_BLOCK_EXTERNAL: 'true',
     DISABLE_WP_CRON: 'true',
     ABSPATH: "__DIR__ . '/'",

@@ -110,7 +110,7 @@ export class Clients {
     return resolve;
   }
 
-  /** Waits until so many more transactions are acknowledged. */
+  /** Waits until this many more transactions are acknowledged. */
   async untilWritten(transactions: number): Promise<void> {
     const goal = this.rows.length + transactions;
     await until(() => this.rows.length >= goal, 'clients write');

@@ -20,7 +20,7 @@ const questions: Readonly<Record<string, string>> = {
 
 type Content = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** What is wrong, in words. Nothing may be written meanwhile. */
+/** Describes each lost write and each difference. Nothing may be written meanwhile. */
 export async function findFaults(hosts: readonly Host[], clients: Clients): Promise<string[]> {
   const contents = await Promise.all(hosts.map(contentOf));
   return contents.flatMap((content, place) =>

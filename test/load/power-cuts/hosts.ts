@@ -34,11 +34,11 @@ const cutSettings = {
 
 interface HostOptions {
   readonly volumeBytes?: number;
-  /** What each `node.yaml` has in place of the settings for power cuts. */
+  /** Replaces the power-cut settings in each `node.yaml`. */
   readonly settings?: Record<string, unknown>;
 }
 
-/** Waits until every server has applied the whole log, and answers the primary. */
+/** Waits until every server has applied the whole log, and returns the primary. */
 export async function settled(hosts: readonly Host[]): Promise<Host> {
   return await eventually(async () => {
     const statuses = await Promise.all(hosts.map((host) => host.status()));

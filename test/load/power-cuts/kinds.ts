@@ -28,7 +28,7 @@ export function kindOfCut(number: number): Kind {
   return cycle[number % cycle.length] ?? 'primary';
 }
 
-/** What a cut can meet, as its line and the totals name it. */
+/** The conditions that a cut can hit, with their labels in the output. */
 export const circumstances = {
   binlog: 'cuts that lost unsynced writes to a binlog',
   redo: 'cuts that lost unsynced writes to a redo log',

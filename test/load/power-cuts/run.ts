@@ -76,7 +76,7 @@ async function run(): Promise<void> {
     if (logged(/"event":"snapshot-taken"/) > 0) faults.push('a node has made a copy');
     cuts.push(met);
     if (faults.length > 0) throw new Error(`cut ${cuts.length} (${kind}):\n${faults.join('\n')}`);
-    // What a primary applies after its start and had acknowledged, its engine had lost.
+    // If a restarted primary applies a transaction that it had acknowledged, InnoDB had lost it.
     const applied = /^(?:primary|all)/.test(kind) ? await transactionsRunBy(before.primary) : 0;
     const reapplied = Math.max(0, applied - (clients.unanswered - before.unanswered));
     if (reapplied > 0) met.add('commits');
@@ -136,8 +136,8 @@ async function cutUnderLoad(kind: Kind, primary: Host): Promise<Set<Circumstance
 }
 
 /**
- * DDL syncs the redo log, so a cut in the middle of it finds little to lose. Before most cuts,
- * DDL therefore pauses for some transactions. Answers the function that ends the pause.
+ * DDL syncs the redo log, so a cut in the middle of it finds little to lose. Before most cuts, DDL
+ * therefore pauses for some transactions. Returns the function that ends the pause.
  */
 async function leaveWritesUnsynced(isWriting: boolean): Promise<() => void> {
   if (!isWriting || random.below(0, 4) === 0) return () => undefined;
@@ -147,7 +147,7 @@ async function leaveWritesUnsynced(isWriting: boolean): Promise<() => void> {
   return release;
 }
 
-/** What happens under load before this kind of cut. */
+/** Runs the steps that precede this kind of cut, under load. */
 async function leadUpTo(kind: Kind, primary: Host): Promise<void> {
   await delay(random.below(100, 1000));
   const admin = { host: primary.node.host, port: primary.node.adminPort };

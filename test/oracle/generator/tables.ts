@@ -24,7 +24,7 @@ import {
 const tableNames: readonly string[] = ['t', 'u', 'v', 'w', 'clone', 'büro', 'user', '表'];
 
 /** Half of all names are plain, because a name outside ASCII is lost in some character sets. */
-const namePlace: fc.Arbitrary<number> = weighted([1, fc.constant(0)], [1, position]);
+const namePosition: fc.Arbitrary<number> = weighted([1, fc.constant(0)], [1, position]);
 
 export function newTableName(catalog: Catalog, place: number): string {
   return quoteName(freeName(tableNames, place, catalog));
@@ -73,8 +73,8 @@ function checkOf({ name }: NamedType): string {
 
 export const createTable: fc.Arbitrary<Writer> = fc
   .record({
-    name: namePlace,
-    columns: fc.array(fc.tuple(namePlace, definition), { minLength: 1, maxLength: 4 }),
+    name: namePosition,
+    columns: fc.array(fc.tuple(namePosition, definition), { minLength: 1, maxLength: 4 }),
     primary: primaryKey,
     other: weighted([2, fixedClause('')], [1, otherKey]),
     option: sometimes(3, ...tableOptions),
@@ -95,7 +95,7 @@ export const createTable: fc.Arbitrary<Writer> = fc
   });
 
 const copyTable: fc.Arbitrary<Writer> = onTable(
-  { name: namePlace, column: position, form: position },
+  { name: namePosition, column: position, form: position },
   (table, { name, column, form }, catalog) => {
     const source = quoteName(table.name);
     const one = quoteName(at(table.columns, column).name);
@@ -114,7 +114,7 @@ const copyTable: fc.Arbitrary<Writer> = onTable(
 
 /** A temporary table is not in the binary log, so MySQL logs a definition of its own making. */
 const copyThroughTemporaryTable: fc.Arbitrary<Writer> = onTable(
-  { name: namePlace },
+  { name: namePosition },
   (table, { name }, catalog) => [
     `CREATE TEMPORARY TABLE pattern LIKE ${quoteName(table.name)}`,
     `CREATE TABLE ${newTableName(catalog, name)} LIKE pattern`,
@@ -129,7 +129,7 @@ function modify({ name, type }: Column, attributes: string): string {
   return `MODIFY ${quoteName(name)} ${type} ${attributes}`;
 }
 
-/** What must go before a table can have another primary key. */
+/** The clauses that must precede a new primary key. */
 function dropKey({ columns, indexes }: Table): readonly string[] {
   return [
     ...columns.filter((one) => one.isAutoIncrement).map((one) => modify(one, 'NOT NULL')),
@@ -180,7 +180,7 @@ const columnChange: fc.Arbitrary<Alteration> = weighted<Alteration>(
   [
     4,
     fc
-      .tuple(namePlace, definition, sometimes(4, 'FIRST'))
+      .tuple(namePosition, definition, sometimes(4, 'FIRST'))
       .map(([place, define, where]) => ({ columns }) => [
         words('ADD', quoteName(freeName(columnNames, place, columns)), define(columns), where),
       ]),
@@ -263,7 +263,7 @@ export const alterTable: fc.Arbitrary<Writer> = onTable(
 );
 
 const wholeTable: fc.Arbitrary<Writer> = onTable(
-  { form: position, name: namePlace, column: position },
+  { form: position, name: namePosition, column: position },
   (table, { form, name, column }, catalog) => {
     const own = quoteName(table.name);
     const one = quoteName(at(table.columns, column).name);

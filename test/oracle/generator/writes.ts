@@ -16,12 +16,12 @@ function storedColumns({ columns }: Table): readonly Column[] {
 type Clause = (table: Table, prefix: string) => string;
 
 /** Prefers the first column, which is usually the key. */
-const columnPlace: fc.Arbitrary<number> = weighted([1, fc.constant(0)], [2, position]);
+const columnPosition: fc.Arbitrary<number> = weighted([1, fc.constant(0)], [2, position]);
 
 function onColumn(
   write: fc.Arbitrary<(name: string, column: Column) => string>,
 ): fc.Arbitrary<Clause> {
-  return fc.tuple(columnPlace, write).map(([place, clause]) => (table, prefix) => {
+  return fc.tuple(columnPosition, write).map(([place, clause]) => (table, prefix) => {
     const column = at(storedColumns(table), place);
     return clause(prefix + quoteName(column.name), column);
   });
