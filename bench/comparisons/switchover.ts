@@ -7,7 +7,7 @@ const crowd = 2000;
 const startSeconds = 25;
 /** One switchover without idle sessions, and one until all of them have moved. */
 const secondsPerPair = 28;
-/** A pair takes long, so one is measured for so many faults of the other kinds. */
+/** A pair takes long, so one is measured for this many faults of the other kinds. */
 const faultsPerPair = 5;
 
 /** Measures how much idle sessions lengthen the pause of a switchover. */

@@ -49,7 +49,7 @@ test('unknown fields of a status are skipped, and missing numbers are 0', () => 
   expect(decodeStatus(bytes)).toEqual({ memberId: 7n, leaderId: 7n, term: 0n, index: 0n });
 });
 
-test('any bytes decode to a status or null, and a truncated header is not taken as complete', () => {
+test('any bytes decode to a status or null, and a truncated status gives null', () => {
   const valid = fc
     .record({ memberId: uint64, leaderId: uint64, term: uint64, index: uint64 })
     .map(encodeStatus);

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
 
-// mysql2 and mariadb: javascript.ts FOLDER MODULE OPTIONS HOST PORT USER PASSWORD DATABASE
+// mysql2 and mariadb: javascript.ts DIRECTORY MODULE OPTIONS HOST PORT USER PASSWORD DATABASE
 
 const [folder = '', module = '', options = '{}', ...login] = process.argv.slice(2);
 const [host, port, user, password, database] = login;

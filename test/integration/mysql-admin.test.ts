@@ -199,7 +199,7 @@ test('settings that an administrator changes are noticed (HAZARDS H9, H10, H13)'
   }
 });
 
-test('semisync without the bridge, or with outside interference, is detected (HAZARDS G7, H11)', async () => {
+test('semisync that has no bridge attached, or is turned off, is detected (HAZARDS G7, H11)', async () => {
   await using mysql = await startTestMySql();
   await using admin = await adminOf(mysql);
   expect(await admin.semisyncFaults()).toEqual(['Rpl_semi_sync_source_clients is 0, allowed: 1']);

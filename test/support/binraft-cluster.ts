@@ -124,7 +124,7 @@ export class BinraftCluster implements AsyncDisposable {
     return readFileSync(join(this.directory, 'app.password'), 'utf8').trim();
   }
 
-  /** The password for administrative requests at an admin port. */
+  /** The administrator's `Authorization` header for an admin port. */
   get administrator(): string {
     const password = readFileSync(join(this.directory, 'administrator.password'), 'utf8').trim();
     return basicAuthorization('administrator', password);

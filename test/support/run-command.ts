@@ -38,7 +38,7 @@ export async function mustSucceed(args: readonly string[]): Promise<string> {
   return output;
 }
 
-/** Runs `binraft` until it has printed the expected output, and then stops it as Ctrl-C does. */
+/** Runs `binraft` until it prints the expected output, calls `use`, and then sends SIGINT. */
 export async function whileRunning(
   args: readonly string[],
   said: RegExp,

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
 import type { Stage } from './migration-trial.ts';
 
-// What the programs for Node.js share: PROGRAM.ts NPM_FOLDER HOST PORT USER PASSWORD DATABASE
+// What the programs for Node.js share: PROGRAM.ts NPM_DIRECTORY HOST PORT USER PASSWORD DATABASE
 
 /** The frameworks are installed outside the project, so their types are not known here. */
 export type Untyped = ReturnType<NodeJS.Require>;

@@ -1,7 +1,8 @@
 import { createRequire } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 
-// mysql2 and mariadb: node-pool.ts FOLDER MODULE PORT PASSWORD NAME. application.ts has the output.
+// mysql2 and mariadb: node-pool.ts DIRECTORY MODULE PORT PASSWORD NAME
+// application.ts describes the output.
 
 const [folder = '', module = '', port, password, name] = process.argv.slice(2);
 const { createPool } = createRequire(folder)(module);
