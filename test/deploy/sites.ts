@@ -141,7 +141,7 @@ await step('the east returns, is shut down, and its last transactions are saved'
   await type('east1', "binraft salvage old/data --except 'GTIDS' --into lost.binlog", 0, {
     GTIDS: await executedOn('west1'),
   });
-  const read = fromPage('mysqlbinlog --verbose --base64-output=decode-rows lost.binlog');
+  const read = fromPage('mysqlbinlog --verbose --base64-output=decode-rows ./lost.binlog');
   const rows = await hosts.run('east1', read.replace('mysqlbinlog', mysqlbinlog));
   assert.deepEqual(
     [...rows.matchAll(/@1=(\d+)/g)].map(([, id]) => Number(id)),

@@ -88,6 +88,14 @@ describe.each([releases['0.1.0b'], releases['0.2.0']])('release $version', (rele
         expect(status, output).toBe(0);
       }
     });
+
+    test('votes are not moved while a node runs the release', async () => {
+      for (const command of ['demote n3', 'transfer --zone west']) {
+        const { status, output } = await runCommand([...command.split(' '), ...admin()]);
+        expect(status, output).toBe(1);
+        expect(output).toContain('runs an earlier version');
+      }
+    });
   }
 
   test('a second upgrade, finished under load, loses no write', async () => {
