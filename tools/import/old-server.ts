@@ -71,18 +71,6 @@ export class OldServer implements Disposable {
     return /mariadb/i.test(this.version);
   }
 
-  /** An option file for client programs, as the manual's "Using Option Files" escapes values. */
-  get clientSettings(): string {
-    const { user, host, port, password } = this.address;
-    const place = host.startsWith('/')
-      ? { socket: host }
-      : { host, port: String(port), protocol: 'TCP', 'get-server-public-key': 'ON' };
-    const lines = Object.entries({ user, password, ...place }).map(
-      ([name, value]) => `${name}="${value.replaceAll('\\', '\\\\').replaceAll('"', '\\"')}"`,
-    );
-    return `[client]\n${lines.join('\n')}\n`;
-  }
-
   async query(sql: string): Promise<readonly Row[]> {
     try {
       const [rows] = await this.#connection.query(sql);

@@ -4,7 +4,6 @@ import { dirname, resolve } from 'node:path';
 import { type DumpPart, DumpReader } from '../core/dump-reader.ts';
 import { SettingsTracker } from '../core/dump-settings.ts';
 import { ImportError } from '../errors.ts';
-import type { Chunks } from './byte-stream.ts';
 import { fileAt, type InputFile } from './input-file.ts';
 import { readSqlText, utf16Trait } from './sql-text.ts';
 
@@ -18,16 +17,6 @@ export interface PartBatch {
 /** A statement is sent as one string, and V8 has none of 512 MiB. */
 const statementBytesMax = 500 * 1024 * 1024;
 const sourceDepthMax = 16;
-
-/** Splits the output of a client program of MySQL. */
-export async function* readOutput(label: string, chunks: Chunks): AsyncGenerator<PartBatch> {
-  const reader = new DumpReader(label);
-  for await (const chunk of chunks) {
-    yield { bytes: chunk.length, parts: [...reader.push(chunk)] };
-    checkSize(reader);
-  }
-  yield { bytes: 0, parts: [...reader.end()] };
-}
 
 /** Splits files that run one after another in the same session. */
 export async function* readFiles(
