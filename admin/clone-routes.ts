@@ -2,12 +2,12 @@ import { connect } from 'node:net';
 import { z } from 'zod';
 import type { CloneDonor } from '../mysql-bridge/replication/snapshot/clone-donor.ts';
 import { cloneRequestSchema } from '../mysql-bridge/replication/snapshot/clone-protocol.ts';
-import type { SnapshotKeeper } from '../mysql-bridge/replication/snapshot/snapshot-keeper.ts';
+import type { SnapshotManager } from '../mysql-bridge/replication/snapshot/snapshot-manager.ts';
 import { badRequest, type Handler, refused } from './route.ts';
 
 // The routes by which a node gives its data to another node. Only nodes may use them.
 
-export interface CloneHost extends Pick<SnapshotKeeper, 'logStartAt'> {
+export interface CloneHost extends Pick<SnapshotManager, 'logStartAt'> {
   readonly donor: () => Pick<CloneDonor, 'answer' | 'signalOf'>;
   /** MySQL's administrative port, on loopback. Accounts of applications cannot log in there. */
   readonly mysqlAdminPort: number;

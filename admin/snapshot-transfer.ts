@@ -8,13 +8,13 @@ import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf, OperationalError } from '../base/errors.ts';
 import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import { isFolder } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotKeeper } from '../mysql-bridge/replication/snapshot/snapshot-keeper.ts';
+import { isDirectory } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotManager } from '../mysql-bridge/replication/snapshot/snapshot-manager.ts';
 import {
-  decodeNote,
-  encodeNote,
-  type SnapshotNote,
-} from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
+  decodeManifest,
+  encodeManifest,
+  type SnapshotManifest,
+} from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { Throttle } from '../mysql-bridge/replication/snapshot/throttle.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../raft/errors.ts';
 import { badRequest, type Handler, refused } from './route.ts';
@@ -41,7 +41,7 @@ const querySchema = z.object({
   lastFile: count.default(0),
 });
 
-export interface SnapshotLender extends Pick<SnapshotKeeper, 'lend' | 'holdFor'> {
+export interface SnapshotLender extends Pick<SnapshotManager, 'lend' | 'holdFor'> {
   readonly mebibytesPerSecond: number;
 }
 
@@ -59,8 +59,8 @@ export function snapshotFilesRoute(lender: SnapshotLender, clock: Clock): Handle
     const { index, file, from, lastFile } = query;
     const copy = lender.lend(query);
     if (copy === null) return refused(reply, 410, new SnapshotGoneError(index).message);
-    if (file === undefined) return reply.type('text/plain').send(encodeNote(copy.note));
-    if (isFolder(copy.note.files[file] ?? { path: '/' }))
+    if (file === undefined) return reply.type('text/plain').send(encodeManifest(copy.manifest));
+    if (isDirectory(copy.manifest.files[file] ?? { path: '/' }))
       return badRequest(reply, `the snapshot has no file ${file}`);
     if (streams >= streamsMax)
       return refused(reply, 503, `${streamsMax} others fetch snapshots of this node`);
@@ -86,7 +86,7 @@ async function* filesOf(
   { file, from, lastFile }: Readonly<Record<'file' | 'from' | 'lastFile', number>>,
 ): AsyncGenerator<Uint8Array> {
   yield* copy.read(file, from);
-  for (const [at, next] of copy.note.files.slice(file + 1, lastFile + 1).entries())
+  for (const [at, next] of copy.manifest.files.slice(file + 1, lastFile + 1).entries())
     if (next.bytes > 0) yield* copy.read(file + 1 + at, 0);
 }
 
@@ -125,10 +125,10 @@ export async function openRemoteCopy(
       heard();
     }
   }
-  const note = decodeNote(await text(read('')));
-  const packs = new PackReader(note, read);
+  const manifest = decodeManifest(await text(read('')));
+  const packs = new PackReader(manifest, read);
   return {
-    note,
+    manifest,
     async *read(file, from) {
       const small = from === 0 ? await packs.take(file) : undefined;
       yield* small === undefined ? read(`&file=${file}&from=${from}`) : [small];
@@ -147,13 +147,13 @@ interface PackRequest {
 
 /** Fetches small files in packs. The next pack is on its way while the current one is used. */
 class PackReader {
-  readonly #note: SnapshotNote;
+  readonly #note: SnapshotManifest;
   readonly #read: (query: string) => AsyncIterable<Uint8Array>;
   #current: Pack = new Map();
   #next: PackRequest | null = null;
 
-  constructor(note: SnapshotNote, read: (query: string) => AsyncIterable<Uint8Array>) {
-    this.#note = note;
+  constructor(manifest: SnapshotManifest, read: (query: string) => AsyncIterable<Uint8Array>) {
+    this.#note = manifest;
     this.#read = read;
   }
 
@@ -183,7 +183,7 @@ class PackReader {
   /** Null unless several small files begin at this one. */
   #request(from: number): PackRequest | null {
     // A request must begin with a file, not with a directory.
-    const first = this.#note.files.findIndex((one, at) => at >= from && !isFolder(one));
+    const first = this.#note.files.findIndex((one, at) => at >= from && !isDirectory(one));
     const sizes = first === -1 ? [] : packFrom(this.#note, first);
     if (sizes.length < 2) return null;
     const last = first + sizes.length - 1;
@@ -196,7 +196,7 @@ class PackReader {
 }
 
 /** The sizes of the small files from this one on that fit into one request. */
-function packFrom({ files }: SnapshotNote, first: number): readonly number[] {
+function packFrom({ files }: SnapshotManifest, first: number): readonly number[] {
   const sizes: number[] = [];
   let total = 0;
   for (const { bytes } of files.slice(first)) {

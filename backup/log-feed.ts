@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import { type ReadableLog, readLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import type { Raft } from '../raft/raft-api.ts';
-import { type CompleteMark, encodeFrames, encodeMark } from './log-frames.ts';
+import { encodeFrames, encodeWatermark, type LogWatermark } from './log-frames.ts';
 
 /** The log of a node, with access to the leader's commit index. */
 export type FedLog = ReadableLog & Pick<Raft, 'readIndexOfLeader'>;
@@ -26,7 +26,7 @@ const pauseMs = 250;
 export async function* feedLog(log: FedLog, options: LogFeedOptions): AsyncGenerator<Uint8Array> {
   const { isFollowed, clock, signal } = options;
   let next = options.first;
-  let mark: CompleteMark | null = null;
+  let mark: LogWatermark | null = null;
   while (!signal.aborted) {
     mark ??= await confirmedMark(log, clock);
     const last = log.status.commitIndex;
@@ -35,7 +35,7 @@ export async function* feedLog(log: FedLog, options: LogFeedOptions): AsyncGener
       next = logIndex(last + 1);
     }
     if (mark !== null && next > mark.index) {
-      yield encodeMark(mark);
+      yield encodeWatermark(mark);
       if (!isFollowed) return;
       mark = null;
     }
@@ -44,7 +44,7 @@ export async function* feedLog(log: FedLog, options: LogFeedOptions): AsyncGener
 }
 
 /** Null while no leader answers. */
-async function confirmedMark(log: FedLog, clock: Clock): Promise<CompleteMark | null> {
+async function confirmedMark(log: FedLog, clock: Clock): Promise<LogWatermark | null> {
   const atMs = Math.floor(clock.wallMs());
   const index = await log.readIndexOfLeader().catch(() => null);
   return index === null ? null : { index, atMs };

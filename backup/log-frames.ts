@@ -4,7 +4,7 @@ import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex, term } from '../raft/core/types.ts';
 
 /** A watermark: every commit that was acknowledged before `atMs` is at or below `index`. */
-export interface CompleteMark {
+export interface LogWatermark {
   readonly index: LogIndex;
   /** The wall-clock time on the sending node. */
   readonly atMs: number;
@@ -13,7 +13,7 @@ export interface CompleteMark {
 /** The unit that a node sends to a backup. Segments store the entries in the same format. */
 export type LogFrame =
   | { readonly kind: 'entry'; readonly entry: Entry; readonly bytes: Uint8Array }
-  | { readonly kind: 'mark'; readonly mark: CompleteMark };
+  | { readonly kind: 'mark'; readonly mark: LogWatermark };
 
 //  0  4  length of what follows the checksum
 //  4  4  CRC-32 of it
@@ -36,7 +36,7 @@ export function encodeFrames(entries: readonly Entry[]): Uint8Array {
   return concatBytes(parts);
 }
 
-export function encodeMark({ index, atMs }: CompleteMark): Uint8Array {
+export function encodeWatermark({ index, atMs }: LogWatermark): Uint8Array {
   return frameHead({ kind: markKind, index, number: atMs }, new Uint8Array(0));
 }
 

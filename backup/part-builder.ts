@@ -1,6 +1,6 @@
 import { concatBytes } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
-import { createCompressor } from './piece-content.ts';
+import { createCompressor } from './segment-content.ts';
 
 /** Small frames go to the compressor in batches of this size: each is a trip to the thread pool. */
 const batchBytes = 256 * 1024;

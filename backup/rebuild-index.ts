@@ -1,23 +1,23 @@
 import { crc32 } from '../base/crc32.ts';
 import { emptyRecord } from '../mysql-bridge/replication/ledger/ledger-state.ts';
-import { recordOf } from '../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { recordOf } from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { logIndex } from '../raft/core/types.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
-import { ledgerAt } from './archive-log.ts';
-import { endOf } from './archive-plan.ts';
-import type { Archive } from './archive-state.ts';
-import { findArchivedSnapshots, openArchivedSnapshot } from './archived-snapshot.ts';
+import { endOf } from './backup-layout.ts';
+import { ledgerAt } from './backup-log.ts';
+import { findBackupSnapshots, openBackupSnapshot } from './backup-snapshot.ts';
 import { BackupError } from './errors.ts';
-import { type PieceContent, readParts } from './piece-content.ts';
-import type { ArchiveIdentity, PieceRecord } from './piece-record.ts';
-import { emptyIdentity, encodeBefore, firstOfPiece, noMarks } from './piece-record.ts';
+import type { BackupIdentity, SegmentManifest } from './manifests.ts';
+import { emptyIdentity, encodeBefore, firstOfSegment, noMarks } from './manifests.ts';
 import { commitTimeOf } from './read-entry.ts';
+import { readParts, type SegmentContent } from './segment-content.ts';
 import type { ObjectStore } from './store/object-store.ts';
+import type { StoredBackup } from './stored-backup.ts';
 
 // `archive.json` and the manifests only describe the other objects, so they can be computed again.
 
-type Segments = Pick<Archive, 'pieces' | 'store'>;
-type SegmentStart = Pick<PieceRecord, 'before' | 'first' | 'previousLast'>;
+type Segments = Pick<StoredBackup, 'segments' | 'store'>;
+type SegmentStart = Pick<SegmentManifest, 'before' | 'first' | 'previousLast'>;
 
 /**
  * Reconstructs `archive.json` from the stored objects. `copy` adds what they cannot show: the
@@ -27,11 +27,11 @@ type SegmentStart = Pick<PieceRecord, 'before' | 'first' | 'previousLast'>;
 export async function rebuildIdentity(
   store: ObjectStore,
   names: readonly string[],
-  copy: ArchiveIdentity | null,
-): Promise<ArchiveIdentity | null> {
+  copy: BackupIdentity | null,
+): Promise<BackupIdentity | null> {
   const known = copy ?? { ...emptyIdentity(''), version: 1 };
   const firsts = names
-    .flatMap((name) => firstOfPiece(name) ?? [])
+    .flatMap((name) => firstOfSegment(name) ?? [])
     .filter((first) => first >= known.oldestPiece)
     .toSorted((left, right) => left - right);
   if (copy === null && firsts.length === 0) return null;
@@ -39,7 +39,7 @@ export async function rebuildIdentity(
     ...known,
     oldestPiece: firsts[0] ?? known.oldestPiece,
     newestPiece: Math.max(known.newestPiece, firsts.at(-1) ?? 0),
-    snapshots: await findArchivedSnapshots(store, names),
+    snapshots: await findBackupSnapshots(store, names),
   };
 }
 
@@ -48,9 +48,9 @@ export async function rebuildIdentity(
  * is impossible.
  */
 export async function rebuildManifest(
-  earlier: Segments & Pick<Archive, 'identity'>,
+  earlier: Segments & Pick<StoredBackup, 'identity'>,
   first: number,
-): Promise<PieceRecord | null> {
+): Promise<SegmentManifest | null> {
   try {
     const start = await startOf(earlier, first);
     const content = await readParts(earlier.store, first, Number.POSITIVE_INFINITY);
@@ -66,28 +66,28 @@ export async function rebuildManifest(
 }
 
 async function startOf(
-  earlier: Segments & Pick<Archive, 'identity'>,
+  earlier: Segments & Pick<StoredBackup, 'identity'>,
   first: number,
 ): Promise<SegmentStart | null> {
   if (first === 1) return { first, before: encodeBefore(emptyRecord(noMarks.marksMax)) };
-  const previousLast = earlier.pieces.at(-1)?.last;
+  const previousLast = earlier.segments.at(-1)?.last;
   if (previousLast === first - 1) {
     const { record } = await ledgerAt(earlier, logIndex(previousLast));
     return { first, before: encodeBefore(record) };
   }
   const snapshot = earlier.identity.snapshots.find(({ index }) => index === first - 1);
   if (snapshot === undefined) return null;
-  const { note } = await openArchivedSnapshot(earlier.store, snapshot);
-  return { first, previousLast, before: encodeBefore(recordOf(note)) };
+  const { manifest } = await openBackupSnapshot(earlier.store, snapshot);
+  return { first, previousLast, before: encodeBefore(recordOf(manifest)) };
 }
 
 /** The manifest of a segment that ends after `content`. Rejects with BACKUP_DAMAGED. */
 export async function manifestOf(
-  { store, pieces }: Segments,
+  { store, segments }: Segments,
   { first, before, previousLast }: SegmentStart,
-  { entries, bytes }: PieceContent,
-): Promise<PieceRecord> {
-  const earlier = pieces.filter((segment) => segment.first < first);
+  { entries, bytes }: SegmentContent,
+): Promise<SegmentManifest> {
+  const earlier = segments.filter((segment) => segment.first < first);
   const previous = earlier.findLast(({ last }) => last === first - 1) ?? null;
   const times = entries
     .flatMap((entry) => commitTimeOf(entry) ?? [])
@@ -95,7 +95,7 @@ export async function manifestOf(
   const [earliestCommit = null, latestCommit = null] = [times[0], times.at(-1)].map((ms) =>
     ms === undefined ? null : new Date(ms).toISOString(),
   );
-  const draft: PieceRecord = {
+  const draft: SegmentManifest = {
     version: 1,
     first,
     last: first + entries.length - 1,
@@ -109,6 +109,6 @@ export async function manifestOf(
     logHash: '',
     committed: '',
   };
-  const ledger = await ledgerAt({ store, pieces: [...earlier, draft] }, logIndex(draft.last));
+  const ledger = await ledgerAt({ store, segments: [...earlier, draft] }, logIndex(draft.last));
   return { ...draft, logHash: ledger.logHash, committed: ledger.committed.toString() };
 }

@@ -1,13 +1,13 @@
 import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import {
   canRunOn,
-  isSuspect,
+  isUntrusted,
   oldestStartFor,
 } from '../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
-import { startsFor, stretchesOf } from './archive-plan.ts';
-import type { Archive } from './archive-state.ts';
-import type { ArchiveIdentity } from './piece-record.ts';
-import { decodeBefore } from './piece-record.ts';
+import { startsFor, stretchesOf } from './backup-layout.ts';
+import type { BackupIdentity } from './manifests.ts';
+import { decodeBefore } from './manifests.ts';
+import type { StoredBackup } from './stored-backup.ts';
 
 // Pure rules for which snapshots a backup copies, and what its retention may delete.
 
@@ -17,7 +17,7 @@ const weekMs = 7 * dayMs;
 const logBytesMin = 1024 ** 3;
 
 type Offer = SnapshotLabel & { readonly bytes: number };
-type Contents = Pick<Archive, 'identity' | 'pieces'>;
+type Contents = Pick<StoredBackup, 'identity' | 'segments'>;
 
 /**
  * A snapshot is copied when it is smaller than the log that it saves a restore from reading, and
@@ -29,7 +29,7 @@ export function isWorthCopying(
   backup: Contents,
   { isAskedFor } = { isAskedFor: false },
 ): boolean {
-  const { identity, pieces } = backup;
+  const { identity, segments } = backup;
   const newest = identity.snapshots.findLast((one) => isUseful(one, backup));
   if (!isUseful(offered, backup)) return false;
   if (newest === undefined) return true;
@@ -37,7 +37,7 @@ export function isWorthCopying(
   return (
     isAskedFor ||
     identity.proofFailure !== null ||
-    logBytesBetween(pieces, newest.index, offered.index) >= offered.bytes ||
+    logBytesBetween(segments, newest.index, offered.index) >= offered.bytes ||
     Date.parse(offered.takenAt) - Date.parse(newest.takenAt) >= weekMs ||
     !canRunOn(newest, offered.mysqlVersion)
   );
@@ -47,15 +47,15 @@ export function isWorthCopying(
  * Whether the cluster should take this snapshot for the backup. That costs more than copying one
  * that exists, so it happens at most once a day, unless the log has outgrown the data.
  */
-export function isWorthOrdering(planned: Offer, backup: Contents): boolean {
-  const { identity, pieces } = backup;
+export function isWorthRequesting(planned: Offer, backup: Contents): boolean {
+  const { identity, segments } = backup;
   if (!isWorthCopying(planned, backup)) return false;
   const newest = identity.snapshots.findLast((one) => isUseful(one, backup));
   // No restore can reach the end of this backup.
   if (newest === undefined && oldestUsefulIndex(backup) > 0) return true;
-  const firstCommit = pieces.find(({ earliestCommit }) => earliestCommit)?.earliestCommit;
+  const firstCommit = segments.find(({ earliestCommit }) => earliestCommit)?.earliestCommit;
   const since = newest?.takenAt ?? firstCommit ?? planned.takenAt;
-  const grownBytes = logBytesBetween(pieces, newest?.index ?? 0, planned.index);
+  const grownBytes = logBytesBetween(segments, newest?.index ?? 0, planned.index);
   return (
     grownBytes >= Math.max(logBytesMin, planned.bytes) ||
     Date.parse(planned.takenAt) - Date.parse(since) >= dayMs
@@ -63,18 +63,19 @@ export function isWorthOrdering(planned: Offer, backup: Contents): boolean {
 }
 
 /** The newest unbroken log in the backup can be replayed after this index. */
-function oldestUsefulIndex({ identity, pieces }: Contents): number {
-  const first = stretchesOf(pieces).at(-1)?.[0]?.first ?? 1;
+function oldestUsefulIndex({ identity, segments }: Contents): number {
+  const first = stretchesOf(segments).at(-1)?.[0]?.first ?? 1;
   return Math.max(first - 1, oldestStartFor(Infinity, identity.suspicions));
 }
 
 function isUseful(snapshot: SnapshotLabel, backup: Contents): boolean {
   return (
-    snapshot.index >= oldestUsefulIndex(backup) && !isSuspect(snapshot, backup.identity.suspicions)
+    snapshot.index >= oldestUsefulIndex(backup) &&
+    !isUntrusted(snapshot, backup.identity.suspicions)
   );
 }
 
-function logBytesBetween(segments: Archive['pieces'], after: number, last: number): number {
+function logBytesBetween(segments: StoredBackup['segments'], after: number, last: number): number {
   const between = segments.filter((segment) => after < segment.last && segment.first <= last);
   return between.reduce((sum, { bytes }) => sum + bytes, 0);
 }
@@ -84,18 +85,18 @@ function logBytesBetween(segments: Archive['pieces'], after: number, last: numbe
  * that is certainly older, and everything after it. Returns null if nothing can be deleted.
  */
 export function retained(
-  { pieces, identity }: Contents,
+  { segments, identity }: Contents,
   sinceMs: number,
-): Pick<ArchiveIdentity, 'oldestPiece' | 'snapshots'> | null {
+): Pick<BackupIdentity, 'oldestPiece' | 'snapshots'> | null {
   const isLater = (time: string | null): boolean => time !== null && Date.parse(time) > sinceMs;
-  const later = pieces.findIndex(({ latestCommit }) => isLater(latestCommit));
-  const reached = (later === -1 ? pieces.at(-1) : pieces[later - 1])?.last ?? 0;
-  const base = startsFor(reached, pieces, identity).find(
+  const later = segments.findIndex(({ latestCommit }) => isLater(latestCommit));
+  const reached = (later === -1 ? segments.at(-1) : segments[later - 1])?.last ?? 0;
+  const base = startsFor(reached, segments, identity).find(
     (one) => one === null || !isLater(one.takenAt),
   );
-  if (!base || isSuspect(base, identity.suspicions)) return null;
+  if (!base || isUntrusted(base, identity.suspicions)) return null;
   // A segment that begins inside a transaction also needs the previous segment.
-  const oldest = pieces.findLast(
+  const oldest = segments.findLast(
     (segment) =>
       segment.first <= base.index + 1 && decodeBefore(segment)?.settled.index === segment.first - 1,
   );

@@ -1,11 +1,11 @@
-import type { ArchiveIdentity, RecordedSettings } from './piece-record.ts';
+import type { BackupIdentity, RecordedSettings } from './manifests.ts';
 
 // Which MySQL series and server options the cluster ran with, by log index. A replica computes
 // generated columns and executes DDL itself, so a restore needs the same settings. Pure.
 
 export type ServerSettings = Omit<RecordedSettings, 'firstIndex'>;
 
-type SettingsHistory = ArchiveIdentity['serverSettings'];
+type SettingsHistory = BackupIdentity['serverSettings'];
 
 /** `9.7` for `9.7.4`. */
 export function seriesOf(mysqlVersion: string): string {

@@ -3,7 +3,7 @@ import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 /** A rename survives a power loss only after its directory has been synced. */
-export async function syncFolder(path: string): Promise<void> {
+export async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path, 'r');
   try {
     await directory.sync();
@@ -33,7 +33,7 @@ export async function replaceFile(
   await rm(unfinished, { force: true });
   await writeFile(unfinished, content, newPrivateFile);
   await rename(unfinished, path);
-  await syncFolder(dirname(path));
+  await syncDirectory(dirname(path));
 }
 
 /** The blocking form of `replaceFile`, for files that are written rarely. */

@@ -78,7 +78,7 @@ export class PendingLogins {
 
   /** Closes a connection of the client that has the most: if possible, one not being served. */
   #evictOne(): void {
-    const group = largestCrowd(this.#pending.values(), ({ network }) => network);
+    const group = connectionsOfBusiestClient(this.#pending.values(), ({ network }) => network);
     this.#close(group.find(({ stopTimer }) => stopTimer !== null) ?? group[0]);
   }
 
@@ -98,7 +98,7 @@ export class PendingLogins {
  * Returns the connections of the client that has the most, in their order. Evicting one of these
  * keeps a host from displacing the connections of another.
  */
-export function largestCrowd<Connection>(
+export function connectionsOfBusiestClient<Connection>(
   connections: Iterable<Connection>,
   clientOf: (connection: Connection) => string,
 ): readonly Connection[] {

@@ -135,10 +135,10 @@ async function installedTool(kind: ToolKind, searchPath: string): Promise<Tool |
 async function fetchedTool(kind: ToolKind, options: PackageFetchOptions): Promise<Tool | null> {
   const { machine, cacheDirectory } = options;
   if (kind.treePath === null || machine.family === null) return null;
-  const folder = join(cacheDirectory, 'tools');
-  const place = join(folder, `${kind.package}-${machine.family}-${machine.architecture}`);
+  const directory = join(cacheDirectory, 'tools');
+  const place = join(directory, `${kind.package}-${machine.family}-${machine.architecture}`);
   return await fetchOnce(options, {
-    folder,
+    directory,
     earlier: () => toolInTree(kind, place, machine),
     fetch: (packages) => fetchTree({ kind, machine, place, packages }),
   });

@@ -1,6 +1,6 @@
 import type { GtidSet } from '../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { ReadScope } from '../mysql-bridge/replication/consumers/read-scope.ts';
-import { isConsumerName } from '../mysql-bridge/replication/source/consumer-place.ts';
+import { isConsumerName } from '../mysql-bridge/replication/source/consumer-position.ts';
 import type { ChangeBatch } from './batcher.ts';
 import type { ReplicaPorts } from './copy/copy-replica.ts';
 import { copyTables } from './copy/initial-copy.ts';

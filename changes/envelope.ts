@@ -1,9 +1,9 @@
 import type { JsonBytes } from '../base/json-bytes.ts';
 import type { SchemaChange } from './decode/statements.ts';
 import type {
+  ChangePosition,
   EventFormat,
   EventOrigin,
-  EventPlace,
   Images,
   RowEventWriter,
   RowOp,
@@ -87,7 +87,7 @@ class RowEnvelope implements RowEventWriter {
 }
 
 /** TRUNCATE is also a row event, of Debezium's kind `t`. */
-function statementEvent(change: SchemaChange, position: EventPlace): string {
+function statementEvent(change: SchemaChange, position: ChangePosition): string {
   const { ddl, schema, isTruncate, target } = change;
   const source = sourceMembers(tableFields(target.schema, target.table), position);
   const op = isTruncate ? '"op":"t","before":null,"after":null,' : '';
@@ -106,7 +106,7 @@ export function insertCursor(out: JsonBytes, cursor: string, tail: string): void
 }
 
 /** The members `source` and `ts_ms` of an event. `table` comes from `tableFields`. */
-export function sourceMembers(table: string, position: EventPlace): string {
+export function sourceMembers(table: string, position: ChangePosition): string {
   return `${sourceHead(table, position)}${position.row}${sourceTail(position)}`;
 }
 

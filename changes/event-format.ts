@@ -8,7 +8,7 @@ export interface EventFormat {
   /** Prepares what all events of a table have in common. */
   forTable(table: StreamedTable): TableEvents;
   /** Returns false if the format has no event for this statement. Throws a ChangesError. */
-  writeStatement(out: JsonBytes, change: SchemaChange, position: EventPlace): boolean;
+  writeStatement(out: JsonBytes, change: SchemaChange, position: ChangePosition): boolean;
   /** Marks the event that was written last as the end of a transaction, or of the initial copy. */
   appendCursor(out: JsonBytes, cursor: string): void;
 }
@@ -29,7 +29,7 @@ export interface EventOrigin {
   readonly timeMs: number;
 }
 
-export interface EventPlace extends EventOrigin {
+export interface ChangePosition extends EventOrigin {
   /** The number of the change within its transaction. */
   readonly row: number;
 }

@@ -2,7 +2,7 @@ import { OperationalError } from '../base/errors.ts';
 import type { Operation } from './history.ts';
 
 /** A position in a file, counted from 1. The column is null if only the line is known. */
-export interface FilePlace {
+export interface FilePosition {
   readonly line: number;
   readonly column: number | null;
 }
@@ -13,7 +13,7 @@ export class HistoryMalformedError extends OperationalError {
   readonly line: number;
   readonly column: number | null;
 
-  constructor(position: FilePlace, reason: string) {
+  constructor(position: FilePosition, reason: string) {
     super('HISTORY_MALFORMED', `${positionText(position)}: ${reason}`);
     this.line = position.line;
     this.column = position.column;
@@ -25,7 +25,7 @@ export class HistoryTooLargeError extends OperationalError {
   override readonly name = 'HistoryTooLargeError';
   readonly line: number;
 
-  constructor(position: FilePlace, reason: string) {
+  constructor(position: FilePosition, reason: string) {
     super('HISTORY_TOO_LARGE', `${positionText(position)}: ${reason}`);
     this.line = position.line;
   }
@@ -64,7 +64,7 @@ export class HistoryModelError extends OperationalError {
   }
 }
 
-function positionText(position: FilePlace): string {
+function positionText(position: FilePosition): string {
   return position.column === null
     ? `line ${position.line}`
     : `line ${position.line}, column ${position.column}`;

@@ -13,7 +13,7 @@ import { renderHeadline, renderNotices, renderProblems } from '../tools/text/sta
 import { renderStorage } from '../tools/text/storage-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { renderZones } from '../tools/text/zone-text.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 import { confirmAtTerminal } from './standard-streams.ts';
 import { previewTransfer } from './transfer-preview.ts';
@@ -22,7 +22,7 @@ import { previewTransfer } from './transfer-preview.ts';
 const exitNoWrites = 3;
 
 export function addStatus(program: Command, { terminal, clock, end }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('status')
       .description('show whether writes are possible, every node, and any problems'),
@@ -41,7 +41,7 @@ interface TransferArguments extends AskingArguments {
 }
 
 export function addTransfer(program: Command, { terminal, clock }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('transfer')
       .description('switch the primary over to another node (switchover)')
@@ -67,7 +67,7 @@ export function addTransfer(program: Command, { terminal, clock }: CommandShell)
 }
 
 export function addSnapshot(program: Command, { terminal, clock }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('snapshot')
       .description('take a snapshot of a replica now')

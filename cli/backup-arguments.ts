@@ -5,7 +5,7 @@ import { messageOf } from '../base/errors.ts';
 import { parseWantedName } from '../mysql-bridge/consistency/compare/core/wanted-names.ts';
 import type { TableName } from '../mysql-bridge/formats/sql/table-sql.ts';
 import { environment } from '../node/config/environment.ts';
-import type { CareOptions } from '../tools/backup/archive-care.ts';
+import type { MaintenanceOptions } from '../tools/backup/backup-maintenance.ts';
 import { locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import type { RestoreShell } from '../tools/restore/restoration.ts';
 import type { MySqlOptions } from '../tools/restore/restore-options.ts';
@@ -76,12 +76,12 @@ export function proverOf(
   directory: string | undefined,
   server: ServerArguments,
   shell: Pick<RestoreShell, 'clock' | 'terminal'>,
-): CareOptions['prove'] {
+): MaintenanceOptions['prove'] {
   if (directory === undefined) return undefined;
   const location = { directory: resolve(directory), port: server.port };
   return async (subject, signal) => {
-    const { proveArchive } = await import('../tools/backup/prove.ts');
-    await proveArchive(subject, location, restoreShell(shell, server), signal);
+    const { proveBackup } = await import('../tools/backup/prove.ts');
+    await proveBackup(subject, location, restoreShell(shell, server), signal);
   };
 }
 

@@ -10,7 +10,7 @@ import { type LogSearch, runLog } from '../tools/backup/run-log.ts';
 import { runVerify } from '../tools/backup/run-verify.ts';
 import { runSnapshot } from '../tools/client/request-snapshot.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { ServerArguments } from './backup-arguments.ts';
 import { proverOf, schemaOrTable, timeParser, withServer, withTarget } from './backup-arguments.ts';
 import { wholeNumber } from './numbers.ts';
@@ -36,7 +36,7 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
     .command('backup')
     .description('back up the cluster, or bring a backup up to date')
     .hook('preAction', tuneHeapForCopying);
-  withServer(asking(withTarget(backup)), 7130)
+  withServer(withAdminOptions(withTarget(backup)), 7130)
     .option('--follow', 'keep copying new commits, a second or two behind', false)
     .addOption(
       new Option('--snapshot', 'take a new snapshot, and copy it too')
@@ -67,7 +67,7 @@ export function addBackup(program: Command, shell: BackupCommandShell): void {
 }
 
 function addForget(backup: Command, shell: BackupCommandShell): void {
-  asking(backup.command('forget'))
+  withAdminOptions(backup.command('forget'))
     .argument('<target>', 'the backup, as the metrics and `binraft status` name it')
     .description('end the alerts about a backup that you no longer make; nothing is deleted')
     .action((target: string, _options: unknown, command: Command) =>

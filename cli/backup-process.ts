@@ -18,7 +18,7 @@ import { untilStopped } from './until-stopped.ts';
 tuneHeapForCopying();
 const [, , configFile = '', setting = ''] = process.argv;
 const parent = new Parent();
-const line = (text: string): void => parent.tell({ kind: 'progress', text });
+const line = (text: string): void => parent.send({ kind: 'progress', text });
 const shell = {
   clock: new SystemClock(),
   terminal: { hasColours: false, line, progress: (): void => undefined },
@@ -43,7 +43,7 @@ try {
     await runBackup(options, shell, AbortSignal.any([signal, orphaned.signal]));
   });
 } catch (thrown) {
-  parent.tell({ kind: 'fatal', code: codeOf(thrown) ?? 'INTERNAL', message: messageOf(thrown) });
+  parent.send({ kind: 'fatal', code: codeOf(thrown) ?? 'INTERNAL', message: messageOf(thrown) });
   process.exitCode = 1;
 } finally {
   parent.close();

@@ -10,7 +10,7 @@ import {
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { basicAuthorization } from '../tools/client/administrator.ts';
 import type { SqlTarget } from '../tools/scratch/sql-target.ts';
-import { adminAddress } from './asking.ts';
+import { adminAddress } from './admin-options.ts';
 import { benchJson, renderBench } from './bench-output.ts';
 import type { CommandShell } from './command-shell.ts';
 import { standardError } from './standard-streams.ts';

@@ -6,7 +6,7 @@ import type { DebeziumOptions } from '../changes/debezium/debezium-format.ts';
 import { environment } from '../node/config/environment.ts';
 import { readExactPassword } from '../node/config/secret-files.ts';
 import type { PortSearch } from '../tools/changes/find-ports.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 import { jsonOutput, standardError } from './standard-streams.ts';
 import { untilStopped } from './until-stopped.ts';
@@ -44,7 +44,7 @@ export function addChanges(program: Command, { clock }: CommandShell): void {
     .option('--with-schema', 'debezium: add the Kafka Connect schema to each event')
     .option('--with-keys', 'debezium: begin each line with the key and a tab')
     .option('--keep-going', 'debezium: only warn when TRUNCATE or other DDL removes rows');
-  asking(command).action((tables: readonly string[], options: ChangesArguments) => {
+  withAdminOptions(command).action((tables: readonly string[], options: ChangesArguments) => {
     const { format, withSchema, withKeys, keepGoing } = options;
     if (format !== 'debezium' && (withSchema || withKeys || keepGoing))
       command.error('error: --with-schema, --with-keys and --keep-going need --format debezium');

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { SystemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
-import { dataDirectoryOf } from '../mysql-bridge/replication/server/data-folder.ts';
+import { dataDirectoryOf } from '../mysql-bridge/replication/server/data-directory.ts';
 import { initialOptionFaults } from '../mysql-bridge/replication/server/initial-options.ts';
 import {
   type MySqlVersion,
@@ -9,10 +9,10 @@ import {
 } from '../mysql-bridge/replication/server/mysql-version.ts';
 import { tryOptions } from '../mysql-bridge/replication/server/option-trial.ts';
 import { checkOption } from '../mysql-bridge/replication/server/server-config.ts';
-import { configRefusal, judgeNodeConfig } from '../node/config/config.ts';
+import { configRefusal, validateNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
 import { fileFaults } from '../node/config/named-files.ts';
-import { checkDataFolder, isClaimed } from '../node/directory/data-folder.ts';
+import { checkDataDirectory, isClaimed } from '../node/directory/data-directory.ts';
 import { dataPath } from '../node/directory/layout.ts';
 import { extraOptions } from '../node/wiring/server-options.ts';
 import { locateMySql, lookForMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
@@ -29,7 +29,7 @@ const versions: readonly MySqlVersion[] = [
  * nothing. Ports, and members as the log has them, are only known at a start.
  */
 export async function checkConfig(configFile: string, terminal: Terminal): Promise<void> {
-  const { input, config, faults } = judgeNodeConfig(configFile);
+  const { input, config, faults } = validateNodeConfig(configFile);
   const all = [
     ...faults,
     ...fileFaults(input, { folder: dirname(configFile), hasData: isClaimed }).refused,
@@ -43,7 +43,7 @@ export async function checkConfig(configFile: string, terminal: Terminal): Promi
 async function startFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
   const { clusterId, node, dataDirectory, mysql } = config;
   const checks = [
-    () => checkDataFolder(dataDirectory, { formatVersion: 1, clusterId, node }),
+    () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
     ...Object.entries(mysql.options).flatMap(([name, value]) =>
       versions.map((version) => () => checkOption(name, String(value), version)),
     ),

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { requestCheck } from '../tools/client/request-check.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import { renderCheck } from './check-table.ts';
 import type { CommandShell } from './command-shell.ts';
 import { exitUsage, reportError } from './report-error.ts';
@@ -16,7 +16,7 @@ const exitStatuses = { equal: 0, differ: 1, 'not-compared': 2 } as const;
 
 /** Exit status 1 means only that nodes differ: every failure of the command exits with 2. */
 export function addCheck(program: Command, { terminal, end }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('check')
       .summary('compare the data of all nodes')

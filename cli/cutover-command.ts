@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { runCutover } from '../tools/import/move/run-cutover.ts';
-import { type AskingArguments, asking } from './asking.ts';
+import { type AskingArguments, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 import { askedTarget, withPassword } from './import-logins.ts';
 import { wholeNumber } from './numbers.ts';
@@ -21,7 +21,7 @@ const timeoutSecondsMax = 3600;
 const forwardOnly = ['sourceIsStopped', 'wayBack', 'reuseComparison'];
 
 export function addCutover(program: Command, { terminal, clock }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('cutover')
       .description('move the writes from a server that import --follow follows to the cluster'),

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { runDrain, runUndrain } from '../tools/members/drain-node.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 
 /** Adds the commands that take a node out of service and put it back. */
 export function addDrainCommands(program: Command, { terminal }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('drain')
       .description('take a node out of service, for maintenance')
@@ -14,7 +14,7 @@ export function addDrainCommands(program: Command, { terminal }: CommandShell): 
   ).action((node: string, options: AskingArguments & { readonly dryRun: boolean }) =>
     runDrain(askedAddress(options), { node, isDryRun: options.dryRun }, terminal),
   );
-  asking(
+  withAdminOptions(
     program
       .command('undrain')
       .description('put a drained node back into service')

@@ -8,7 +8,7 @@ import { requestHistory } from '../tools/client/request-history.ts';
 import { eventLine, historyHeader } from '../tools/text/history-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { parseTime } from '../tools/text/time-text.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import { wholeNumber } from './numbers.ts';
 import { isOutputOpen, outputColumns, standardError } from './standard-streams.ts';
 import { untilStopped } from './until-stopped.ts';
@@ -37,7 +37,9 @@ export function addHistory(program: Command, shell: Shell): void {
       throw new InvalidArgumentError(messageOf(thrown));
     }
   };
-  asking(program.command('history').description('show what happened in the cluster, and why'))
+  withAdminOptions(
+    program.command('history').description('show what happened in the cluster, and why'),
+  )
     .option('--since <time>', "show the events from this time on, such as '2 hours ago'", time)
     .option(
       '--last <number>',

@@ -6,7 +6,7 @@ import { ImportError } from '../tools/import/errors.ts';
 import { sqlFileName } from '../tools/import/input/open-inputs.ts';
 import { parseSource } from '../tools/import/old-server.ts';
 import { type ImportShell, runImport } from '../tools/import/run-import.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 import { askedTarget, withPassword } from './import-logins.ts';
 
@@ -20,7 +20,7 @@ interface ImportArguments {
 }
 
 export function addImport(program: Command, { terminal, clock }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('import')
       .description('import SQL files, or the schemas and accounts of a MySQL or MariaDB server')

@@ -4,7 +4,7 @@ import { readExactPassword } from '../node/config/secret-files.ts';
 import type { ImportTarget } from '../tools/import/cluster-connection.ts';
 import type { OldServerAddress } from '../tools/import/old-server.ts';
 import { findTarget } from '../tools/import/target.ts';
-import { type AskingArguments, askedAddress } from './asking.ts';
+import { type AskingArguments, askedAddress } from './admin-options.ts';
 import { askSecret } from './standard-streams.ts';
 
 // How `binraft import` and `binraft cutover` log in to the cluster and to the source.

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { environment } from '../node/config/environment.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 import { wholeNumber } from './numbers.ts';
 
@@ -13,7 +13,7 @@ interface InstallOnceArguments extends AskingArguments {
 
 /** `binraft install-once SCHEMA`. */
 export function addInstallOnce(program: Command, { terminal }: CommandShell): void {
-  asking(program.command('install-once'))
+  withAdminOptions(program.command('install-once'))
     .description('install once(), which makes transactions safe to repeat')
     .argument('<schema>', "the application's schema")
     .option(

@@ -4,7 +4,7 @@ import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { fetchLatency } from '../tools/client/admin-client.ts';
 import { latencyBetween } from '../tools/client/latency-between.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 import { renderLatency } from './latency-table.ts';
 import { wholeNumber } from './numbers.ts';
@@ -19,7 +19,9 @@ interface LatencyArguments {
 }
 
 export function addLatency(program: Command, { terminal, clock }: CommandShell): void {
-  asking(program.command('latency').description('show the latency of each stage of a commit'))
+  withAdminOptions(
+    program.command('latency').description('show the latency of each stage of a commit'),
+  )
     .option(
       '--seconds <number>',
       'how long to measure; 0 shows all commits since each node started',

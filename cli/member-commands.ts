@@ -15,8 +15,8 @@ import { runDemote, runPromote } from '../tools/members/change-vote.ts';
 import { runFinishUpgrade } from '../tools/members/finish-upgrade.ts';
 import { runRemove, runRemoveDry } from '../tools/members/remove-member.ts';
 import { upgradePlan } from '../tools/members/upgrade-plan.ts';
-import type { AskingArguments } from './asking.ts';
-import { askedAddress, asking } from './asking.ts';
+import type { AskingArguments } from './admin-options.ts';
+import { askedAddress, withAdminOptions } from './admin-options.ts';
 import type { ServerArguments } from './backup-arguments.ts';
 import {
   type MySqlOptionArguments,
@@ -38,14 +38,14 @@ const yesText = 'do not ask before the number of nodes that may fail is reduced'
 /** Adds the commands that change the membership, and those for upgrades and disaster recovery. */
 export function addMemberCommands(program: Command, shell: MemberShell): void {
   const withHost = (command: Command): Command =>
-    asking(command).option(
+    withAdminOptions(command).option(
       '--host <host[:port]>',
       'address and Raft port of a node with a new name',
       raftAddress,
     );
   const placed = ({ host }: AddArguments): Pick<MemberRequest, 'address'> =>
     host ? { address: host } : {};
-  asking(
+  withAdminOptions(
     program
       .command('remove')
       .description('remove a node, unless that would stop writes')
@@ -86,7 +86,7 @@ export function addMemberCommands(program: Command, shell: MemberShell): void {
       confirming(shell, options),
     ),
   );
-  asking(
+  withAdminOptions(
     program.command('upgrade').description('finish an upgrade of binraft, or plan one of MySQL'),
   )
     .option('--finish', 'switch all nodes to the formats of this version; there is no way back')
@@ -108,7 +108,7 @@ function confirming(shell: MemberShell, { yes }: RemoveArguments): MemberShell {
 }
 
 function addVoteCommands(program: Command, shell: MemberShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('promote')
       .description('make a read replica a voter')
@@ -116,7 +116,7 @@ function addVoteCommands(program: Command, shell: MemberShell): void {
   ).action((node: string, options: AskingArguments) =>
     runPromote(askedAddress(options), node, shell),
   );
-  asking(
+  withAdminOptions(
     program
       .command('demote')
       .description('make a voter a read replica, unless that would stop writes')

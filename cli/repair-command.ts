@@ -10,7 +10,7 @@ import { ownCommand } from '../tools/text/own-command.ts';
 import { wrap } from '../tools/text/status-text.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { runTransfer } from './admin-commands.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import { repairLines } from './check-table.ts';
 import type { CommandShell } from './command-shell.ts';
 import { confirmAtTerminal } from './standard-streams.ts';
@@ -18,7 +18,7 @@ import { confirmAtTerminal } from './standard-streams.ts';
 const shownCodes: readonly ProblemCode[] = ['nodes-differ', 'stands-still'];
 
 export function addRepair(program: Command, { terminal, end }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('repair')
       .description('show where nodes disagree, or choose whose data to keep')

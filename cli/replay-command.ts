@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { decideReplay, showReplay } from '../tools/members/replay-transaction.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import { type DecisionArguments, decisionRequestsOf, withDecisions } from './decision-arguments.ts';
 import { confirmAtTerminal } from './standard-streams.ts';
 
@@ -18,7 +18,7 @@ export function addReplay(
   const command: Command = program
     .command('replay')
     .description('show a transaction that replicas refuse, and replace or skip it');
-  asking(withDecisions(command))
+  withAdminOptions(withDecisions(command))
     .option('--json', 'print the transactions as JSON', false)
     .action((options: ReplayArguments) => {
       const [request, ...more] = decisionRequestsOf(options, command);

@@ -5,13 +5,13 @@ import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode } from '../tools/client/admin-client.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 
 const timeoutMs = scaledDeadline(30_000);
 
 export function addRequireTls(program: Command, { terminal }: CommandShell): void {
-  asking(
+  withAdminOptions(
     program
       .command('require-tls')
       .description('permanently require TLS between nodes, after an upgrade from 0.1.0a'),

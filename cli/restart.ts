@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { Clock } from '../base/clock.ts';
 import { rollingRestart } from '../tools/members/rolling-restart.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import { wholeNumber } from './numbers.ts';
 
 interface RestartArguments extends AskingArguments {
@@ -15,7 +15,7 @@ export function addRestart(
   program: Command,
   shell: { readonly terminal: Terminal; readonly clock: Clock },
 ): void {
-  asking(
+  withAdminOptions(
     program
       .command('restart')
       .summary('restart the MySQL servers one at a time, the primary last')

@@ -4,10 +4,10 @@ import type { TableName } from '../mysql-bridge/formats/sql/table-sql.ts';
 import { environment } from '../node/config/environment.ts';
 import { tuneHeapForCopying } from '../node/heap-growth.ts';
 import { openStore, type StoreArguments } from '../tools/backup/open-store.ts';
-import type { WantedMoment } from '../tools/restore/find-moment.ts';
+import type { WantedRestorePoint } from '../tools/restore/find-restore-point.ts';
 import type { RestoreShell } from '../tools/restore/restoration.ts';
 import type { RestoreUse } from '../tools/restore/run-restore.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { MySqlOptionArguments, ServerArguments } from './backup-arguments.ts';
 import {
   restoreShell,
@@ -78,7 +78,7 @@ export function addRestore(
     )
     .option('--exit', 'exit after the restore instead of serving the data', false)
     .option('--cluster', 'restore as the first node of a new cluster', false);
-  asking(withMySqlOptions(withServer(withDecisions(command)))).action(
+  withAdminOptions(withMySqlOptions(withServer(withDecisions(command)))).action(
     async (target: string, options: RestoreArguments) => {
       const request = {
         use: await useOf(options, command),
@@ -119,7 +119,12 @@ async function useOf(options: RestoreArguments, command: Command): Promise<Resto
   return { kind: 'copy-back', into, tables: options.copyBack, target };
 }
 
-function restorePointOf({ toTime, toGtid, beforeGtid, before }: RestoreArguments): WantedMoment {
+function restorePointOf({
+  toTime,
+  toGtid,
+  beforeGtid,
+  before,
+}: RestoreArguments): WantedRestorePoint {
   if (toTime !== undefined) return { kind: 'to-time', ms: toTime };
   if (toGtid !== undefined) return { kind: 'to-gtid', gtid: toGtid };
   if (beforeGtid !== undefined) return { kind: 'before-gtid', gtid: beforeGtid };

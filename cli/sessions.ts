@@ -9,7 +9,7 @@ import { answerOf, askNode } from '../tools/client/admin-client.ts';
 import { duration } from '../tools/text/status-table.ts';
 import { renderTable } from '../tools/text/table.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
-import { type AskingArguments, askedAddress, asking } from './asking.ts';
+import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import type { CommandShell } from './command-shell.ts';
 
 const timeoutMs = scaledDeadline(5000);
@@ -37,7 +37,7 @@ function consumerId(text: string): ConsumerId {
 }
 
 export function addSessions(program: Command, { terminal }: CommandShell): void {
-  asking(program.command('sessions').description('list the client sessions of all nodes'))
+  withAdminOptions(program.command('sessions').description('list the client sessions of all nodes'))
     .option('--json', 'print the sessions as JSON', false)
     .option('--end <id>', 'end a consumer of the binlog port or of gRPC, such as n2:17', consumerId)
     .action((options: AskingArguments & { readonly json: boolean }) =>

@@ -21,7 +21,7 @@ const linesMax = 32;
  * the only sign. The list is empty if npm is not involved, or if the process was detached into its
  * own session with setsid(1).
  */
-export function lineUpToNpm(pid: number, read: ReadProcess): readonly number[] {
+export function ancestorsUpToNpm(pid: number, read: ReadProcess): readonly number[] {
   const line: number[] = [];
   let child = read(pid);
   while (child !== null && line.length < linesMax && isScript(child)) {
@@ -42,7 +42,7 @@ function isScript({ environment }: ProcessView): boolean {
  * only trace is the variable `_`, in which shells store the path of the program they run.
  */
 export function isUnderNohup(pid: number, read: ReadProcess): boolean {
-  return [pid, ...lineUpToNpm(pid, read)].some((each) =>
+  return [pid, ...ancestorsUpToNpm(pid, read)].some((each) =>
     read(each)?.environment.some((entry) => /^_=(?:.*\/)?nohup$/.test(entry)),
   );
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { TakeNextSignal } from '../tools/node-process/run-node.ts';
-import { isUnderNohup, lineUpToNpm, readProcess } from './starter.ts';
+import { ancestorsUpToNpm, isUnderNohup, readProcess } from './starter.ts';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /**
@@ -23,11 +23,11 @@ export async function untilStopped(
   const stop = new AbortController();
   const livesOn = isUnderNohup(process.pid, readProcess);
   const takeNextSignal = stopGracefully(stop, { clock, livesOn });
-  const stopLooking = livesOn ? () => undefined : onStarterGone(clock, () => stop.abort());
+  const stopPolling = livesOn ? () => undefined : onStarterGone(clock, () => stop.abort());
   try {
     await action(stop.signal, takeNextSignal);
   } finally {
-    stopLooking();
+    stopPolling();
   }
 }
 
@@ -63,7 +63,7 @@ function stopGracefully(
 
 /** Calls back, perhaps more than once, when a process between npm and this one has ended. */
 function onStarterGone(clock: Clock, callback: () => void): () => void {
-  const line = (): string => lineUpToNpm(process.pid, readProcess).join();
+  const line = (): string => ancestorsUpToNpm(process.pid, readProcess).join();
   const atStart = line();
   if (atStart === '') return () => undefined;
   return clock.every(pollIntervalMs, () => {

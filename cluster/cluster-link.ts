@@ -6,7 +6,7 @@ import type {
 import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { LogStart } from '../mysql-bridge/replication/snapshot/log-start.ts';
 import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { TunnelOrder } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import type { TunnelRequest } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { BootstrapReport, BootstrapRequest } from './declared/bootstrap.ts';
@@ -95,5 +95,5 @@ export interface ClusterLink {
   /** Opens a snapshot that the peer holds, to read its files. */
   openCopy(peer: AdminPeer, snapshot: SnapshotLabel, signal: AbortSignal): Promise<SnapshotCopy>;
   /** Connects a client to the peer's MySQL, for a clone. Returns what MySQL answers. */
-  openTunnel(peer: AdminPeer, order: TunnelOrder): Promise<Readable>;
+  openTunnel(peer: AdminPeer, order: TunnelRequest): Promise<Readable>;
 }

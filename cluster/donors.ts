@@ -7,7 +7,7 @@ import type {
 import type { Donation } from '../mysql-bridge/replication/snapshot/core/donor-choice.ts';
 import type { LogStart } from '../mysql-bridge/replication/snapshot/log-start.ts';
 import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { Donors, TunnelOrder } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import type { Donors, TunnelRequest } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import { SnapshotFetchError } from '../raft/errors.ts';
 import type { AdminPeer, ClusterLink, NodeAnswers, NodeRequest } from './cluster-link.ts';
 
@@ -35,7 +35,7 @@ export class MemberDonors implements Donors {
     return this.#send(member, { kind: 'clone', request });
   }
 
-  async openTunnel(member: string, order: TunnelOrder): Promise<Readable> {
+  async openTunnel(member: string, order: TunnelRequest): Promise<Readable> {
     return await this.#link.openTunnel(this.#peer(member), order);
   }
 

@@ -1,4 +1,4 @@
-import type { SnapshotOrderReport } from '../mysql-bridge/replication/snapshot/snapshot-schedule.ts';
+import type { SnapshotRequestResult } from '../mysql-bridge/replication/snapshot/snapshot-schedule.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { NodeDrain } from './drain.ts';
@@ -29,7 +29,7 @@ export interface TransferReport {
 /** How a request to take a snapshot ended. */
 export interface SnapshotReport {
   /** `unknown`: `node` was asked and did not answer. */
-  readonly outcome: SnapshotOrderReport['outcome'] | 'unknown';
+  readonly outcome: SnapshotRequestResult['outcome'] | 'unknown';
   readonly reason: string;
   /** The node that takes the snapshot, or that would have taken it. */
   readonly node: string;
@@ -63,7 +63,7 @@ export interface LocalMember {
   /** Whether this node uses the formats of its release. Absent in degraded mode. */
   readonly formats?: FormatSwitch;
   /** Starts a snapshot of this node's MySQL. */
-  takeSnapshot(): SnapshotOrderReport;
+  takeSnapshot(): SnapshotRequestResult;
   /** The statements that ran when servers died, including a death that has only just happened. */
   suspects(): Promise<readonly SuspectStatement[]>;
   /** Applies what a peer or an operator reports about statements that may crash MySQL. */

@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { MySqlServer } from '../mysql-bridge/replication/server/mysql-server.ts';
 import type { NodeProxy } from '../proxy/index.ts';
-import type { StatementNews } from '../proxy/options.ts';
+import type { StatementCrashEvent } from '../proxy/options.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import { DeadlyStatements } from './deadly-statements.ts';
 import type { Peers } from './peers.ts';
@@ -100,7 +100,7 @@ export class StatementWatch {
   }
 
   /** Receives a report from a session of this node. */
-  hear({ kind, digest }: StatementNews): void {
+  hear({ kind, digest }: StatementCrashEvent): void {
     if (kind === 'ended') {
       this.#clear(digest);
       this.#options.peers.tellStatements({ kind: 'allow', digest });

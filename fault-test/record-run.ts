@@ -55,7 +55,7 @@ export async function recordRun<Site extends NemesisSite>(
   if (timedBy === undefined) await served(signal);
   const faults = runPlan(
     { site, plan, nemeses, originMs, onEvent, served, durationMs, requiredFaults },
-    AbortSignal.any([signal, writes.standstill]),
+    AbortSignal.any([signal, writes.stalled]),
   );
   const leftOut = await unlessAborted(signal, faults);
   await served(signal);

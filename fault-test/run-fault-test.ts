@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
-import { makeFolder } from '../base/make-folder.ts';
+import { makeDirectory } from '../base/make-directory.ts';
 import type { ScratchOptions } from '../tools/scratch/start-scratch.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { timeText } from '../tools/text/time-text.ts';
@@ -113,7 +113,7 @@ function titleOf({ cluster, ratePerSecond, seed }: FaultTestOptions): string {
 function makeReportDirectory(given: string | null): string {
   try {
     if (given === null) return mkdtempSync(join(tmpdir(), 'binraft-fault-test-'));
-    makeFolder(given);
+    makeDirectory(given);
     accessSync(given, constants.W_OK);
     if (readdirSync(given).length === 0) return given;
   } catch (cause) {

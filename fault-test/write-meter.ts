@@ -24,7 +24,7 @@ export class WriteMeter {
   }
 
   /** Aborts when a wait is given up. Further faults would only delay the verdict. */
-  get standstill(): AbortSignal {
+  get stalled(): AbortSignal {
     return this.#stalled.signal;
   }
 
@@ -35,7 +35,7 @@ export class WriteMeter {
     const needed = this.#counts().writes + writesMin;
     while (this.#counts().writes < needed) {
       if (this.#clock.monotonicMs() >= deadlineMs) this.#stalled.abort();
-      if (signal.aborted || this.standstill.aborted) return;
+      if (signal.aborted || this.stalled.aborted) return;
       await this.#clock.delay(everyMs, { signal }).catch(() => undefined);
     }
     this.#servedCount += 1;
@@ -47,7 +47,7 @@ export class WriteMeter {
       group: 'availability',
       name: 'writes around faults',
       summary: `writes were acknowledged at ${this.#servedCount} points before, during and after faults`,
-      violations: this.standstill.aborted ? [complaint] : [],
+      violations: this.stalled.aborted ? [complaint] : [],
     });
   }
 }

@@ -133,7 +133,7 @@ export class DurableLog {
     }
   }
 
-  async bytesBehind(index: number): Promise<number> {
+  async bytesAfter(index: number): Promise<number> {
     const from = logIndex(Math.max(index + 1, this.#state.firstIndex));
     const boundary = this.#segmentsFrom;
     const inSegments = this.#segments?.contents.index.bytesFrom(from) ?? 0;

@@ -136,8 +136,8 @@ export class LevelLogStore implements LogStore {
   }
 
   /** The approximate size on disk of the entries after `index`. */
-  bytesBehind(index: number): Promise<number> {
-    return this.#durable.bytesBehind(index);
+  bytesAfter(index: number): Promise<number> {
+    return this.#durable.bytesAfter(index);
   }
 
   /** Waits until each accepted batch is durable or has failed, and unlocks the directory. */
@@ -178,7 +178,7 @@ export class LevelLogStore implements LogStore {
         last: checkedFrom,
         firstHeld: () => this.#log.outline.firstIndex,
         lastHeld: () => this.#log.outline.lastIndex,
-        checkPiece: async (chunk) => (await this.#readRecords({ ...chunk, countMin: 2 })).length,
+        checkChunk: async (chunk) => (await this.#readRecords({ ...chunk, countMin: 2 })).length,
       });
       const tookMs = Math.round(clock.monotonicMs() - startedMs);
       logger.info('log-store-checked', { upTo: checkedFrom, tookMs });

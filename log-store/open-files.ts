@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { assert } from '../base/assert.ts';
-import { syncFolder } from '../base/durable-files.ts';
+import { syncDirectory } from '../base/durable-files.ts';
 import { FatalError } from '../base/fatal.ts';
 import { type Disk, isDiskId } from '../raft/core/disk.ts';
 import { logIndex, type NodeId, term } from '../raft/core/types.ts';
@@ -151,7 +151,7 @@ async function makeMarker(path: string, state: StoredState): Promise<DurableMark
     throw logStoreCorrupt({ index: null, reason });
   }
   const marker = await DurableMarker.create(path, { sequence, term: hardState.term, lastIndex });
-  await syncFolder(dirname(dirname(path)));
+  await syncDirectory(dirname(dirname(path)));
   return marker;
 }
 

@@ -29,7 +29,7 @@ const copiedBytesMax = 16 * 1024;
 
 export interface EncodedRecord {
   /** The record is the concatenation of these buffers. A large payload is not copied. */
-  readonly pieces: readonly Uint8Array[];
+  readonly buffers: readonly Uint8Array[];
   readonly checksum: number;
 }
 
@@ -58,7 +58,7 @@ export function encodeRecord(entry: Entry, previousChecksum: number): EncodedRec
   const checksum = checksumOf(bytes, payload);
   view.setUint32(checksumOffset, checksum, true);
   if (isCopied) bytes.set(payload, headerLength);
-  return { pieces: isCopied ? [bytes] : [bytes, payload], checksum };
+  return { buffers: isCopied ? [bytes] : [bytes, payload], checksum };
 }
 
 export function recordLength(entry: Entry): number {

@@ -32,7 +32,7 @@ export interface ScrubRecordsOptions extends Pace {
   /** The newest entry now: a truncation may have come below `last`. */
   readonly lastHeld: () => LogIndex;
   /** Checks a chunk, and returns the number of records read: at least two, if it has as many. */
-  readonly checkPiece: (chunk: {
+  readonly checkChunk: (chunk: {
     readonly first: LogIndex;
     readonly last: LogIndex;
     readonly bytesMax: number;
@@ -59,7 +59,7 @@ export async function scrubRecords(options: ScrubRecordsOptions): Promise<void> 
     const chunk = { first, last, bytesMax: chunkBytesMax };
     const count = await withPause(options, async () => {
       try {
-        return await options.checkPiece(chunk);
+        return await options.checkChunk(chunk);
       } catch (thrown) {
         // Compacted away while the read waited its turn.
         if (codeOf(thrown) === 'LOG_STORE_COMPACTED') return 0;

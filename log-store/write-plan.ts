@@ -55,12 +55,12 @@ export async function planWrite(
   }
 
   const records = entries.map((entry) => {
-    const { pieces, checksum } = encodeRecord(entry, lastChecksum);
+    const { buffers, checksum } = encodeRecord(entry, lastChecksum);
     lastIndex = entry.index;
     lastChecksum = checksum;
     if (entry.kind === EntryKind.membership)
       membershipIndexes = [...membershipIndexes, entry.index].slice(-membershipIndexesMax);
-    return pieces;
+    return buffers;
   });
 
   const sequence = context.state.sequence + 1;

@@ -14,13 +14,13 @@ import type {
 import { ConsumerList } from '../mysql-bridge/replication/consumers/consumer-list.ts';
 import type { AccountFiles, NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig } from './config/config-schema.ts';
-import type { MarkFile } from './directory/mark-file.ts';
+import type { FlagFile } from './directory/flag-file.ts';
 
 export interface AccessWatchOptions {
   readonly members: readonly MemberConfig[];
   readonly files: Pick<AccountFiles, 'current'>;
   /** Remembers a locked administrator over a restart. Without it, nothing is watched. */
-  readonly mark: MarkFile | undefined;
+  readonly mark: FlagFile | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -104,7 +104,7 @@ export class AccessWatch {
     return await requestAccess(leader, identities, this.#access);
   }
 
-  async #review(mark: MarkFile): Promise<void> {
+  async #review(mark: FlagFile): Promise<void> {
     await this.consumers.review(async (identities) => {
       const { administrator, accounts } = await this.#ask(identities);
       if (administrator !== null) this.#updateAdministrator(administrator);

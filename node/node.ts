@@ -69,7 +69,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   lifetime.own(comparison);
   parts.keepSettings();
   if (!world.exists(server.dataDirectory)) onProgress('initializing the MySQL data directory');
-  if (snapshots !== undefined) lifetime.own(snapshots.keeper).open();
+  if (snapshots !== undefined) lifetime.own(snapshots.manager).open();
   if (verification !== null) await lifetime.own(verification).open();
   await bridge.open();
   comparison.open();

@@ -6,7 +6,7 @@ import { otherServers } from '../cluster/other-servers.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { ZoneLag } from '../cluster/zones/zone-lag.ts';
-import { FeedValve } from '../mysql-bridge/consistency/compare/feed-valve.ts';
+import { PausableFeed } from '../mysql-bridge/consistency/compare/pausable-feed.ts';
 import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
 import type { ConsumerLogins } from '../mysql-bridge/replication/consumers/consumer-logins.ts';
 import { CommitFinder } from '../mysql-bridge/replication/ledger/commit-finder.ts';
@@ -19,7 +19,7 @@ import type {
   MySqlServer,
 } from '../mysql-bridge/replication/server/mysql-server.ts';
 import { SqlConnection } from '../mysql-bridge/replication/server/sql-connection.ts';
-import { LimitsKeeper } from '../mysql-bridge/replication/settings/limits-keeper.ts';
+import { LimitsManager } from '../mysql-bridge/replication/settings/limits-manager.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';
@@ -42,7 +42,7 @@ import { buildReplay, type NodeReplay } from './wiring/replay-wiring.ts';
 import { extraOptions, serverOptions } from './wiring/server-options.ts';
 import { buildSource, type SourceAccess, sourceAccounts } from './wiring/source-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
-import { buildVerification, type RepairNotes, repairNotes } from './wiring/verify-wiring.ts';
+import { buildVerification, type RepairFiles, repairFiles } from './wiring/verify-wiring.ts';
 import { noSnapshots } from './without-server.ts';
 import type { NodeSource } from './world.ts';
 
@@ -77,7 +77,7 @@ export class NodeParts {
   /** The account with which this process logs in to its own MySQL. */
   readonly #account: InternalAccount;
   readonly #intake: IntakeHolder = { current: null };
-  readonly #repairFiles: RepairNotes | null;
+  readonly #repairFiles: RepairFiles | null;
   readonly #replay: NodeReplay;
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
@@ -92,8 +92,8 @@ export class NodeParts {
     this.#foundation = foundation;
     const account = { user: internalUser, password: derivePassword(certificates.secret, 'mysqld') };
     this.#account = account;
-    const valve = new FeedValve({ ledger, raft, clock });
-    const wiring = { config, world, logger, raft, ledger, valve, intake: this.#intake };
+    const feed = new PausableFeed({ ledger, raft, clock });
+    const wiring = { config, world, logger, raft, ledger, feed, intake: this.#intake };
     this.logins = buildConsumerLogins(shell);
     this.#replay = this.#buildReplay();
     this.source = buildSource({
@@ -130,7 +130,7 @@ export class NodeParts {
     });
     raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
     this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
-    this.#repairFiles = repairNotes(world, config.dataDirectory);
+    this.#repairFiles = repairFiles(world, config.dataDirectory);
     this.flow = this.#buildFlow();
     this.bridge = this.#buildBridge();
     this.freshness = lifetime.own(this.#buildFreshness());
@@ -269,7 +269,7 @@ export class NodeParts {
   /** Applies the cluster-wide settings to MySQL until the node closes. */
   keepSettings(): void {
     const { shell, world } = this.#foundation;
-    const manager = world.createSettingsKeeper?.({
+    const manager = world.createSettingsManager?.({
       server: this.server,
       account: this.#account,
       isServerUp: () => isServerUp(this.bridge.state.kind),
@@ -289,7 +289,7 @@ export class NodeParts {
       copies: snapshots.forRepairs,
       bridge: this.bridge,
       mysqlVersion: installation.version,
-      note: this.#repairFiles.note,
+      saved: this.#repairFiles.saved,
       connect: () => this.#connect(),
       cluster: () => this.control.peers.status(),
       nodes: (signal) => this.comparison.nodes(signal),
@@ -302,7 +302,7 @@ export class NodeParts {
     const { shell, storage, installation, world } = this.#foundation;
     const { config, logger } = shell;
     const { raft, ledger, timings } = storage;
-    const limits = new LimitsKeeper({
+    const limits = new LimitsManager({
       limits: () => this.proxy.admission?.attributes ?? [],
       recentUserOf: (id) => this.proxy.admission?.recentUserOf(id) ?? null,
       administrator: config.accounts.administrator?.user,
@@ -325,7 +325,7 @@ export class NodeParts {
         timings,
         commitRounds: this.proxy.commitRounds,
         flow: this.flow.control,
-        onTransaction: (transaction) => limits.hear(transaction),
+        onTransaction: (transaction) => limits.receive(transaction),
       },
       extraOptions: extraOptions(config),
       dataDirectory: config.dataDirectory,
@@ -380,7 +380,7 @@ export class NodeParts {
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
       formats: storage.formats,
-      takeSnapshot: () => snapshots?.keeper.order() ?? noSnapshots,
+      takeSnapshot: () => snapshots?.manager.request() ?? noSnapshots,
       suspects: () => this.#statements.suspects(),
       applyStatementNews: (event) => this.#statements.take(event),
     };
@@ -406,7 +406,7 @@ export class NodeParts {
       verification: this.verification?.status,
       lostAccounts: this.#accountWatch.problem,
       disk: this.#disk.status,
-      snapshots: storage.snapshots?.keeper.status,
+      snapshots: storage.snapshots?.manager.status,
       ...linkStatus(storage.transport),
       writes: this.control.watch.writes,
       refusedStatements: this.#statements.refused,

@@ -9,14 +9,14 @@ import { SeededRandom } from '../base/random.ts';
 import { stateFile } from '../base/state-file.ts';
 import { openLevelLogStore } from '../log-store/index.ts';
 import { DumpClient } from '../mysql-bridge/replication/client/dump-client.ts';
-import { EventKeeper } from '../mysql-bridge/replication/events/event-keeper.ts';
+import { EventManager } from '../mysql-bridge/replication/events/event-manager.ts';
 import { Replay } from '../mysql-bridge/replication/replay/replay.ts';
 import { keepPassword } from '../mysql-bridge/replication/server/account-mark.ts';
-import { bytesBelow, freeBytesOf } from '../mysql-bridge/replication/server/data-folder.ts';
+import { bytesBelow, freeBytesOf } from '../mysql-bridge/replication/server/data-directory.ts';
 import { openMysql2Session } from '../mysql-bridge/replication/server/mysql2-session.ts';
 import { MysqldProcess } from '../mysql-bridge/replication/server/mysqld-process.ts';
-import { SettingsKeeper } from '../mysql-bridge/replication/settings/settings-keeper.ts';
-import { SnapshotFolder } from '../mysql-bridge/replication/snapshot/snapshot-folder.ts';
+import { SettingsManager } from '../mysql-bridge/replication/settings/settings-manager.ts';
+import { SnapshotDirectory } from '../mysql-bridge/replication/snapshot/snapshot-directory.ts';
 import { SourceServer } from '../mysql-bridge/replication/source/source-server.ts';
 import { systemPlatform } from '../proxy/node-proxy.ts';
 import { createRaftNode, TcpTransport } from '../raft/index.ts';
@@ -24,17 +24,17 @@ import { readAppAccount, readDeclaration } from './config/config.ts';
 import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
-import { formatOf, raiseFormat } from './directory/data-folder.ts';
+import { formatOf, raiseFormat } from './directory/data-directory.ts';
+import { openFlagFile } from './directory/flag-file.ts';
 import { dataPath } from './directory/layout.ts';
-import { openMarkFile } from './directory/mark-file.ts';
 import { noteLogWrite } from './heap-growth.ts';
 import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
 import { deriveSecretCheck } from './identity/secrets.ts';
 import {
   clusterAuthority,
+  crossSignedIdentity,
   isReplaced,
-  vouchedIdentity,
   writeAuthority,
 } from './identity/tls-identity.ts';
 import { FileSyncProbe } from './status/file-sync-probe.ts';
@@ -70,13 +70,13 @@ export function systemWorld(clock: Clock): World {
     keepMembers: writeMembersFile,
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
-    createEventKeeper: (parts) => new EventKeeper(parts),
-    createSettingsKeeper: (options) => new SettingsKeeper(options),
+    createEventManager: (parts) => new EventManager(parts),
+    createSettingsManager: (options) => new SettingsManager(options),
     createServer: (options) => new MysqldProcess(options),
     stateFile,
     openZonesFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'zones')),
-    openShelf: async (options) => {
-      const store = await SnapshotFolder.open(options);
+    openSnapshotStorage: async (options) => {
+      const store = await SnapshotDirectory.open(options);
       await store.sweep();
       return store;
     },
@@ -103,8 +103,8 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
     createAdmin: (options) => new AdminServer(options),
     createClusterLink: (access) => new HttpClusterLink(access, clock),
     openBackupsFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'backups')),
-    openDrainMark: (dataDirectory) => openMarkFile(dataDirectory, 'drained'),
-    openLockMark: (dataDirectory) => openMarkFile(dataDirectory, 'administratorLocked'),
+    openDrainMark: (dataDirectory) => openFlagFile(dataDirectory, 'drained'),
+    openLockMark: (dataDirectory) => openFlagFile(dataDirectory, 'administratorLocked'),
     readAccount: readAppAccount,
     readDeclaration,
     readSecrets,
@@ -115,7 +115,7 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
       );
       if (config.tls === null)
         keepAuthority?.(config.dataDirectory, authorities.current, authorities.old);
-      return vouchedIdentity(config, authorities, clock.wallMs());
+      return crossSignedIdentity(config, authorities, clock.wallMs());
     },
     isIdentityReplaced: isReplaced,
     nodeCredentials: ({ node, clusterId }, secrets) =>

@@ -31,7 +31,7 @@ export async function ensureTimeZones(
   options: TimeZonesOptions & { readonly logger: Logger },
 ): Promise<void> {
   try {
-    options.logger.info('time-zones', { brought: await bringTimeZones(options) });
+    options.logger.info('time-zones', { brought: await loadTimeZones(options) });
   } catch (thrown) {
     // The next primary tries again.
     options.logger.warn('time-zones-missing', { reason: messageOf(thrown) });
@@ -43,7 +43,7 @@ export async function ensureTimeZones(
  * replica could lack a name that the primary has. Returns the number of zones loaded, which is 0 if
  * the tables were not empty.
  */
-export async function bringTimeZones(options: TimeZonesOptions): Promise<number> {
+export async function loadTimeZones(options: TimeZonesOptions): Promise<number> {
   const { account, clock, installation, openSession, port } = options;
   const endpoint = { kind: 'port', port } as const;
   const connection = new SqlConnection({ ...account, endpoint }, clock, openSession);

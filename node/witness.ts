@@ -69,8 +69,8 @@ class Witness {
         onChange: () => this.#publishView(),
       }),
     );
-    const { lookMs } = { ...snapshotLimits(config), ...world.sizes?.snapshots };
-    this.#control.watch.subscribeEvery(lookMs, (cluster) => this.#compact(cluster));
+    const { pollMs } = { ...snapshotLimits(config), ...world.sizes?.snapshots };
+    this.#control.watch.subscribeEvery(pollMs, (cluster) => this.#compact(cluster));
   }
 
   async open(): Promise<void> {
@@ -88,7 +88,7 @@ class Witness {
   #compact(cluster: ClusterStatus): void {
     const { raft } = this.#consensus;
     const peers = snapshotPeers(cluster, raft.status);
-    this.#logHold = witnessHold(peers, this.#holds.look(peers, raft.status));
+    this.#logHold = witnessHold(peers, this.#holds.observe(peers, raft.status));
     raft.compact(logIndex(this.#logHold.index));
   }
 

@@ -10,7 +10,7 @@ import type { LevelLogStoreOptions } from '../log-store/index.ts';
 import type { ComparedNode } from '../mysql-bridge/consistency/compare/compare-protocol.ts';
 import type { RowTransaction } from '../mysql-bridge/consistency/row-repair/row-transaction.ts';
 import type { BinlogFiles } from '../mysql-bridge/replication/cut/binlog-cut.ts';
-import type { EventKeeperParts } from '../mysql-bridge/replication/events/event-keeper.ts';
+import type { EventManagerParts } from '../mysql-bridge/replication/events/event-manager.ts';
 import type { BinlogIntakeOptions } from '../mysql-bridge/replication/intake/binlog-intake.ts';
 import type { CheckpointFiles } from '../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import type { LedgerLimits } from '../mysql-bridge/replication/ledger/ledger-options.ts';
@@ -21,10 +21,10 @@ import type { AppAccount } from '../mysql-bridge/replication/server/app-account.
 import type { MySqlServer } from '../mysql-bridge/replication/server/mysql-server.ts';
 import type { MysqldOptions } from '../mysql-bridge/replication/server/mysqld-process.ts';
 import type { OpenSqlSession } from '../mysql-bridge/replication/server/sql-session.ts';
-import type { SettingsKeeperOptions } from '../mysql-bridge/replication/settings/settings-keeper.ts';
-import type { SnapshotFolderOptions } from '../mysql-bridge/replication/snapshot/snapshot-folder.ts';
+import type { SettingsManagerOptions } from '../mysql-bridge/replication/settings/settings-manager.ts';
+import type { SnapshotDirectoryOptions } from '../mysql-bridge/replication/snapshot/snapshot-directory.ts';
 import type { SnapshotLimits } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
-import type { SnapshotShelf } from '../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
+import type { SnapshotStorage } from '../mysql-bridge/replication/snapshot/snapshot-storage.ts';
 import type {
   SourceServer,
   SourceServerOptions,
@@ -43,7 +43,7 @@ import type {
 } from '../raft/index.ts';
 import type { AccountConfig, NodeConfig } from './config/config-schema.ts';
 import type { ClusterSecrets } from './config/secret-files.ts';
-import type { MarkFile } from './directory/mark-file.ts';
+import type { FlagFile } from './directory/flag-file.ts';
 import type { NodeCredentials } from './identity/node-credentials.ts';
 import type { DiskUse } from './status/disk-space-watch.ts';
 import type { SyncProbe } from './status/disk-sync-watch.ts';
@@ -51,7 +51,7 @@ import type { FindHalfOpenCallers } from './status/half-open-watch.ts';
 
 export type NodeLogStore = LogStore & {
   readonly disk: Disk;
-  bytesBehind(index: number): Promise<number>;
+  bytesAfter(index: number): Promise<number>;
   /** Absent in the simulation, whose log has no files. */
   startSegments?(): void;
   close(): Promise<void>;
@@ -93,7 +93,7 @@ export interface World {
   /** Without it a drain is forgotten at a restart. */
   openDrainMark?(dataDirectory: string): DrainMark;
   /** Without it the node does not ask the primary whether accounts are locked. */
-  openLockMark?(dataDirectory: string): MarkFile;
+  openLockMark?(dataDirectory: string): FlagFile;
   /** Without it the speed of the disks under these directories is unknown. */
   openSyncProbe?(directories: readonly string[]): SyncProbe;
   readonly findHalfOpenCallers?: FindHalfOpenCallers;
@@ -110,7 +110,7 @@ export interface World {
   /** Without it the zones of unreachable members are forgotten at a restart. */
   openZonesFile?(dataDirectory: string): StateFile;
   /** Without it a node has no snapshots, and keeps its whole log. */
-  openShelf?(options: SnapshotFolderOptions): Promise<SnapshotShelf>;
+  openSnapshotStorage?(options: SnapshotDirectoryOptions): Promise<SnapshotStorage>;
   /** Opens a state file of verification or repair. Without it, statements are not verified. */
   readonly stateFile?: (path: string) => StateFile;
   /** Replaces the comparison of real servers over HTTP. */
@@ -120,9 +120,9 @@ export interface World {
   /** Opens an SQL session on the node's own MySQL. */
   readonly openSession: OpenSqlSession;
   /** Without it a new primary does not resume scheduled events. */
-  readonly createEventKeeper?: (parts: EventKeeperParts) => ScheduledEvents;
+  readonly createEventManager?: (parts: EventManagerParts) => ScheduledEvents;
   /** Without it a server does not get the cluster-wide settings. */
-  readonly createSettingsKeeper?: (options: SettingsKeeperOptions) => { close(): void };
+  readonly createSettingsManager?: (options: SettingsManagerOptions) => { close(): void };
   /** Without it a server gets the events of the log as they are. */
   readonly createReplay?: (options: ReplayOptions) => Replay;
   /** Opens a binlog dump from the node's own MySQL. */

@@ -90,7 +90,7 @@ export class AccountShare {
   }
 
   /** The breaker is open, or as many probes run as it allows. */
-  get isBreakerInTheWay(): boolean {
+  get isBreakerBlocking(): boolean {
     const { breaker } = this;
     return breaker === 'open' || (breaker === 'probing' && this.#read(Cell.probes) >= probesMax);
   }

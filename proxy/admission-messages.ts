@@ -17,7 +17,7 @@ export type AdmissionRequest =
   | { readonly kind: 'offer-place'; readonly user: string; readonly worker: number };
 
 /** A message from the main thread to a worker's admission control. */
-export type AdmissionNews =
+export type AdmissionEvent =
   | { readonly kind: 'accounts'; readonly accounts: readonly SharedAccount[] }
   | { readonly kind: 'fresher' }
   | { readonly kind: 'place-offered'; readonly user: string };

@@ -1,7 +1,7 @@
 import { assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
 import { AccountLimits } from './account-limits.ts';
-import type { AdmissionNews, AdmissionRequest } from './admission-messages.ts';
+import type { AdmissionEvent, AdmissionRequest } from './admission-messages.ts';
 import type { Account } from './core/login/account-hosts.ts';
 import type { ProxyOptions } from './options.ts';
 import type { AccountAttribute, AdmissionBackend } from './proxy-api.ts';
@@ -13,7 +13,7 @@ const recentUsersMax = 10_000;
 export interface AdmissionServiceOptions
   extends Pick<ProxyOptions, 'administrator' | 'allowsDrills' | 'clock' | 'logger' | 'workers'> {
   readonly backend: AdmissionBackend;
-  readonly post: (worker: number, event: AdmissionNews) => void;
+  readonly post: (worker: number, event: AdmissionEvent) => void;
 }
 
 /** Main thread: the part of admission control that needs the server or another worker. */

@@ -2,7 +2,7 @@ import { assert, assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
 import { hostResolver } from '../base/host-resolver.ts';
 import { AccountLookups } from './account-lookups.ts';
-import type { AdmissionNews } from './admission-messages.ts';
+import type { AdmissionEvent } from './admission-messages.ts';
 import { AdmissionService } from './admission-service.ts';
 import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
@@ -112,7 +112,7 @@ export class NodeProxy implements ProxyContract {
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
       resolveHost: (host) => hostResolver.resolve(host),
     };
-    const post = (worker: number, news: AdmissionNews): void =>
+    const post = (worker: number, news: AdmissionEvent): void =>
       this.#pool?.post(worker, { kind: 'admission', news });
     const backend = options.admission;
     this.#admission = backend ? new AdmissionService({ ...options, backend, post }) : null;
@@ -359,7 +359,7 @@ export class NodeProxy implements ProxyContract {
         this.#admission?.receive(worker, message.request);
         break;
       case 'lull':
-        this.#hold.lull(worker);
+        this.#hold.idlePeriod(worker);
         break;
       case 'quiet':
         this.#hold.quiet(worker);
@@ -368,10 +368,10 @@ export class NodeProxy implements ProxyContract {
         this.#hold.blocking(worker, message.sessions);
         break;
       case 'barrier':
-        this.#barrier.heard(worker);
+        this.#barrier.receive(worker);
         break;
       case 'sessions':
-        this.#lists.heard(worker, message.list);
+        this.#lists.receive(worker, message.list);
         break;
       case 'lingering':
         this.#kill(message.connectionIds);

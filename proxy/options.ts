@@ -94,7 +94,7 @@ export interface ServerTrust {
   /** The certificate of a CA that has signed only the server's certificate, as PEM. */
   readonly authority: string;
   /** The only CA whose client certificates the server accepts. */
-  readonly voucher: Signer;
+  readonly clientAuthority: Signer;
 }
 
 /** The certificates that a node presents to clients and to other nodes. Null disables that TLS. */
@@ -103,7 +103,7 @@ export interface ProxyCertificates {
   readonly nodeCredentials: NodeCredentials | null;
 }
 
-export interface StatementNews {
+export interface StatementCrashEvent {
   /**
    * `cut`: the connection to the local server ended while the statement ran. `ended`: the server
    * survived a statement that was suspected of crashing it.
@@ -135,7 +135,7 @@ export interface ProxyOptions extends ConfirmationLists {
   /** Reads the locks and other resources of sessions. Without them, no session can move. */
   readonly readHoldings?: () => Promise<ServerHoldings | null>;
   /** Receives the reports of sessions about statements that may crash servers. */
-  readonly onStatement?: (event: StatementNews) => void;
+  readonly onStatement?: (event: StatementCrashEvent) => void;
   /** Applications may use TLS. It is not offered when this is left out. */
   readonly tls?: TlsIdentity | null;
   /** Without it, accounts that ask for TLS are refused. */

@@ -15,7 +15,7 @@ export function sessionsToList(sessions: readonly ListedSession[]): readonly Lis
 interface Question {
   readonly answer: PromiseWithResolvers<SessionList>;
   readonly sessions: ListedSession[];
-  readonly unheardWorkers: Set<number>;
+  readonly pendingWorkers: Set<number>;
   total: number;
 }
 
@@ -33,20 +33,20 @@ export class SessionLists {
 
   read(): Promise<SessionList> {
     if (this.#question === null) {
-      const unheardWorkers = new Set(Array(this.#workers).keys());
+      const pendingWorkers = new Set(Array(this.#workers).keys());
       const answer = Promise.withResolvers<SessionList>();
-      this.#question = { answer, sessions: [], unheardWorkers, total: 0 };
+      this.#question = { answer, sessions: [], pendingWorkers, total: 0 };
       this.#ask();
     }
     return this.#question.answer.promise;
   }
 
-  heard(worker: number, { sessions, total }: SessionList): void {
+  receive(worker: number, { sessions, total }: SessionList): void {
     const question = this.#question;
-    if (question === null || !question.unheardWorkers.delete(worker)) return;
+    if (question === null || !question.pendingWorkers.delete(worker)) return;
     question.sessions.push(...sessions);
     question.total += total;
-    if (question.unheardWorkers.size === 0) this.end();
+    if (question.pendingWorkers.size === 0) this.end();
   }
 
   /** Resolves the request with the sessions received so far. */

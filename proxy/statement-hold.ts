@@ -1,6 +1,6 @@
 import { after, type Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
-import { lookMs } from './core/lull.ts';
+import { idlePollMs } from './core/idle-period.ts';
 import type { BlockingSession, HoldOutcome } from './proxy-api.ts';
 import type { SharedGate } from './shared-gate.ts';
 import type { ToWorker } from './worker/worker-messages.ts';
@@ -17,11 +17,11 @@ const newcomersMs = 300;
 
 interface Hold {
   readonly outcome: PromiseWithResolvers<HoldOutcome>;
-  readonly noisyWorkers: Set<number>;
-  readonly unheardWorkers: Set<number>;
+  readonly busyWorkers: Set<number>;
+  readonly pendingWorkers: Set<number>;
   readonly blocking: BlockingSession[];
-  readonly restlessWorkers: Set<number>;
-  readonly stopLooking: () => void;
+  readonly activeWorkers: Set<number>;
+  readonly stopPolling: () => void;
   /** The workers have been notified that the deadline passed, and would not move their sessions. */
   isPastDeadline: boolean;
   /** The timer runs first for the deadline, and then until the hold expires. */
@@ -56,18 +56,18 @@ export class StatementHold {
     this.end({ isHandedOver: false });
     const { clock, gate, postAll } = this.#options;
     const workers = [...Array(this.#options.workers).keys()];
-    const stopPolls = clock.every(lookMs, () => postAll({ kind: 'look-for-lull' }));
+    const stopPolls = clock.every(idlePollMs, () => postAll({ kind: 'look-for-lull' }));
     const stopWaiting = after(clock, Math.min(newcomersMs, deadlineMs / 2), () =>
       this.#holdStatements(hold),
     );
     const hold: Hold = {
       outcome: Promise.withResolvers<HoldOutcome>(),
-      noisyWorkers: new Set(workers),
-      unheardWorkers: new Set(workers),
+      busyWorkers: new Set(workers),
+      pendingWorkers: new Set(workers),
       blocking: [],
       isPastDeadline: false,
-      restlessWorkers: new Set(workers),
-      stopLooking: () => {
+      activeWorkers: new Set(workers),
+      stopPolling: () => {
         stopPolls();
         stopWaiting();
       },
@@ -78,26 +78,26 @@ export class StatementHold {
     return hold.outcome.promise;
   }
 
-  lull(worker: number): void {
+  idlePeriod(worker: number): void {
     const hold = this.#hold;
-    if (hold === null || !hold.restlessWorkers.delete(worker)) return;
-    if (hold.restlessWorkers.size === 0) this.#holdStatements(hold);
+    if (hold === null || !hold.activeWorkers.delete(worker)) return;
+    if (hold.activeWorkers.size === 0) this.#holdStatements(hold);
   }
 
   quiet(worker: number): void {
     const hold = this.#hold;
     if (hold === null || hold.isPastDeadline) return;
-    hold.noisyWorkers.delete(worker);
-    if (hold.noisyWorkers.size > 0) return;
+    hold.busyWorkers.delete(worker);
+    if (hold.busyWorkers.size > 0) return;
     hold.outcome.resolve({ kind: 'quiet' });
     this.#expireLater(hold);
   }
 
   blocking(worker: number, sessions: readonly BlockingSession[]): void {
     const hold = this.#hold;
-    if (hold === null || !hold.unheardWorkers.delete(worker)) return;
+    if (hold === null || !hold.pendingWorkers.delete(worker)) return;
     hold.blocking.push(...sessions);
-    if (hold.unheardWorkers.size === 0) {
+    if (hold.pendingWorkers.size === 0) {
       hold.outcome.resolve({ kind: 'blocked', sessions: hold.blocking });
     }
   }
@@ -107,7 +107,7 @@ export class StatementHold {
     const hold = this.#hold;
     if (hold === null) return;
     this.#hold = null;
-    hold.stopLooking();
+    hold.stopPolling();
     hold.stopTimer();
     this.#options.gate.setHold('nothing');
     this.#options.postAll({ kind: 'hold-ended', isHandedOver: options.isHandedOver });
@@ -115,7 +115,7 @@ export class StatementHold {
   }
 
   #holdStatements(hold: Hold): void {
-    hold.stopLooking();
+    hold.stopPolling();
     this.#options.gate.setHold('statements');
     this.#options.postAll({ kind: 'hold' });
   }

@@ -14,7 +14,7 @@ export class WorkerBarrier {
     await Promise.all(answers);
   }
 
-  heard(worker: number): void {
+  receive(worker: number): void {
     this.#waiting[worker]?.shift()?.();
   }
 

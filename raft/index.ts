@@ -49,4 +49,4 @@ export {
   TcpTransport,
   type TcpTransportOptions,
 } from './tcp/tcp-transport.ts';
-export type { PeerPlace, Transport, TransportEvents } from './transport.ts';
+export type { Transport, TransportEvents, TransportMember } from './transport.ts';

@@ -3,7 +3,7 @@ import type { Message } from './core/messages.ts';
 import type { LogIndex, NodeId } from './core/types.ts';
 
 /** Another member, with its address from the log. This node's settings override the address. */
-export interface PeerPlace {
+export interface TransportMember {
   readonly id: NodeId;
   readonly address: MemberAddress | null;
 }
@@ -27,7 +27,7 @@ export interface Transport {
    * `membershipIndex` is the index of their configuration. At 0 they are the initial members, which
    * must be the same on all nodes.
    */
-  setMembers(members: readonly PeerPlace[], membershipIndex: LogIndex): void;
+  setMembers(members: readonly TransportMember[], membershipIndex: LogIndex): void;
   /** Dropped silently when the peer is away or its queue is full: Raft sends again. */
   send(to: NodeId, message: Message): void;
   close(): Promise<void>;

@@ -13,7 +13,7 @@ import type {
 import { bodyOfRequest } from '../../cluster/member-change.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { TunnelOrder } from '../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import type { TunnelRequest } from '../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import { forwardedByHeader } from '../route.ts';
 import { openRemoteCopy } from '../snapshot-transfer.ts';
 import { type PeerAccess, type PeerRequest, requestPeer, streamOfPeer } from './peer-request.ts';
@@ -54,7 +54,7 @@ export class HttpClusterLink implements ClusterLink {
     );
   }
 
-  openTunnel(peer: AdminPeer, { id, client, signal }: TunnelOrder): Promise<Readable> {
+  openTunnel(peer: AdminPeer, { id, client, signal }: TunnelRequest): Promise<Readable> {
     const path = `/clone/tunnel?${new URLSearchParams({ id })}`;
     return streamOfPeer(peer, { path, upload: client, signal }, this.#access);
   }

@@ -13,7 +13,7 @@ export type ConditionalOutcome =
   /** `unsupported` means that the store has no conditional writes. */
   | { readonly kind: 'refused' | 'unsupported' };
 
-export interface VersionedObjects extends Pick<ObjectStore, 'place' | 'put'> {
+export interface VersionedObjects extends Pick<ObjectStore, 'location' | 'put'> {
   versionOf(name: string): Promise<ObjectVersion>;
   putIf(name: string, bytes: Uint8Array, expected: ObjectVersion): Promise<ConditionalOutcome>;
 }
@@ -52,7 +52,7 @@ export function conditionalPut(
       if (outcome.kind === 'unsupported' || baselessRefusals === attemptsMax - 1) return false;
       expected = found;
     }
-    const message = `another program keeps changing ${name} in ${objects.place}`;
+    const message = `another program keeps changing ${name} in ${objects.location}`;
     throw new BackupError('BACKUP_INTERRUPTED', message);
   };
   return async (name, bytes) => {

@@ -23,22 +23,22 @@ export async function withEncryption(
   store: ObjectStore,
   secret: string | null,
 ): Promise<ObjectStore> {
-  const { place } = store;
+  const { location } = store;
   const names = [saltName, saltCopyName];
   const records = await Promise.all(names.map((name) => store.get(name)));
   const found = records.filter((one) => one !== null);
   if (secret === null) {
     if (found.length === 0) return store;
-    throw new BackupError('BACKUP_KEY', `${place} is encrypted: give --key-file`);
+    throw new BackupError('BACKUP_KEY', `${location} is encrypted: give --key-file`);
   }
   if (found.length === 0 && (await store.list()).length > 0)
     throw new BackupError(
       'BACKUP_KEY',
-      `${place} is not encrypted (it has no ${saltName}): leave --key-file out, or give a new place`,
+      `${location} is not encrypted (it has no ${saltName}): leave --key-file out, or give a new place`,
     );
   const opened = found.length === 0 ? newKey(secret) : keyOf(found, secret);
   if (opened === null)
-    throw new BackupError('BACKUP_KEY', `${place} is encrypted with another key`);
+    throw new BackupError('BACKUP_KEY', `${location} is encrypted with another key`);
   const { key, record } = opened;
   let unwritten = names.filter(
     (_, at) => Buffer.compare(records[at] ?? new Uint8Array(0), record) !== 0,
@@ -50,7 +50,7 @@ export async function withEncryption(
   const checkKeyIsOwn = async (): Promise<void> => {
     const now = found.length > 0 ? [] : await Promise.all(names.map((name) => store.get(name)));
     if (now.every((one) => one === null || Buffer.compare(one, record) === 0)) return;
-    throw new BackupError('BACKUP_FOREIGN', `another \`binraft backup\` has begun ${place}`);
+    throw new BackupError('BACKUP_FOREIGN', `another \`binraft backup\` has begun ${location}`);
   };
   const encrypted = (plain: ObjectStore): ObjectStore => ({
     ...plain,

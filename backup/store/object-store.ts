@@ -4,7 +4,7 @@ import { BackupError } from '../errors.ts';
 /** The storage of a backup. Each call rejects with BACKUP_INTERRUPTED if it cannot be reached. */
 export interface ObjectStore {
   /** The path or URL, for messages. */
-  readonly place: string;
+  readonly location: string;
   /** The names of an encrypted store's two key records, where they are damaged or missing. */
   readonly lostKeyRecords?: { readonly original: string | null; readonly duplicate: string | null };
   list(): Promise<readonly string[]>;

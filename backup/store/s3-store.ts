@@ -42,9 +42,9 @@ export async function s3Store(location: string): Promise<ObjectStore> {
     Bucket: bucket,
     Key: prefix + name,
   });
-  const versioned = versionedObjects(client, { place: location, at });
+  const versioned = versionedObjects(client, { location, at });
   const store: ObjectStore = {
-    place: location,
+    location,
     list: () =>
       atStore(`list ${location}`, async () => {
         const pages = await Array.fromAsync(
@@ -68,7 +68,7 @@ export async function s3Store(location: string): Promise<ObjectStore> {
 
 function versionedObjects(
   client: S3Client,
-  { place, at }: { readonly place: string; readonly at: (name: string) => ObjectAddress },
+  { location, at }: { readonly location: string; readonly at: (name: string) => ObjectAddress },
 ): VersionedObjects {
   // Every S3-compatible store verifies this checksum, and buckets with Object Lock demand one.
   const upload = (name: string, bytes: Uint8Array): PutObjectCommandInput => ({
@@ -77,20 +77,20 @@ function versionedObjects(
     ContentMD5: createHash('md5').update(bytes).digest('base64'),
   });
   return {
-    place,
+    location,
     put: (name, bytes) =>
-      atStore(`write to ${place}`, async () => {
+      atStore(`write to ${location}`, async () => {
         await client.send(new PutObjectCommand(upload(name, bytes)));
       }),
     putIf: (name, bytes, expected) =>
-      atStore(`write to ${place}`, () => {
+      atStore(`write to ${location}`, () => {
         const condition = expected === null ? { IfNoneMatch: '*' } : { IfMatch: expected };
         return client
           .send(new PutObjectCommand({ ...upload(name, bytes), ...condition }))
           .then(({ ETag = null }) => ({ kind: 'written', version: ETag }) as const, refusalOf);
       }),
     versionOf: (name) =>
-      atStore(`read ${name} in ${place}`, async () => {
+      atStore(`read ${name} in ${location}`, async () => {
         const head = await client.send(new HeadObjectCommand(at(name))).catch((thrown: unknown) => {
           if (thrown instanceof NotFound) return null;
           throw thrown;

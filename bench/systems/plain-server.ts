@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { newAuthority, type Signer } from '../../base/x509.ts';
-import { createDataFolder } from '../../mysql-bridge/replication/server/data-folder.ts';
+import { createDataDirectory } from '../../mysql-bridge/replication/server/data-directory.ts';
 import { writeIdentity } from '../../mysql-bridge/replication/server/identity-file.ts';
 import { dataDirectoryArgument } from '../../mysql-bridge/replication/server/left-behind.ts';
 import { parseVersion } from '../../mysql-bridge/replication/server/mysql-version.ts';
@@ -13,7 +13,7 @@ import {
   serverConfig,
 } from '../../mysql-bridge/replication/server/server-config.ts';
 import {
-  makeSocketFolder,
+  makeSocketDirectory,
   socketPathFor,
 } from '../../mysql-bridge/replication/server/socket-path.ts';
 import { makeServerIdentity } from '../../node/identity/server-identity.ts';
@@ -86,7 +86,7 @@ export class PlainServer implements AsyncDisposable {
     await mkdir(join(directory, 'tmp'), { recursive: true, mode: 0o700 });
     await cp(turn.templateData, join(directory, 'data'), { recursive: true });
     const socketPath = socketPathFor(directory);
-    await makeSocketFolder(socketPath);
+    await makeSocketDirectory(socketPath);
     const logPath = join(directory, 'mysqld.log');
     const configPath = join(directory, 'my.cnf');
     const authority = newAuthority('benchmark');
@@ -167,7 +167,7 @@ export async function makeTemplate(
 ): Promise<string> {
   const temporaryDirectory = join(directory, 'tmp');
   await mkdir(temporaryDirectory, { recursive: true, mode: 0o700 });
-  await createDataFolder({
+  await createDataDirectory({
     ...environment,
     account: peerAccount,
     directory,

@@ -3,8 +3,8 @@ import type { SchemaChange } from '../decode/statements.ts';
 import { insertCursor, sourceMembers, tableFields } from '../envelope.ts';
 import { ChangesError } from '../errors.ts';
 import type {
+  ChangePosition,
   EventFormat,
-  EventPlace,
   Images,
   RowOp,
   StreamedTable,
@@ -48,7 +48,7 @@ export class DebeziumFormat implements EventFormat {
     const fields = tableFields(table.schema, table.name, table.key);
     const wrapKey = this.#wrapperOf(encoder.keySchema);
     const wrapValue = this.#wrapperOf(encoder.valueSchema);
-    const recordOf = ({ op, before, after }: RowChange, position: EventPlace): ChangeRecord => {
+    const recordOf = ({ op, before, after }: RowChange, position: ChangePosition): ChangeRecord => {
       const key = (after ?? before)?.key ?? null;
       const images = `"before":${before?.value ?? null},"after":${after?.value ?? null}`;
       return {
@@ -67,7 +67,11 @@ export class DebeziumFormat implements EventFormat {
   }
 
   /** Consumers of this format fail on any event that is not a row. */
-  writeStatement(_out: JsonBytes, { ddl, effect }: SchemaChange, { gtid }: EventPlace): boolean {
+  writeStatement(
+    _out: JsonBytes,
+    { ddl, effect }: SchemaChange,
+    { gtid }: ChangePosition,
+  ): boolean {
     if (effect === 'none') return false;
     const cut = ddl.length > quotedCharactersMax ? `${ddl.slice(0, quotedCharactersMax)}…` : ddl;
     const action = effect === 'removes' ? 'removes or replaces rows' : 'may change values';

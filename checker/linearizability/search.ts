@@ -78,7 +78,7 @@ class Search {
     const bitWords = (this.#timeline.slotCount + 31) >>> 5;
     this.#cache = new VisitedCache({ bitWords, bytesMax: cacheBytesMax });
     this.#reaches = table.freeMoves.length === 0 ? null : reachability(table);
-    this.#now = { place: 0, state: table.initial, bits: new Int32Array(bitWords) };
+    this.#now = { position: 0, state: table.initial, bits: new Int32Array(bitWords) };
     this.#open = new Int32Array(bitWords);
     this.#rowIn = new Int32Array(this.#timeline.slotCount);
     this.#tookEffect = new Uint8Array(rowCount);
@@ -131,9 +131,9 @@ class Search {
   #advance(): boolean {
     const { events, slotOf } = this.#timeline;
     const { bits } = this.#now;
-    while (this.#now.place < events.length) {
+    while (this.#now.position < events.length) {
       this.#steps += 1;
-      const event = at(events, this.#now.place);
+      const event = at(events, this.#now.position);
       if (event >= 0) {
         const slot = at(slotOf, event);
         setBit(this.#open, slot);
@@ -142,20 +142,20 @@ class Search {
       } else {
         const row = -event - 1;
         if (at(this.#tookEffect, row) === 0) {
-          this.#furthest = Math.max(this.#furthest, this.#now.place);
+          this.#furthest = Math.max(this.#furthest, this.#now.position);
           return false;
         }
         const slot = at(slotOf, row);
         clearBit(this.#open, slot);
         clearBit(bits, slot);
       }
-      this.#now.place += 1;
+      this.#now.position += 1;
     }
     return true;
   }
 
   #pushChoice(): void {
-    this.#choicePosition[this.#choices] = this.#now.place;
+    this.#choicePosition[this.#choices] = this.#now.position;
     this.#choiceState[this.#choices] = this.#now.state;
     this.#choiceOrdered[this.#choices] = this.#ordered;
     this.#choiceTurn[this.#choices] = 0;
@@ -176,16 +176,16 @@ class Search {
       clearBit(this.#now.bits, at(slotOf, row));
     }
     const position = at(this.#choicePosition, choice);
-    while (this.#now.place > position) this.#stepBack();
+    while (this.#now.position > position) this.#stepBack();
     this.#now.state = at(this.#choiceState, choice);
   }
 
   /** Undoes one event, after the effects that were later than the choice have been undone. */
   #stepBack(): void {
     const { events, slotOf } = this.#timeline;
-    this.#now.place -= 1;
+    this.#now.position -= 1;
     this.#steps += 1;
-    const event = at(events, this.#now.place);
+    const event = at(events, this.#now.position);
     if (event >= 0) {
       clearBit(this.#open, at(slotOf, event));
       return;
@@ -207,7 +207,7 @@ class Search {
    */
   #nextCandidate(): number {
     const choice = this.#choices - 1;
-    const forced = -at(this.#timeline.events, this.#now.place) - 1;
+    const forced = -at(this.#timeline.events, this.#now.position) - 1;
     this.#findFirstOfKinds();
     for (let turn = at(this.#choiceTurn, choice); turn < turnCount; turn += 1) {
       const row = this.#mostUrgent(turn, forced, at(this.#choiceTried, choice));

@@ -53,9 +53,9 @@ export class VisitedCache {
     return (hash & (this.#entries - 1)) * this.#wordsPerEntry;
   }
 
-  #equals(start: number, hash: number, { place, state, bits }: VisitedKey): boolean {
+  #equals(start: number, hash: number, { position, state, bits }: VisitedKey): boolean {
     const table = this.#table;
-    if (at(table, start) !== hash || at(table, start + 1) !== place + 1) return false;
+    if (at(table, start) !== hash || at(table, start + 1) !== position + 1) return false;
     if (at(table, start + 2) !== state) return false;
     for (let word = 0; word < bits.length; word += 1) {
       if (at(table, start + headWords + word) !== at(bits, word)) return false;
@@ -63,9 +63,9 @@ export class VisitedCache {
     return true;
   }
 
-  #write(start: number, hash: number, { place, state, bits }: VisitedKey): void {
+  #write(start: number, hash: number, { position, state, bits }: VisitedKey): void {
     this.#table[start] = hash;
-    this.#table[start + 1] = place + 1;
+    this.#table[start + 1] = position + 1;
     this.#table[start + 2] = state;
     this.#table.set(bits, start + headWords);
   }
@@ -94,13 +94,13 @@ export class VisitedCache {
 }
 
 export interface VisitedKey {
-  place: number;
+  position: number;
   state: number;
   readonly bits: Int32Array;
 }
 
-function hashOf({ place, state, bits }: VisitedKey): number {
-  let hash = Math.imul(place + 1, 0x9e3779b1) ^ Math.imul(state + 2, 0x85ebca6b);
+function hashOf({ position, state, bits }: VisitedKey): number {
+  let hash = Math.imul(position + 1, 0x9e3779b1) ^ Math.imul(state + 2, 0x85ebca6b);
   for (let word = 0; word < bits.length; word += 1) {
     hash = Math.imul((hash ^ at(bits, word)) | 0, 0x27d4eb2f);
     hash ^= hash >>> 15;

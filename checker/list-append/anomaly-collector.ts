@@ -12,7 +12,7 @@ export class AnomalyCollector {
   readonly #found = new Map<AnomalyName, Found>();
 
   /** `size` measures how much a person must read to see the anomaly. */
-  note(name: AnomalyName, size: number, build: () => Anomaly): void {
+  add(name: AnomalyName, size: number, build: () => Anomaly): void {
     const found = this.#found.get(name);
     if (found === undefined) {
       this.#found.set(name, { count: 1, size, build });

@@ -1,11 +1,11 @@
-import { type Cycle, type WayBack, wayBack } from './cycle-search.ts';
+import { type Cycle, type ReturnPath, returnPath } from './cycle-search.ts';
 import { kindSet, realtime, rw, via, wr, ww } from './dependency-graph.ts';
 
 /** A kind of cycle that the literature has a name for, and how to find the shortest. */
 export interface CycleKind {
   readonly name: DataCycleName;
   readonly firstEdge: number;
-  readonly way: WayBack;
+  readonly way: ReturnPath;
   /** Kinds of edges it is made of. */
   readonly edges: number;
   /** No two `rw` edges are adjacent. */
@@ -31,21 +31,21 @@ export function cycleKinds(hasRealTime: boolean): readonly CycleKind[] {
     {
       name: 'G0',
       firstEdge: ww,
-      way: wayBack([[0, -1, -1, time(0)]], 0, 0b1),
+      way: returnPath([[0, -1, -1, time(0)]], 0, 0b1),
       edges: kindSet(ww) | extra,
       isApart: false,
     },
     {
       name: 'G1c',
       firstEdge: wr,
-      way: wayBack([onward], 0, 0b1),
+      way: returnPath([onward], 0, 0b1),
       edges: kindSet(ww, wr) | extra,
       isApart: false,
     },
     {
       name: 'G-single',
       firstEdge: rw,
-      way: wayBack([onward], 0, 0b1),
+      way: returnPath([onward], 0, 0b1),
       edges: kindSet(ww, wr, rw) | extra,
       isApart: true,
     },
@@ -60,7 +60,7 @@ export function cycleKinds(hasRealTime: boolean): readonly CycleKind[] {
       name: 'G2-item',
       firstEdge: rw,
       // The two adjacent `rw` edges begin the cycle, and any edges may follow.
-      way: wayBack(
+      way: returnPath(
         [
           [-1, -1, 1, -1],
           [1, 1, 1, time(1)],
@@ -78,8 +78,8 @@ export function cycleKinds(hasRealTime: boolean): readonly CycleKind[] {
  * State 0 follows an `rw`, and state 1 another edge. States 2 and 3 are the same after a second
  * `rw`. The cycle begins with an `rw`, so it must not end with one.
  */
-function apartWay(time: (state: number) => number): WayBack {
-  return wayBack(
+function apartWay(time: (state: number) => number): ReturnPath {
+  return returnPath(
     [
       [1, 1, -1, time(1)],
       [1, 1, 2, time(1)],
@@ -92,17 +92,17 @@ function apartWay(time: (state: number) => number): WayBack {
 }
 
 /** Accepts any return path along the given kinds of edges. */
-export function anyWay(edges: number): WayBack {
+export function anyWay(edges: number): ReturnPath {
   const allow = (kind: number): number => (((edges >> kind) & 1) === 1 ? 0 : -1);
-  return wayBack([[allow(ww), allow(wr), allow(rw), allow(realtime)]], 0, 0b1);
+  return returnPath([[allow(ww), allow(wr), allow(rw), allow(realtime)]], 0, 0b1);
 }
 
 /** Accepts any return path without adjacent `rw` edges, counting the cycle's first edge. */
-export function anyApartWay(edges: number, firstEdge: number): WayBack {
+export function anyApartWay(edges: number, firstEdge: number): ReturnPath {
   const allow = (kind: number, state: number): number => (((edges >> kind) & 1) === 1 ? state : -1);
   const others = [allow(ww, 1), allow(wr, 1)] as const;
   const isAfterRw = firstEdge === rw;
-  const way = wayBack(
+  const way = returnPath(
     [
       [...others, -1, allow(realtime, 1)],
       [...others, allow(rw, 0), allow(realtime, 1)],

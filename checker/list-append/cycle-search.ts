@@ -16,7 +16,7 @@ export type Cycle = readonly CycleStep[];
  * An automaton that accepts the paths from a cycle's first edge back to its start. `next[state * 5
  * + kind]` is the state after an edge of that kind, or -1 if it is not allowed.
  */
-export interface WayBack {
+export interface ReturnPath {
   readonly next: Int8Array;
   readonly stateCount: number;
   readonly start: number;
@@ -29,11 +29,11 @@ export interface WayBack {
 const kindCount = 5;
 
 /** Each row is a state, with the columns `ww wr rw realtime`. A `via` edge keeps the state. */
-export function wayBack(
+export function returnPath(
   rows: readonly (readonly [number, number, number, number])[],
   start: number,
   accepts: number,
-): WayBack {
+): ReturnPath {
   const next = Int8Array.from(rows.flatMap((row, state) => [...row, state]));
   return { next, stateCount: rows.length, start, accepts, passesHome: false };
 }
@@ -73,7 +73,7 @@ export class CycleSearch {
    * The shortest cycle that begins with this edge and has at most `lengthMax` steps; null if there
    * is none or steps ran out.
    */
-  shortest(edge: number, way: WayBack, lengthMax: number): Cycle | null {
+  shortest(edge: number, way: ReturnPath, lengthMax: number): Cycle | null {
     const home = sourceOf(this.#graph, edge);
     this.#begin(edge, way);
     for (let distance = 1; this.#here.length > 0; distance += 1) {
@@ -89,7 +89,7 @@ export class CycleSearch {
   /** Expands the nodes at this distance. Returns the node and state that close the cycle, or -1. */
   #explore(
     home: number,
-    way: WayBack,
+    way: ReturnPath,
     { distance, mayGoFurther }: { readonly distance: number; readonly mayGoFurther: boolean },
   ): number {
     // Grows while it is read: `via` edges lead to more at the same distance.
@@ -103,7 +103,7 @@ export class CycleSearch {
     return -1;
   }
 
-  #begin(edge: number, way: WayBack): void {
+  #begin(edge: number, way: ReturnPath): void {
     this.#searchNumber += 1;
     this.#here.clear();
     this.#further.clear();
@@ -112,7 +112,7 @@ export class CycleSearch {
     this.#here.push(first);
   }
 
-  #follow(reached: number, way: WayBack, mayGoFurther: boolean): void {
+  #follow(reached: number, way: ReturnPath, mayGoFurther: boolean): void {
     const { starts, targets, kinds } = this.#graph;
     const node = Math.floor(reached / way.stateCount);
     const state = reached % way.stateCount;
@@ -148,7 +148,7 @@ export class CycleSearch {
     this.#byEdge[target] = how.edge;
   }
 
-  #cycleTo(last: number, way: WayBack): Cycle {
+  #cycleTo(last: number, way: ReturnPath): Cycle {
     const edges: number[] = [];
     for (let reached = last; reached >= 0; reached = intAt(this.#fromState, reached)) {
       edges.push(intAt(this.#byEdge, reached));
@@ -169,7 +169,7 @@ export class CycleSearch {
   }
 }
 
-function mayEnd(way: WayBack, reached: number): boolean {
+function mayEnd(way: ReturnPath, reached: number): boolean {
   return ((way.accepts >> (reached % way.stateCount)) & 1) === 1;
 }
 

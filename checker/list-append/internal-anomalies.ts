@@ -63,7 +63,7 @@ function findInternal(options: {
     const { base, own } = expectation;
     const isChecked = hasStableReads || expectation.hasAppended;
     if (isChecked && !meets(list, expectation)) {
-      collector.note('internal', list.length, () => ({
+      collector.add('internal', list.length, () => ({
         name: 'internal',
         explanation:
           `T1 read ${keyText(itemAt(keys, key))} as ${listText(list)}, but after its own earlier steps it had to read ` +
@@ -127,7 +127,7 @@ function findFutureReads(
     const element = itemAt(appends.element, intAt(appendOf, step));
     const early = reads.find((read) => includes(read, element));
     if (early === undefined) continue;
-    collector.note('future-read', early.length, () => ({
+    collector.add('future-read', early.length, () => ({
       name: 'future-read',
       explanation:
         `T1 read ${keyText(itemAt(keys, key))} as ${listText(early)}, which shows the ${elementText(element)} ` +

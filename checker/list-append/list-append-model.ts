@@ -63,7 +63,7 @@ function check(
     rules,
     stepsMax: Math.min(cycleStepsMax, limits.stepsMax),
     onCycle: (cycle) => {
-      collector.note(nameOfCycle(cycle), cycle.length, () =>
+      collector.add(nameOfCycle(cycle), cycle.length, () =>
         explainCycle(transactions, versions, cycle),
       );
     },

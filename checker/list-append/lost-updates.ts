@@ -43,7 +43,7 @@ export function findLostUpdates(
     if (earlier < 0) updaterOf[position] = later;
     else {
       const found: LostUpdate = { earlier, later, readStep, appendStep };
-      collector.note('lost-update', version, () => lostUpdate(transactions, found));
+      collector.add('lost-update', version, () => lostUpdate(transactions, found));
     }
   };
 

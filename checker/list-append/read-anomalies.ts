@@ -255,7 +255,7 @@ class ReadAnomalyFinder {
   }
 
   #note(name: AnomalyName, size: number, build: () => Anomaly): void {
-    this.#collector.note(name, size, build);
+    this.#collector.add(name, size, build);
   }
 
   #anomaly(options: {

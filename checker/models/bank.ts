@@ -55,7 +55,7 @@ function checkBank(operations: readonly Operation[], options: BankOptions): Verd
   const counts = outcomeCounts(operations).set('reads', reads.length);
   if (anomalies.isEmpty) return verdictOfNone(reads.length, counts);
   for (const [name, count] of anomalies.counts) counts.set(name, count);
-  return { kind: 'invalid', anomalies: anomalies.told, counts };
+  return { kind: 'invalid', anomalies: anomalies.shown, counts };
 }
 
 interface BankRead {

@@ -60,7 +60,7 @@ function checkCounter(operations: readonly Operation[]): Verdict {
   const counts = outcomeCounts(operations).set('reads', readCount);
   if (!anomalies.isEmpty) {
     for (const [name, count] of anomalies.counts) counts.set(name, count);
-    return { kind: 'invalid', anomalies: anomalies.told, counts };
+    return { kind: 'invalid', anomalies: anomalies.shown, counts };
   }
   if (readCount > 0) return { kind: 'valid', counts };
   return { kind: 'undecided', reason: 'no read of the counter succeeded, so nothing was seen' };

@@ -63,7 +63,7 @@ function check(operations: readonly Operation[], limits: CheckLimits): Verdict {
   const counts = outcomeCounts(operations).set('keys', writes.size).set('keys read', reads.length);
   if (anomalies.isEmpty) return { kind: 'valid', counts };
   for (const [name, count] of anomalies.counts) counts.set(name, count);
-  return { kind: 'invalid', anomalies: anomalies.told, counts };
+  return { kind: 'invalid', anomalies: anomalies.shown, counts };
 }
 
 /**

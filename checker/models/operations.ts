@@ -48,7 +48,7 @@ export class AnomalyList {
     if (count <= anomaliesShownMax) this.#shown.push({ name, steps: [], ...explain() });
   }
 
-  get told(): readonly Anomaly[] {
+  get shown(): readonly Anomaly[] {
     return this.#shown;
   }
 

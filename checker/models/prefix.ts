@@ -62,7 +62,7 @@ class PrefixCheck {
       .set('reads', this.#reads.length);
     if (this.#anomalies.isEmpty) return { kind: 'valid', counts };
     for (const [name, count] of this.#anomalies.counts) counts.set(name, count);
-    return { kind: 'invalid', anomalies: this.#anomalies.told, counts };
+    return { kind: 'invalid', anomalies: this.#anomalies.shown, counts };
   }
 
   #findImpossibleElements(): void {

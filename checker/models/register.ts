@@ -59,7 +59,7 @@ class RegisterCheck {
     if (parts.some(({ key }) => key !== undefined)) counts.set('keys', parts.length);
     if (!this.#anomalies.isEmpty) {
       for (const [name, count] of this.#anomalies.counts) counts.set(name, count);
-      return { kind: 'invalid', anomalies: this.#anomalies.told, counts };
+      return { kind: 'invalid', anomalies: this.#anomalies.shown, counts };
     }
     const [reason] = this.#undecided;
     return reason === undefined ? { kind: 'valid', counts } : { kind: 'undecided', reason };

@@ -2,7 +2,7 @@ import type { HistoryValue, Operation } from '../history.ts';
 import { formatValue, type ValueKey, valueKey } from '../values.ts';
 import type { CheckLimits, Model, Verdict } from '../verdict.ts';
 import { AnomalyList, collectionRead, outcomeCounts, requireKnown } from './operations.ts';
-import { addsByElement, reportStrangers } from './set.ts';
+import { addsByElement, reportImpossibleElements } from './set.ts';
 
 export const setFullLevels = ['linearizable', 'eventual'] as const;
 export type SetFullLevel = (typeof setFullLevels)[number];
@@ -66,7 +66,7 @@ class SetFullCheck {
       for (const add of operations) if (add.outcome === 'ok') learn(entry, add);
     }
     for (const read of this.#reads) {
-      reportStrangers(read, adds, this.#anomalies);
+      reportImpossibleElements(read, adds, this.#anomalies);
       for (const value of collectionRead(read)) this.#see(read, value);
     }
     if (!this.#findMissing()) {
@@ -143,7 +143,7 @@ class SetFullCheck {
       .set('elements stale', this.#staleCount);
     if (this.#anomalies.isEmpty) return { kind: 'valid', counts };
     for (const [name, count] of this.#anomalies.counts) counts.set(name, count);
-    return { kind: 'invalid', anomalies: this.#anomalies.told, counts };
+    return { kind: 'invalid', anomalies: this.#anomalies.shown, counts };
   }
 }
 

@@ -32,7 +32,7 @@ function checkSet(operations: readonly Operation[]): Verdict {
   const seen = collectionRead(last);
   const present = new Set(seen.map(valueKey));
   const anomalies = new AnomalyList();
-  reportStrangers(last, adds, anomalies);
+  reportImpossibleElements(last, adds, anomalies);
   let acknowledged = 0;
   let recovered = 0;
   for (const [key, { element, operations: added }] of adds) {
@@ -52,7 +52,7 @@ function checkSet(operations: readonly Operation[]): Verdict {
     .set('elements recovered', recovered);
   if (anomalies.isEmpty) return { kind: 'valid', counts };
   for (const [name, count] of anomalies.counts) counts.set(name, count);
-  return { kind: 'invalid', anomalies: anomalies.told, counts };
+  return { kind: 'invalid', anomalies: anomalies.shown, counts };
 }
 
 export function addsByElement(operations: readonly Operation[]): ReadonlyMap<ValueKey, Adds> {
@@ -68,7 +68,7 @@ export function addsByElement(operations: readonly Operation[]): ReadonlyMap<Val
 }
 
 /** Reports duplicates in a read, and elements whose add is missing, began later or failed. */
-export function reportStrangers(
+export function reportImpossibleElements(
   read: Operation,
   adds: ReadonlyMap<ValueKey, Adds>,
   anomalies: AnomalyList,

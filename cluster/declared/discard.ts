@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { namesDisks } from '../../raft/core/membership.ts';
+import { hasDiskIds } from '../../raft/core/membership.ts';
 import type { Peers } from '../peers.ts';
 import { ClusterView, hasWorkingServer } from '../status/cluster-view.ts';
 
@@ -17,7 +17,7 @@ const waitMsMax = scaledDeadline(30_000);
 export function mayDiscard(view: ClusterView): boolean {
   const { primary } = view;
   // A log that names no disks cannot admit an empty node.
-  if (primary === null || !namesDisks(view.membership)) return false;
+  if (primary === null || !hasDiskIds(view.membership)) return false;
   const { term, commitIndex, peers } = primary.raft;
   const hasCopy = (id: string): boolean => {
     const status = view.statusOf(id);

@@ -1,4 +1,4 @@
-import { namesDisks } from '../../raft/core/membership.ts';
+import { hasDiskIds } from '../../raft/core/membership.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
 import { placeOf } from './status-place.ts';
@@ -14,7 +14,7 @@ export function upgradeProblems(statuses: readonly NodeStatus[]): Problem[] {
   const member = upgraded.find(({ raft }) => raft.lastIndex > 0);
   if (member === undefined || formats.some(({ current }) => current === newest)) return [];
   const voteless = statuses
-    .filter(({ raft }) => Boolean(raft.waitsFor) && !namesDisks(member.raft.membership))
+    .filter(({ raft }) => Boolean(raft.waitsFor) && !hasDiskIds(member.raft.membership))
     .map(({ node }) => `; ${node} was rebuilt, and cannot vote until the upgrade is finished`);
   const text = `the upgrade to ${member.version} is not finished: every node can still go back to the version that it came from${voteless.join('')}`;
   const nodes = upgraded.map(({ node }) => node);

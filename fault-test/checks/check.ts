@@ -22,6 +22,6 @@ export function simpleCheck(
 }
 
 /** Whether every check held. An undecided check did not hold. */
-export function isSound(checks: readonly Check[]): boolean {
+export function allChecksHeld(checks: readonly Check[]): boolean {
   return checks.length > 0 && checks.every(({ outcome }) => outcome === 'held');
 }

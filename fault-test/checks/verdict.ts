@@ -1,5 +1,5 @@
 import type { Check } from './check.ts';
-import { isSound } from './check.ts';
+import { allChecksHeld } from './check.ts';
 import type { CheckedRun } from './check-run.ts';
 import { countOk } from './completeness.ts';
 import type { WritePause } from './pauses.ts';
@@ -43,7 +43,7 @@ export function verdictOf(run: CheckedRun): RunVerdict {
   const problems = rankChecks(checks)
     .filter(({ outcome }) => outcome !== 'held')
     .map(problemOf);
-  const unlessFailed = isSound(checks) ? 'passed' : 'inconclusive';
+  const unlessFailed = allChecksHeld(checks) ? 'passed' : 'inconclusive';
   const { lost, stale, other } = countAnomalies(checks);
   const isDecided = checks.every(
     ({ group, outcome }) => group !== 'history' || outcome !== 'undecided',

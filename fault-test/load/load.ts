@@ -63,7 +63,7 @@ export interface RecordedLoad {
 }
 
 /** A fault event to insert into the history. `atMs` is `performance.now()` of the runner. */
-export interface NemesisNote {
+export interface NemesisHistoryEvent {
   readonly atMs: number;
   readonly nemesis: string;
   readonly phase: 'begin' | 'end';
@@ -77,7 +77,7 @@ export interface RunningLoad extends AsyncDisposable {
   /** Stops the clients. */
   quiesce(): Promise<void>;
   /** Stops the clients, runs the final reads, and merges the histories. */
-  stop(faultEvents?: readonly NemesisNote[]): Promise<RecordedLoad>;
+  stop(faultEvents?: readonly NemesisHistoryEvent[]): Promise<RecordedLoad>;
 }
 
 type NodePorts = Pick<ScratchNode, 'id' | 'host' | 'readWritePort' | 'readOnlyPort'>;

@@ -15,7 +15,7 @@ import type { HistoryValue } from '../../checker/history.ts';
 import type { JsonValue, LoggedEvent } from './operation-log.ts';
 
 /** A fault event, on the clock of the histories. */
-export interface TimedNote {
+export interface TimedFaultEvent {
   readonly timeNanos: number;
   readonly nemesis: string;
   readonly phase: 'begin' | 'end';
@@ -46,7 +46,7 @@ const chunkBytes = 1 << 20;
  */
 export async function mergeLogs(
   logFiles: readonly string[],
-  faultEvents: readonly TimedNote[],
+  faultEvents: readonly TimedFaultEvent[],
   out: string,
 ): Promise<MergedLogs> {
   const directory = join(out, 'histories');
@@ -142,7 +142,7 @@ function writtenEvent(event: TimedEvent, index: number): WrittenEvent {
 }
 
 function writtenFault(
-  { timeNanos, nemesis, phase, detail }: TimedNote,
+  { timeNanos, nemesis, phase, detail }: TimedFaultEvent,
   index: number,
 ): WrittenEvent {
   return {

@@ -11,7 +11,7 @@ import type {
   FinalRead,
   LoadOptions,
   LoadSite,
-  NemesisNote,
+  NemesisHistoryEvent,
   RecordedLoad,
   RunningLoad,
 } from './load.ts';
@@ -100,7 +100,7 @@ class Load implements RunningLoad {
     await Promise.all(this.#slots.map((slot) => slot.stop()));
   }
 
-  async stop(faultEvents: readonly NemesisNote[] = []): Promise<RecordedLoad> {
+  async stop(faultEvents: readonly NemesisHistoryEvent[] = []): Promise<RecordedLoad> {
     await this.quiesce();
     const stoppedNanos = this.#stoppedNanos ?? 0;
     const problems = this.#slots.flatMap((slot) => slot.problems);

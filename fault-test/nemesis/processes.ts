@@ -5,10 +5,10 @@ import { eventually } from '../../tools/scratch/eventually.ts';
 import {
   isDead,
   isPaused,
+  isPausedOrDead,
   lifeOf,
   type ProcessLife,
   kill as signal,
-  standsStill,
 } from '../../tools/scratch/processes.ts';
 import { servingLeader } from '../../tools/scratch/serving-leader.ts';
 import { nodesText } from './headlines.ts';
@@ -127,7 +127,7 @@ async function strikeAll(
   for (const { pid } of found) signal(pid, how);
   const tookEffect = eventually(
     async () =>
-      (how === 'SIGSTOP' ? found.every(({ pid }) => standsStill(pid)) : found.every(isDead)) ||
+      (how === 'SIGSTOP' ? found.every(({ pid }) => isPausedOrDead(pid)) : found.every(isDead)) ||
       null,
     `every process has reacted to ${how}`,
     exitTimeoutMs,

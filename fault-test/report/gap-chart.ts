@@ -15,7 +15,7 @@ const rowsMax = 12;
 export function gapChart(failovers: readonly Failover[]): string {
   const gaps = failovers.map(({ writeGapMs }) => Math.max(1, writeGapMs));
   const scale = logScale(Math.min(1000, ...gaps), Math.max(1, ...gaps));
-  const x = (ms: number): number => left + (width - left - right) * scale.place(ms);
+  const x = (ms: number): number => left + (width - left - right) * scale.positionOf(ms);
   const rows = rowsFor(gaps.map(x));
   const height = Math.max(3, ...rows.map((row) => row + 1)) * dotRadius * 2.2;
   const floor = height + 40;

@@ -2,7 +2,7 @@
 export interface Scale {
   readonly ticks: readonly number[];
   /** Returns 0 at the start of the axis and 1 at its end. Other values are clamped. */
-  place(value: number): number;
+  positionOf(value: number): number;
 }
 
 const linearTicksWanted = 5;
@@ -21,7 +21,7 @@ export function linearScale(max: number): Scale {
   const count = Math.max(1, Math.ceil(top / step - 1e-9));
   const ticks = Array.from({ length: count + 1 }, (_, index) => tidy(index * step));
   const end = count * step;
-  return { ticks, place: (value) => clamp(value / end) };
+  return { ticks, positionOf: (value) => clamp(value / end) };
 }
 
 /**
@@ -38,7 +38,7 @@ export function logScale(min: number, max: number): Scale {
   }
   return {
     ticks: ticks.filter((tick) => tick >= low * 0.999 && tick <= high * 1.001),
-    place: (value) => (value <= 0 ? 0 : clamp(Math.log10(value / low) / decades)),
+    positionOf: (value) => (value <= 0 ? 0 : clamp(Math.log10(value / low) / decades)),
   };
 }
 

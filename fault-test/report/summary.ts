@@ -1,6 +1,6 @@
 import { distributionOf } from '../../base/distribution.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
-import { type Check, isSound } from '../checks/check.ts';
+import { allChecksHeld, type Check } from '../checks/check.ts';
 import type { CheckedRun } from '../checks/check-run.ts';
 import type { Failover } from '../checks/failovers.ts';
 
@@ -30,7 +30,7 @@ export function summaryOf(run: CheckedRun): RunSummary {
   const ofMajority = run.failovers.filter(({ isMajorityWhole }) => isMajorityWhole);
   const faults = Map.groupBy(run.faults, ({ name }) => name);
   return {
-    isSound: isSound(run.checks),
+    isSound: allChecksHeld(run.checks),
     seconds: run.stoppedMs / 1000,
     operations: { ok: count('ok'), failed: count('fail'), unknown: count('info') },
     faultsByKind: Object.fromEntries([...faults].sort().map(([name, all]) => [name, all.length])),

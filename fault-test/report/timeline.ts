@@ -312,7 +312,7 @@ function runsOf(
 }
 
 function yOf(scale: Scale, top: number): (value: number) => number {
-  return (value) => top + chartHeight * (1 - scale.place(value));
+  return (value) => top + chartHeight * (1 - scale.positionOf(value));
 }
 
 function heading(text: string, top: number): SvgNode {
@@ -321,7 +321,7 @@ function heading(text: string, top: number): SvgNode {
 
 function grid(scale: Scale, top: number, textOf: (value: number) => string): readonly SvgNode[] {
   return scale.ticks.flatMap((tick) => {
-    const y = top + chartHeight * (1 - scale.place(tick));
+    const y = top + chartHeight * (1 - scale.positionOf(tick));
     const line = {
       class: 'grid',
       x1: geometry.left,

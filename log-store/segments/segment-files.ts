@@ -1,6 +1,6 @@
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncFolder } from '../../base/durable-files.ts';
+import { syncDirectory } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { logStoreCorrupt } from '../errors.ts';
 
@@ -23,7 +23,7 @@ export class SegmentFiles {
   async createDirectory(): Promise<void> {
     await rm(this.#directory, { recursive: true, force: true });
     await mkdir(this.#directory);
-    await syncFolder(dirname(this.#directory));
+    await syncDirectory(dirname(this.#directory));
   }
 
   /** In ascending order. */

@@ -2,7 +2,7 @@ import { constants, writev } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { totalLength } from '../../base/bytes.ts';
-import { syncFolder } from '../../base/durable-files.ts';
+import { syncDirectory } from '../../base/durable-files.ts';
 
 /** For a larger batch, the time to transfer its bytes outweighs the cost of growing the file. */
 const smallBatchBytesMax = 64 * 1024;
@@ -48,7 +48,7 @@ export class SegmentWriter {
         (isEmpty ? constants.O_CREAT | constants.O_TRUNC : 0),
     );
     try {
-      if (isEmpty) await syncFolder(dirname(path));
+      if (isEmpty) await syncDirectory(dirname(path));
       return new SegmentWriter(path, file, (await file.stat()).size);
     } catch (thrown) {
       await file.close();

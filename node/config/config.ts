@@ -33,7 +33,7 @@ export function parseNodeConfig(input: unknown): NodeConfig | readonly ConfigFau
 }
 
 /** The content of a `node.yaml`, with one line of text for each invalid field. */
-export interface JudgedConfig {
+export interface ValidatedConfig {
   readonly input: unknown;
   /** Null when there are faults. */
   readonly config: NodeConfig | null;
@@ -41,7 +41,7 @@ export interface JudgedConfig {
 }
 
 /** Throws FatalError CONFIG_INVALID only if the file cannot be read, or is not YAML. */
-export function judgeNodeConfig(path: string): JudgedConfig {
+export function validateNodeConfig(path: string): ValidatedConfig {
   const { node, zone } = environment;
   const validated = validateSettings(
     withDefaults(readYaml(path), { ...(node && { node }), ...(zone && { zone }) }),
@@ -82,7 +82,7 @@ export function configOf(input: unknown, path: string): NodeConfig {
   return config;
 }
 
-function validateSettings(input: unknown, path: string): JudgedConfig {
+function validateSettings(input: unknown, path: string): ValidatedConfig {
   const config = parseNodeConfig(input);
   if (!isFaults(config)) return { input, config: withAbsolutePaths(config, path), faults: [] };
   const faults = config.map((fault) => `${fault.path}: is ${fault.was}; ${fault.allowed}`);
@@ -94,7 +94,7 @@ function validateSettings(input: unknown, path: string): JudgedConfig {
  * is allowed.
  */
 export function readNodeConfig(path: string): NodeConfig {
-  const { config, faults } = judgeNodeConfig(path);
+  const { config, faults } = validateNodeConfig(path);
   if (config === null) throw configRefusal(path, faults);
   return config;
 }

@@ -6,17 +6,17 @@ import { ownAddress } from '../../base/host.ts';
 import { peerAccess } from '../identity/admin-access.ts';
 import { makeNodeCredentials } from '../identity/node-credentials.ts';
 import { ownMember } from '../wiring/raft-wiring.ts';
-import { judgeNodeConfig } from './config.ts';
+import { validateNodeConfig } from './config.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { environment } from './environment.ts';
 import { readSecrets } from './secret-files.ts';
 
 /** The default directory of a host's node. */
-export const hostFolder = '/var/lib/binraft';
+export const hostDirectory = '/var/lib/binraft';
 /** The paths at which a command searches for its host's `node.yaml`, in order. */
 export const usualConfigFiles: readonly string[] =
   environment.configFile === undefined
-    ? ['node.yaml', `${hostFolder}/node.yaml`]
+    ? ['node.yaml', `${hostDirectory}/node.yaml`]
     : [environment.configFile];
 
 /** The `node.yaml` of this host; null if there is none, or this user may not access it. */
@@ -29,7 +29,7 @@ export function ownAdminAddress(): { readonly host: string; readonly port: numbe
   const file = findConfigFile();
   if (file === null) return null;
   try {
-    const { config } = judgeNodeConfig(file);
+    const { config } = validateNodeConfig(file);
     return config && adminAddressOf(config);
   } catch {
     // This user cannot read the file, so the caller tries the default port.

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { replaceFile } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { makeFolder } from '../../base/make-folder.ts';
+import { makeDirectory } from '../../base/make-directory.ts';
 import { dataPath } from './layout.ts';
 
 const predecessorSchema = z.object({
@@ -26,7 +26,7 @@ export async function writePredecessor(
   dataDirectory: string,
   predecessor: Predecessor,
 ): Promise<void> {
-  makeFolder(dataDirectory);
+  makeDirectory(dataDirectory);
   const text = JSON.stringify(predecessorSchema.parse(predecessor), null, 2);
   await replaceFile(dataPath(dataDirectory, 'predecessor'), `${text}\n`);
 }
@@ -34,7 +34,7 @@ export async function writePredecessor(
 /** Null if there is no such file. Throws FatalError CONFIG_INVALID if the file cannot be used. */
 export function readPredecessor(dataDirectory: string): Predecessor | null {
   const path = dataPath(dataDirectory, 'predecessor');
-  // `claimDataFolder` reports any fault of the directory itself.
+  // `claimDataDirectory` reports any fault of the directory itself.
   if (!existsSync(path)) return null;
   try {
     return predecessorSchema.parse(JSON.parse(readFileSync(path, 'utf8')));

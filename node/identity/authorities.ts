@@ -25,6 +25,6 @@ export function trustedCertificates({ current, old }: Authorities): readonly str
 }
 
 /** Appends the old authority's cross-signature to a certificate from the current authority. */
-export function withVoucher(certificate: string, { current, old }: Authorities): string {
+export function withCrossSignature(certificate: string, { current, old }: Authorities): string {
   return old === null ? certificate : `${certificate}${authorityCertificate(current, old)}`;
 }

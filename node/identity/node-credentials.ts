@@ -3,7 +3,7 @@ import type { NodeCredentials } from '../../base/node-tls.ts';
 import { newKeys, peerCertificate, pemOf } from '../../base/x509.ts';
 import { isNodeId, type NodeId, nodeId } from '../../raft/core/types.ts';
 import type { LinkedNode } from '../../raft/tcp/link-security.ts';
-import { authoritiesOf, trustedCertificates, withVoucher } from './authorities.ts';
+import { authoritiesOf, trustedCertificates, withCrossSignature } from './authorities.ts';
 import { validityFrom } from './certificate-life.ts';
 import { nodeAuthority } from './tls-identity.ts';
 
@@ -30,7 +30,7 @@ export async function makeNodeCredentials(cluster: {
   const subject = { organization: current.name.organization, common: cluster.node };
   const validity = validityFrom(cluster.nowMs ?? Date.now());
   return {
-    certificate: withVoucher(
+    certificate: withCrossSignature(
       peerCertificate({ subject, publicKey, validity }, current),
       authorities,
     ),

@@ -34,7 +34,7 @@ export class PlainLinks implements PlainLinkPolicy {
     return this.#rule;
   }
 
-  hear(other: PlainLinkRule): void {
+  receive(other: PlainLinkRule): void {
     const rule = ruleAfter(this.#rule, other);
     if (rule !== this.#rule || !this.#isStored) this.#tryToStore(rule);
   }

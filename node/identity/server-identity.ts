@@ -23,9 +23,9 @@ export function makeServerIdentity(authority: Signer = newAuthority('mysqld')): 
   // The certificate is used only by this process, and never leaves the machine.
   const owner = { subject, publicKey, validity: withoutEnd };
   const certificate = serverCertificate(owner, ['127.0.0.1'], authority);
-  const voucher = newAuthority('clients of mysqld');
+  const clientAuthority = newAuthority('clients of mysqld');
   return {
-    pem: `${certificate}${pemOf(privateKey)}${authorityCertificate(voucher)}`,
-    trust: { authority: authorityCertificate(authority), voucher },
+    pem: `${certificate}${pemOf(privateKey)}${authorityCertificate(clientAuthority)}`,
+    trust: { authority: authorityCertificate(authority), clientAuthority },
   };
 }

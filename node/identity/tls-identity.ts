@@ -14,7 +14,7 @@ import { newKeys, pemOf, type Signer, serverCertificate } from '../../base/x509.
 import type { TlsIdentity } from '../../proxy/options.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
-import { type Authorities, trustedCertificates, withVoucher } from './authorities.ts';
+import { type Authorities, trustedCertificates, withCrossSignature } from './authorities.ts';
 import { validityFrom } from './certificate-life.ts';
 
 /** Order of the group of P-256 (FIPS 186-5, SP 800-186). */
@@ -119,14 +119,14 @@ export function tlsIdentity(
  * Like `tlsIdentity`, but valid under either authority, and with the authorities for client
  * certificates.
  */
-export function vouchedIdentity(
+export function crossSignedIdentity(
   config: Parameters<typeof tlsIdentity>[0] & Pick<NodeConfig, 'clientAuthorityFile'>,
   authorities: Authorities,
   nowMs: number,
 ): TlsIdentity {
   const { certificate, key } = tlsIdentity(config, authorities.current, nowMs);
   return {
-    certificate: config.tls === null ? withVoucher(certificate, authorities) : certificate,
+    certificate: config.tls === null ? withCrossSignature(certificate, authorities) : certificate,
     key,
     ...(config.clientAuthorityFile !== null && {
       clientAuthorities: readClientAuthorities(config.clientAuthorityFile),

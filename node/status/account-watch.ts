@@ -5,7 +5,7 @@ import { ownAddresses } from '../../base/own-addresses.ts';
 import { poll } from '../../base/poll.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { AccountRow } from '../../mysql-bridge/replication/server/account-rows.ts';
-import { isOutOfReach } from '../../proxy/core/login/client-place.ts';
+import { isOutOfReach } from '../../proxy/core/login/source-host.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import { internalUser, replicaUser } from '../wiring/proxy-options.ts';
 

@@ -38,7 +38,7 @@ export interface BridgeWiring {
   readonly formats: NewFormats;
   readonly world: Pick<
     World,
-    'clock' | 'openSession' | 'openDump' | 'files' | 'sizes' | 'createEventKeeper'
+    'clock' | 'openSession' | 'openDump' | 'files' | 'sizes' | 'createEventManager'
   >;
   readonly logger: Logger;
   readonly intake: IntakeHolder;
@@ -62,7 +62,7 @@ export interface BridgeWiring {
 /** Builds the components that the bridge between Raft and MySQL works with. */
 export function bridgeParts(wiring: BridgeWiring): BridgeParts {
   const { raft, ledger, server, account, world, logger, intake } = wiring;
-  const { clock, openSession, openDump, files, sizes, createEventKeeper } = world;
+  const { clock, openSession, openDump, files, sizes, createEventManager } = world;
   const connect = (): SqlConnection =>
     new SqlConnection(
       { ...account, endpoint: { kind: 'port', port: server.adminPort } },
@@ -109,8 +109,8 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
       });
       return intake.current;
     },
-    ...(createEventKeeper !== undefined && {
-      createEventKeeper: () => createEventKeeper({ connect, log: raft, clock, logger }),
+    ...(createEventManager !== undefined && {
+      createEventManager: () => createEventManager({ connect, log: raft, clock, logger }),
     }),
     otherServers: wiring.otherServers,
     onRefusal: () => wiring.onRefusal?.(),

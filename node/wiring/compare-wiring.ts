@@ -22,8 +22,8 @@ import type {
   CompareRequest,
 } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import { Comparer } from '../../mysql-bridge/consistency/compare/comparer.ts';
-import type { FeedValve } from '../../mysql-bridge/consistency/compare/feed-valve.ts';
 import { keepPrimary } from '../../mysql-bridge/consistency/compare/keep-primary.ts';
+import type { PausableFeed } from '../../mysql-bridge/consistency/compare/pausable-feed.ts';
 import { TablespaceAges } from '../../mysql-bridge/consistency/compare/tablespace-ages.ts';
 import { RepairTarget } from '../../mysql-bridge/consistency/row-repair/repair-target.ts';
 import { SqlRowTransaction } from '../../mysql-bridge/consistency/row-repair/row-transaction.ts';
@@ -32,7 +32,7 @@ import type { BinlogIntake } from '../../mysql-bridge/replication/intake/binlog-
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import { CompareError } from '../../mysql-bridge/replication/repair/compare-error.ts';
 import type { CopySource } from '../../mysql-bridge/replication/repair/copy-source.ts';
-import type { RebuildNote } from '../../mysql-bridge/replication/repair/rebuild-note.ts';
+import type { RebuildHistory } from '../../mysql-bridge/replication/repair/rebuild-history.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import type { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
@@ -49,7 +49,7 @@ export interface CompareWiring {
   readonly raft: Raft;
   readonly ledger: TransactionLedger;
   readonly bridge: Bridge;
-  readonly valve: FeedValve;
+  readonly feed: PausableFeed;
   readonly intake: { readonly current: BinlogIntake | null };
   /** A new connection to this node's server. */
   readonly connect: () => SqlConnection;
@@ -59,7 +59,7 @@ export interface CompareWiring {
   /** The credentials for the admin ports of other nodes. */
   readonly access: PeerAccess;
   readonly copies: CopySource | undefined;
-  readonly rebuilds: RebuildNote | undefined;
+  readonly rebuilds: RebuildHistory | undefined;
 }
 
 const minutesOfDay = 24 * 60;
@@ -233,13 +233,13 @@ export class NodeComparison implements CheckHost {
 }
 
 function buildRepairTarget(wiring: CompareWiring): RepairTarget {
-  const { bridge, config, connect, valve, world } = wiring;
+  const { bridge, config, connect, feed, world } = wiring;
   const savedRowsPath = dataPath(config.dataDirectory, 'replacedRows');
-  const isPinned = (): boolean => valve.isPinned;
+  const isPinned = (): boolean => feed.isPinned;
   const target = new RepairTarget({
     ...wiring,
     clock: world.clock,
-    note: wiring.rebuilds,
+    history: wiring.rebuilds,
     admin: () => bridge.repairAdmin,
     isReplica: () => bridge.state.kind === 'replica',
     openTransaction:

@@ -11,7 +11,7 @@ import {
 } from '../../mysql-bridge/replication/consumers/read-access.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
-import { withNote } from '../../proxy/core/login/client-tls.ts';
+import { withCertificatePreamble } from '../../proxy/core/login/client-tls.ts';
 import { writeProxyHeader } from '../../proxy/core/login/proxy-header.ts';
 import type { NodeShell } from '../shell.ts';
 import type { NodeRaft } from '../world.ts';
@@ -46,7 +46,7 @@ function forwardingPortFor(
       return socket;
     },
     isClientSecure: tls !== null,
-    encodeResponse: (response, sequence) => withNote(tls, response, sequence),
+    encodeResponse: (response, sequence) => withCertificatePreamble(tls, response, sequence),
   };
 }
 

@@ -147,7 +147,7 @@ export function buildRaft(
       isThrifty: config.thrifty,
       self: nodeId(config.node),
       disk: store.disk,
-      birthTicks: Math.ceil(bootstrapWaitMs / tickMs),
+      bootstrapTicks: Math.ceil(bootstrapWaitMs / tickMs),
       needsBootstrapPermit: config.membership === 'declared',
       initialMembers: config.newcomer ? [] : listedMembers(config),
       isStateless: isWitness(config),

@@ -19,13 +19,13 @@ import type {
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import type { SnapshotPeer } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { LogStart } from '../../mysql-bridge/replication/snapshot/log-start.ts';
-import type { SnapshotFolderOptions } from '../../mysql-bridge/replication/snapshot/snapshot-folder.ts';
-import { SnapshotKeeper } from '../../mysql-bridge/replication/snapshot/snapshot-keeper.ts';
+import type { SnapshotDirectoryOptions } from '../../mysql-bridge/replication/snapshot/snapshot-directory.ts';
+import { SnapshotManager } from '../../mysql-bridge/replication/snapshot/snapshot-manager.ts';
 import type {
   SnapshotLimits,
   SnapshotParts,
 } from '../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
-import type { SnapshotShelf } from '../../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
+import type { SnapshotStorage } from '../../mysql-bridge/replication/snapshot/snapshot-storage.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
@@ -34,7 +34,7 @@ import type { NodeOptions } from '../node-options.ts';
 import type { NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
 
 const mebibyte = 1024 * 1024;
-const lookMs = 5000;
+const pollMs = 5000;
 const logBytesMin = 32 * mebibyte;
 /** For a node with standing snapshots whose `node.yaml` does not set them. */
 const standingDefaults = { everyHours: 24, kept: 2 } as const;
@@ -46,36 +46,38 @@ const rolesWithoutData: readonly string[] = ['condemning', 'rebuilding'];
  * class.
  */
 export class NodeSnapshots {
-  readonly shelf: SnapshotShelf;
+  readonly storage: SnapshotStorage;
   readonly #options: Pick<NodeOptions, 'config' | 'logger' | 'world'>;
-  #manager: SnapshotKeeper | null = null;
+  #manager: SnapshotManager | null = null;
 
   /** Undefined in a simulation without snapshots. */
   static open(
     options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
   ): Promise<NodeSnapshots> | undefined {
     const { config, logger, world } = options;
-    const opening = world.openShelf?.(folderOptions(config, { clock: world.clock, logger }));
-    return opening?.then((shelf) => new NodeSnapshots(shelf, options));
+    const opening = world.openSnapshotStorage?.(
+      storageOptions(config, { clock: world.clock, logger }),
+    );
+    return opening?.then((storage) => new NodeSnapshots(storage, options));
   }
 
   private constructor(
-    shelf: SnapshotShelf,
+    storage: SnapshotStorage,
     options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
   ) {
-    this.shelf = shelf;
+    this.storage = storage;
     this.#options = options;
   }
 
-  get keeper(): SnapshotKeeper {
+  get manager(): SnapshotManager {
     assert(this.#manager !== null, 'nobody asks for snapshots before the node is built');
     return this.#manager;
   }
 
   get forRaft(): SnapshotStore {
     return {
-      describe: () => this.keeper.describe(),
-      install: (offer) => this.keeper.install(offer),
+      describe: () => this.manager.describe(),
+      install: (offer) => this.manager.install(offer),
     };
   }
 
@@ -84,25 +86,27 @@ export class NodeSnapshots {
     return {
       mebibytesPerSecond: snapshots.mebibytesPerSecond,
       mysqlAdminPort: mysql.adminPort,
-      lend: (wanted) => this.keeper.lend(wanted),
-      holdFor: (reader) => this.keeper.holdFor(reader),
-      logStartAt: (index) => this.keeper.logStartAt(index),
-      donor: () => this.keeper.donor,
+      lend: (wanted) => this.manager.lend(wanted),
+      holdFor: (reader) => this.manager.holdFor(reader),
+      logStartAt: (index) => this.manager.logStartAt(index),
+      donor: () => this.manager.donor,
     };
   }
 
   /** The records of what the log held before its first entry, for the ledger. */
   get forLedger(): NonNullable<TransactionLedgerOptions['snapshots']> {
-    const { shelf } = this;
+    const { storage } = this;
     return {
       get held(): readonly LogStart[] {
-        return [...shelf.held, ...shelf.starts].toSorted((left, right) => left.index - right.index);
+        return [...storage.held, ...storage.starts].toSorted(
+          (left, right) => left.index - right.index,
+        );
       },
     };
   }
 
   get forRepairs(): CopySource {
-    const source = (): CopySource => this.keeper.rebuilds;
+    const source = (): CopySource => this.manager.rebuilds;
     return {
       origin: () => source().origin(),
       distrust: (untilMs) => source().distrust(untilMs),
@@ -139,21 +143,21 @@ export class NodeSnapshots {
     const endpoint = { kind: 'port', port: parts.server.adminPort } as const;
     const limits = { ...snapshotLimits(config), ...world.sizes?.snapshots };
     const polls = new EventEmitter();
-    parts.watch.subscribeEvery(limits.lookMs, (cluster) => polls.emit('status', cluster));
-    this.#manager = new SnapshotKeeper({
+    parts.watch.subscribeEvery(limits.pollMs, (cluster) => polls.emit('status', cluster));
+    this.#manager = new SnapshotManager({
       raft,
       ledger,
       bridge,
       clock,
       logger,
-      shelf: this.shelf,
+      storage: this.storage,
       limits,
       onDamage: parts.onDamage,
       formats: parts.formats.since(directoryFormats.withoutSnapshots),
       installation: parts.installation,
       account,
       connect: () => new SqlConnection({ ...account, endpoint }, clock, openSession),
-      logBytesBehind: (index) => parts.store.bytesBehind(index),
+      logBytesAfter: (index) => parts.store.bytesAfter(index),
       peers: async () => snapshotPeers(await peers.status(), raft.status),
       nextPoll: async (signal) => {
         const [cluster] = await once(polls, 'status', { signal });
@@ -166,10 +170,10 @@ export class NodeSnapshots {
   }
 }
 
-export function folderOptions(
+export function storageOptions(
   { clusterId, node, dataDirectory, snapshots }: NodeConfig,
-  around: Pick<SnapshotFolderOptions, 'clock' | 'logger'>,
-): SnapshotFolderOptions {
+  around: Pick<SnapshotDirectoryOptions, 'clock' | 'logger'>,
+): SnapshotDirectoryOptions {
   const { directory, mebibytesPerSecond } = snapshots;
   return {
     ...around,
@@ -182,7 +186,10 @@ export function folderOptions(
 
 export function snapshotPaths(
   dataDirectory: string,
-): Pick<SnapshotFolderOptions, 'directory' | 'serverDirectory' | 'logDirectory' | 'logStartsPath'> {
+): Pick<
+  SnapshotDirectoryOptions,
+  'directory' | 'serverDirectory' | 'logDirectory' | 'logStartsPath'
+> {
   return {
     directory: dataPath(dataDirectory, 'snapshots'),
     serverDirectory: dataPath(dataDirectory, 'mysql'),
@@ -200,7 +207,7 @@ export function snapshotLimits({ snapshots }: NodeConfig): SnapshotLimits {
     logBytesMin,
     heldLogBytes: snapshots.heldLogMiB * mebibyte,
     bytesPerSecond: snapshots.mebibytesPerSecond * mebibyte,
-    lookMs,
+    pollMs,
   };
 }
 
@@ -216,7 +223,7 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
     if (snapshots === undefined) return [];
     if (theirs.isRemoved && raft.peers.every(({ id }) => id !== member.id)) return [];
     const { firstIndex, commitIndex, persistedIndex } = theirs;
-    const told = {
+    const reported = {
       firstIndex,
       commitIndex,
       persistedIndex,
@@ -232,8 +239,8 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
         mysql.standstill === null &&
         !mysql.repair?.damage,
     };
-    return [{ id: member.id, told }];
+    return [{ id: member.id, reported }];
   });
   const unreached = raft.peers.filter(({ id }) => reached.every((peer) => peer.id !== id));
-  return [...reached, ...unreached.map(({ id }) => ({ id, told: null }))];
+  return [...reached, ...unreached.map(({ id }) => ({ id, reported: null }))];
 }

@@ -1,7 +1,7 @@
 import { ownAddress } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
 import { WayBackFeed } from '../../changes/move/way-back-feed.ts';
-import type { FeedValve } from '../../mysql-bridge/consistency/compare/feed-valve.ts';
+import type { PausableFeed } from '../../mysql-bridge/consistency/compare/pausable-feed.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
@@ -27,13 +27,13 @@ export function buildSource(
     readonly logger: Logger;
     readonly raft: NodeRaft;
     readonly ledger: TransactionLedger;
-    readonly valve: FeedValve;
+    readonly feed: PausableFeed;
     readonly replay: Replay | undefined;
     readonly intake: IntakeHolder;
     readonly installation: MySqlInstallation;
   },
 ): NodeSource {
-  const { config, logger, world, raft, ledger, valve, intake, accounts } = wiring;
+  const { config, logger, world, raft, ledger, feed, intake, accounts } = wiring;
   return world.createSource({
     accounts,
     logins: wiring.logins,
@@ -54,7 +54,7 @@ export function buildSource(
     },
     ownFeed: {
       serverId: deriveServerId(config.clusterId, config.node),
-      ledger: valve,
+      ledger: feed,
       appliers: appliersOf(config),
       open: wiring.replay?.openFeed,
     },

@@ -1,9 +1,9 @@
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
-import { VerificationNote } from '../../mysql-bridge/consistency/verify/verification-note.ts';
 import type { VerificationParts } from '../../mysql-bridge/consistency/verify/verification-parts.ts';
+import { VerificationState } from '../../mysql-bridge/consistency/verify/verification-state.ts';
 import type { VerifiedPeer } from '../../mysql-bridge/consistency/verify/verification-status.ts';
-import { RebuildNote } from '../../mysql-bridge/replication/repair/rebuild-note.ts';
+import { RebuildHistory } from '../../mysql-bridge/replication/repair/rebuild-history.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
@@ -15,17 +15,17 @@ export interface VerifyWiring extends Omit<VerificationParts, 'peers'> {
   readonly cluster: () => Promise<ClusterStatus>;
 }
 
-export interface RepairNotes {
-  readonly note: VerificationNote;
-  readonly rebuilds: RebuildNote;
+export interface RepairFiles {
+  readonly saved: VerificationState;
+  readonly rebuilds: RebuildHistory;
 }
 
 /** Null in simulations that do not verify statements. */
-export function repairNotes({ stateFile }: World, dataDirectory: string): RepairNotes | null {
+export function repairFiles({ stateFile }: World, dataDirectory: string): RepairFiles | null {
   if (stateFile === undefined) return null;
   return {
-    note: new VerificationNote(stateFile(dataPath(dataDirectory, 'verification'))),
-    rebuilds: new RebuildNote(stateFile(dataPath(dataDirectory, 'rebuildNote'))),
+    saved: new VerificationState(stateFile(dataPath(dataDirectory, 'verification'))),
+    rebuilds: new RebuildHistory(stateFile(dataPath(dataDirectory, 'rebuildNote'))),
   };
 }
 
@@ -43,11 +43,11 @@ function verifiedPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly Ver
     const member = nodes.find((node) => node.id === id);
     // A node in degraded mode answers, but has no MySQL and so no version of it.
     const hasServer = member?.kind === 'reached' && member.status.mysql.version !== '';
-    return { id, told: hasServer ? reportOf(member.status) : null };
+    return { id, reported: hasServer ? reportOf(member.status) : null };
   });
 }
 
-function reportOf({ mysql, verification }: NodeStatus): VerifiedPeer['told'] {
+function reportOf({ mysql, verification }: NodeStatus): VerifiedPeer['reported'] {
   const { role, appliedIndex, standstill, takeOverSeconds = 0 } = mysql;
   const isHealthy = !standstill && !mysql.repair?.damage;
   return {

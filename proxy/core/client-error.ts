@@ -35,7 +35,7 @@ export type ClientErrorCode =
   | 'PROXY_ACCESS_DENIED';
 
 /** An error for a client. `detail` replaces the default text of the code. */
-export interface ToldError {
+export interface ProxyClientError {
   readonly code: ClientErrorCode;
   readonly detail?: string;
 }

@@ -1,4 +1,4 @@
-import type { ToldError } from './client-error.ts';
+import type { ProxyClientError } from './client-error.ts';
 import type { AdmissionVerdict, SessionEffect } from './session-types.ts';
 import { ClientStream } from './wire/client-stream.ts';
 import type { Run } from './wire/wire-cutter.ts';
@@ -12,7 +12,7 @@ export class ClientHalf {
   /** The number of the latest wire packet to or from the client; -1 before the first. */
   lastSequence = -1;
   /** Why the latest command was not admitted; null if it was. */
-  refusal: ToldError | null = null;
+  refusal: ProxyClientError | null = null;
   readonly #emit: (effect: SessionEffect) => void;
 
   constructor(queuedBytesMax: number, emit: (effect: SessionEffect) => void) {
@@ -51,7 +51,7 @@ export class ClientHalf {
     this.#emit({ kind: 'to-client', bytes });
   }
 
-  sendError(error: ToldError): void {
+  sendError(error: ProxyClientError): void {
     this.#emit({ kind: 'error', ...error, sequence: this.nextSequence });
   }
 

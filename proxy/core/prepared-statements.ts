@@ -4,7 +4,7 @@ import {
   CommandCode,
   wirePayloadBytesMax,
 } from '../../mysql-bridge/formats/protocol/constants.ts';
-import type { ToldError } from './client-error.ts';
+import type { ProxyClientError } from './client-error.ts';
 import { kindOf, type StatementKind } from './statement-kind.ts';
 import { namesStatement } from './wire/command-table.ts';
 import {
@@ -36,7 +36,7 @@ const setStatement = /(?:^|;|\*\/|\/\*!\d*)\s*set\s/i;
 const schemaUnreported = /session_track_schema\W{1,8}(?:0|off|false)\b/i;
 
 /** Its SQLSTATE makes pools drop the connection, with the statement that they may have cached. */
-const spoiled: ToldError = {
+const spoiled: ProxyClientError = {
   code: 'PROXY_NOT_EXECUTED',
   detail:
     'the statement was not executed, because the server has missed some of its parameters; prepare it again',
@@ -188,7 +188,7 @@ export class PreparedStatements {
   }
 
   /** Returns null if the command may pass. */
-  refusalOf(run: Run): ToldError | null {
+  refusalOf(run: Run): ProxyClientError | null {
     const statement = this.#executedBy(run);
     if (statement === undefined) return null;
     const isTooLarge = statement.lacksTypes && !this.#canCarryTypes(run, statement);

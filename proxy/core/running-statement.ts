@@ -1,5 +1,5 @@
 import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
-import type { ToldError } from './client-error.ts';
+import type { ProxyClientError } from './client-error.ts';
 import type { SessionEffect } from './session-types.ts';
 import { statementDigest } from './statement-digest.ts';
 import { refusalOf, type Suspects } from './suspects.ts';
@@ -34,7 +34,7 @@ export class RunningStatement {
   }
 
   /** Takes the first part of a command. Returns the error that refuses it, or null. */
-  begin(run: Run, sql: SqlText): ToldError | null {
+  begin(run: Run, sql: SqlText): ProxyClientError | null {
     this.#sql = sql;
     this.#isPreparing = run.code === CommandCode.stmtPrepare;
     if (run.code === CommandCode.resetConnection || run.code === CommandCode.changeUser) {

@@ -1,5 +1,5 @@
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
-import { looksBack } from './move/previous-statement.ts';
+import { asksAboutPreviousStatement } from './move/previous-statement.ts';
 import { SeenVariables } from './move/seen-variables.ts';
 import { UnreportedState } from './move/unreported-state.ts';
 import type { LostCommand } from './outcome.ts';
@@ -53,7 +53,10 @@ export class SessionCommands {
   /** The command with this run would get a wrong answer, because the session has moved. */
   needsFormerServer(run: Run): boolean {
     if (this.#backwardPrograms === null || this.latest.kind === 'none') return false;
-    return looksBack(this.prepared.namedPacket ?? run.bytes, this.#backwardPrograms);
+    return asksAboutPreviousStatement(
+      this.prepared.namedPacket ?? run.bytes,
+      this.#backwardPrograms,
+    );
   }
 
   /** The command under way is what a pool sends when a connection comes back. */

@@ -1,7 +1,7 @@
-import type { ToldError } from './client-error.ts';
+import type { ProxyClientError } from './client-error.ts';
 import type { ClientHalf } from './client-half.ts';
 import { endingCode } from './ending.ts';
-import { isShutdown } from './farewell.ts';
+import { isShutdown } from './final-error.ts';
 import type { CommandGuard } from './guard/command-guard.ts';
 import type { LoginMachine } from './login/login-machine.ts';
 import { type LogVerdict, outcomeOf } from './outcome.ts';
@@ -37,8 +37,8 @@ export class SessionEnd {
       // The response is complete, and only waits for leadership to be confirmed. It is still valid,
       // so it is sent first.
       this.#machine.server().isGone = true;
-    } else if (response.hasFarewell) this.close();
-    else this.say('server-lost');
+    } else if (response.hasUnsolicitedError) this.close();
+    else this.report('server-lost');
   }
 
   /**
@@ -50,16 +50,16 @@ export class SessionEnd {
     if (!isShutdown(bytes)) return false;
     const turn = this.#machine.turn();
     const isAsked = turn.phase === 'turn';
-    const isCheck = turn.isCheck && turn.response.hasLastWord;
+    const isCheck = turn.isCheck && turn.response.hasSessionEndError;
     if (!this.#isQuiet(turn) || (isAsked && !isCheck)) return false;
     if (isAsked) this.close();
     else if (this.#machine.client.isSilent) this.#endIdle();
-    else this.say('moved');
+    else this.report('moved');
     return true;
   }
 
   /** Ends the session, and reports the outcome of the latest statement to the client. */
-  say(cause: EndCause | 'server-lost'): void {
+  report(cause: EndCause | 'server-lost'): void {
     const turn = this.#machine.turn();
     const { phase, response } = turn;
     // The client has received part of a packet, and would read an error as the rest of it.
@@ -86,7 +86,7 @@ export class SessionEnd {
     else this.close();
   }
 
-  fail(error: ToldError): void {
+  fail(error: ProxyClientError): void {
     this.#machine.client.sendError(error);
     this.close();
   }

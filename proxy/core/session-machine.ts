@@ -4,7 +4,7 @@ import {
   CommandCode,
   wireHeaderBytes,
 } from '../../mysql-bridge/formats/protocol/constants.ts';
-import type { ToldError } from './client-error.ts';
+import type { ProxyClientError } from './client-error.ts';
 import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';
 import { CommandGuard } from './guard/command-guard.ts';
@@ -50,7 +50,7 @@ export class SessionMachine {
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
   #rule: CommandRule | null = null;
-  #refusal: ToldError = { code: 'PROXY_COMMAND_UNKNOWN' };
+  #refusal: ProxyClientError = { code: 'PROXY_COMMAND_UNKNOWN' };
   #isLoggedIn = false;
   /** Part of the current command has not been sent to the server yet. */
   #isSending = false;
@@ -178,7 +178,7 @@ export class SessionMachine {
         break;
       case 'end':
         if (input.unread !== undefined) this.#client.stream.push(input.unread);
-        this.#end.say(input.cause);
+        this.#end.report(input.cause);
         break;
       default:
         assertNever(input);
@@ -279,7 +279,7 @@ export class SessionMachine {
     this.#options.admission?.answered(this.#response, this.#commands.latest.kind);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
     // The server closes the connection after a failed login, so the proxy does too.
-    const hasEnded = this.#server.isGone || this.#response.hasLastWord;
+    const hasEnded = this.#server.isGone || this.#response.hasSessionEndError;
     if (hasEnded || (isLoginEnd && this.#response.hasFailed)) {
       this.#end.close();
       return;
@@ -470,7 +470,7 @@ export class SessionMachine {
 
   #takeInTurn(run: Run): void {
     const needsFormerServer = this.#isSending && this.#commands.needsFormerServer(run);
-    const refusal: ToldError | null = needsFormerServer
+    const refusal: ProxyClientError | null = needsFormerServer
       ? { code: 'PROXY_NOT_EXECUTED' }
       : this.#guard.goOn(run);
     if (refusal !== null) {
@@ -482,7 +482,7 @@ export class SessionMachine {
       this.#end.fail({ code: 'PROXY_PACKET_TOO_LARGE' });
       return;
     }
-    if (this.#isSending && this.#server.cursors.take(run)) this.#response.expectOkBehindColumns();
+    if (this.#isSending && this.#server.cursors.take(run)) this.#response.expectOkAfterColumns();
     this.#server.send(run.bytes);
     if (!run.isLast) return;
     this.#isSending = false;

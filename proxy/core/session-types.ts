@@ -1,8 +1,8 @@
 import type { HandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
-import type { ClientErrorCode, ToldError } from './client-error.ts';
+import type { ClientErrorCode, ProxyClientError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
 import type { LoginName } from './login/login-packet.ts';
-import type { LoginJudge } from './login/login-script.ts';
+import type { LoginVerifier } from './login/login-script.ts';
 import type { LogVerdict } from './outcome.ts';
 import type { StatementKind } from './statement-kind.ts';
 import type { Suspects } from './suspects.ts';
@@ -167,7 +167,7 @@ export type SessionEffect =
   | { readonly kind: 'abort'; readonly reason: string };
 
 /** An error refuses the command as not executed, and the session stays. */
-export type AdmissionVerdict = 'pass' | 'wait' | ToldError;
+export type AdmissionVerdict = 'pass' | 'wait' | ProxyClientError;
 
 /** Decides when the commands of a session may begin: see `admission/admission-step.ts`. */
 export interface Admission {
@@ -203,14 +203,14 @@ export interface SessionMachineOptions {
   /** The user name that MySQL makes of a login name. It is read as UTF-8 if this is left out. */
   readonly userOf?: (name: LoginName) => string;
   /** Verifies the current login at the local server. */
-  readonly loginVerifier?: () => LoginJudge | null;
+  readonly loginVerifier?: () => LoginVerifier | null;
   /** When the transactions of this account are confirmed; `each` when this is left out. */
   readonly confirming?: (user: string) => Confirming;
   /**
    * The client's TLS identity, to be forwarded to another node, which presents it to its own
    * server. By default nothing is forwarded.
    */
-  readonly tellsTls?: () => ClientTls | null;
+  readonly forwardedTls?: () => ClientTls | null;
   /**
    * Which node can find out what became of a command whose server was lost: this one, or the one
    * that has forwarded the session. Nobody can when this is left out.

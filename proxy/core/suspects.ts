@@ -1,4 +1,4 @@
-import type { ToldError } from './client-error.ts';
+import type { ProxyClientError } from './client-error.ts';
 
 /** A statement that was running when a server crashed. */
 export interface Suspect {
@@ -10,7 +10,7 @@ export interface Suspect {
 /** An error message is limited to 512 bytes. */
 const namedLengthMax = 200;
 
-export function refusalOf(digest: string): ToldError {
+export function refusalOf(digest: string): ProxyClientError {
   const name = digest.length > namedLengthMax ? `${digest.slice(0, namedLengthMax)}…` : digest;
   const detail = `servers died twice while this ran, so it is refused for ten minutes, or until somebody allows it: ${name}`;
   return { code: 'PROXY_STATEMENT_DEADLY', detail };

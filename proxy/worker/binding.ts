@@ -46,7 +46,7 @@ export function bind(
 }
 
 /** The client's TLS identity to forward to another node: see `SessionMachineOptions`. */
-export function toldTls(binding: Binding | null, tls: ClientTls | null): ClientTls | null {
+export function forwardedTlsOf(binding: Binding | null, tls: ClientTls | null): ClientTls | null {
   if (binding?.permission !== null || tls === null) return null;
   return binding.isPlain === true ? { certificate: null } : tls;
 }

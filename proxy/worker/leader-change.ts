@@ -31,7 +31,7 @@ export interface LeaderChangeSession {
   /** The session goes on with this server, after the machine has taken `input`. */
   adopt(server: Backend, input: SessionInput): void;
   /** Gives the machine an input, while nothing may pass. */
-  tell(input: SessionInput): void;
+  step(input: SessionInput): void;
   close(): void;
 }
 
@@ -166,14 +166,14 @@ export class LeaderChange {
     return true;
   }
 
-  hear(notice: LinkNotice): void {
+  receive(notice: LinkNotice): void {
     if (notice.kind === 'switchover') {
       this.#switchoverUntilMs = this.#host.nowMs + this.#host.limits.failoverWaitMs;
       if (this.#wait === 'last-word') this.#beginWait('state');
     } else if (this.#mayMove) this.#leave(notice.state);
     else {
       this.#reportEnd(this.#whyNotMovable);
-      this.#session.tell({ kind: 'server-lost' });
+      this.#session.step({ kind: 'server-lost' });
     }
   }
 
@@ -190,7 +190,7 @@ export class LeaderChange {
     this.#host.settled();
     const verdict = question === null ? null : this.#host.main.ask('findCommit', question);
     void Promise.resolve(verdict).then((found) =>
-      session.tell({ kind: 'verdict', verdict: found ?? 'unknown' }),
+      session.step({ kind: 'verdict', verdict: found ?? 'unknown' }),
     );
   }
 
@@ -282,7 +282,7 @@ export class LeaderChange {
     const { client, isForwarded, machine } = this.#session;
     const server = this.#session.server();
     this.#session.detach({ isKept: from === server });
-    if (machine.phase !== 'idle') this.#session.tell({ kind: 'left' });
+    if (machine.phase !== 'idle') this.#session.step({ kind: 'left' });
     const isClientWaiting = (): boolean => this.#dueMs !== null;
     this.#move = new SessionMove({ client, isForwarded, isClientWaiting, machine }, this.#host);
     this.#host.gate.countMove('moving');
@@ -328,6 +328,6 @@ export class LeaderChange {
   }
 
   #end(): void {
-    this.#session.tell({ kind: 'end', cause: 'moved' });
+    this.#session.step({ kind: 'end', cause: 'moved' });
   }
 }

@@ -3,14 +3,14 @@ import { sha1 } from '../../base/sha1.ts';
 import { sha256 } from '../../base/sha256.ts';
 import type { UserLookup } from '../account-lookups.ts';
 import type { Account } from '../core/login/account-hosts.ts';
-import { HeardPassword, type LoginSecret } from '../core/login/heard-password.ts';
 import {
   type Caller,
   type ChosenAccount,
   mayKeep,
   ownAccounts,
 } from '../core/login/login-route.ts';
-import type { LoginJudge } from '../core/login/login-script.ts';
+import type { LoginVerifier } from '../core/login/login-script.ts';
+import { type LoginSecret, PasswordCapture } from '../core/login/password-capture.ts';
 import type { PasswordKey } from '../core/login/server-login.ts';
 import { accessDeniedText, encodeClientError } from '../mysql-errors.ts';
 import { passwordKeyOf } from './password-key.ts';
@@ -23,10 +23,10 @@ export interface LocalCaller extends Caller {
 }
 
 /** One login or change of user at the local server: its account, and its password. */
-export class LocalLogin implements LoginJudge {
+export class LocalLogin implements LoginVerifier {
   readonly key: PasswordKey | null;
   /** Null if the user has no account for this client. */
-  readonly password: HeardPassword | null;
+  readonly password: PasswordCapture | null;
   readonly #caller: Caller;
   readonly #accounts: readonly Account[];
   readonly #expected: Account | undefined;
@@ -42,7 +42,7 @@ export class LocalLogin implements LoginJudge {
     this.#host = host;
     this.key = lookup.passwordKey === null ? null : passwordKeyOf(lookup.passwordKey);
     this.password = account
-      ? new HeardPassword({ account, known, hasTls: caller.hasTls, sha1, sha256 })
+      ? new PasswordCapture({ account, known, hasTls: caller.hasTls, sha1, sha256 })
       : null;
   }
 

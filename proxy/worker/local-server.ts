@@ -21,7 +21,7 @@ export interface LocalServerOptions {
   /** The client's real address. */
   readonly address: string;
   /** The possible source hosts for this client's connection to the server, the likeliest first. */
-  readonly places: readonly [string, ...string[]];
+  readonly sourceHosts: readonly [string, ...string[]];
   readonly connectFrom: (sourceHost: string) => SessionSocket;
   /** The client's TLS identity. It is read after the handshake response. */
   readonly tls: () => ClientTls | null;
@@ -49,7 +49,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
   #waiting: Uint8Array[] | null = null;
 
   constructor(options: LocalServerOptions, host: LoginHost) {
-    const [sourceHost] = options.places;
+    const [sourceHost] = options.sourceHosts;
     super(options.connectFrom(sourceHost));
     this.#options = options;
     this.#host = host;
@@ -98,7 +98,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
       packetBytesMax: this.#packetBytesMax,
       isUnixSocket: this.#sourceHost === localhost,
       key: () => this.login?.key ?? null,
-      onPassword: (message, nonce) => this.login?.password?.hear(message, nonce),
+      onPassword: (message, nonce) => this.login?.password?.receive(message, nonce),
     });
   }
 
@@ -149,7 +149,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
 
   /** The user's accounts decide whether the packet that names the user passes, and which way. */
   async #route(user: string, packet: Uint8Array): Promise<void> {
-    const { address, places, tls } = this.#options;
+    const { address, sourceHosts, tls } = this.#options;
     this.#namedUser = null;
     this.#waiting = [];
     const lookup = await this.#host.main.ask('lookUpUser', user);
@@ -159,18 +159,18 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
     }
     const caller = { user, address, hasTls: tls() !== null };
     const isChange = sequenceOf(packet) === 0;
-    const route = routeLogin(lookup.accounts, caller, isChange ? [this.#sourceHost] : places);
+    const route = routeLogin(lookup.accounts, caller, isChange ? [this.#sourceHost] : sourceHosts);
     if (route.obstacle !== null)
       this.#host.log('login-refused', { user, address, reason: route.obstacle });
     this.login = new LocalLogin(caller, lookup, this.#host);
-    if (route.place === null) {
+    if (route.sourceHost === null) {
       this.emit('data', this.login.refusal((sequenceOf(packet) + 1) & 0xff));
       this.destroy();
       return;
     }
     let passed = packet;
     if (!isChange) {
-      passed = await this.#connectAt(route.place, packet);
+      passed = await this.#connectAt(route.sourceHost, packet);
       // This is decided once, and the session may change to any account later.
       if (lookup.accounts.some(({ needsTls }) => needsTls)) passed = await this.#startTls(passed);
     }
@@ -235,7 +235,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
   }
 
   #pass(packet: Uint8Array): void {
-    this.login?.password?.hear(this.#fieldsOf(packet).proof, this.#exchange.nonce);
+    this.login?.password?.receive(this.#fieldsOf(packet).proof, this.#exchange.nonce);
     const waiting = this.#waiting ?? [];
     this.#waiting = null;
     for (const bytes of [packet, ...waiting]) this.#logIn(bytes);

@@ -1,5 +1,5 @@
 import { latin1 } from '../../base/bytes.ts';
-import type { LoginSecret } from '../core/login/heard-password.ts';
+import type { LoginSecret } from '../core/login/password-capture.ts';
 import type { SessionRecord } from '../core/session-types.ts';
 import { userOf } from './login-name.ts';
 import type { DialogueLogin } from './server-dialogue.ts';

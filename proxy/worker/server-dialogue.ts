@@ -17,7 +17,7 @@ import {
 } from '../../mysql-bridge/replication/client/log-in.ts';
 import type { Dialogue } from '../core/move/system-variables.ts';
 import { payloadsOf, queryPacket, readOwnAnswer } from '../core/own-statements.ts';
-import { judgeCommand, type ResponseShape } from '../core/wire/command-table.ts';
+import { classifyCommand, type ResponseShape } from '../core/wire/command-table.ts';
 import { ResponseStream } from '../core/wire/response-stream.ts';
 import type { Backend, BackendEvents } from './backend.ts';
 
@@ -120,7 +120,7 @@ export class ServerDialogue implements BackendEvents {
 
   /** Sends a command that the client has sent before. */
   async repeat(packet: Uint8Array): Promise<void> {
-    const rule = judgeCommand(packet[wireHeaderBytes] ?? -1);
+    const rule = classifyCommand(packet[wireHeaderBytes] ?? -1);
     await this.#ask(packet, typeof rule === 'string' ? 'packet' : rule.shape);
   }
 
@@ -145,7 +145,7 @@ export class ServerDialogue implements BackendEvents {
       if (chunk === null) throw lost();
       chunks.push(chunk);
     }
-    if (response.hasLastWord) throw lost();
+    if (response.hasSessionEndError) throw lost();
     if (!response.hasFailed) return chunks;
     const err = readErr(payloadsOf(concatBytes(chunks)).at(-1) ?? new Uint8Array());
     throw serverError(err, 'a statement of the move');

@@ -56,7 +56,7 @@ export class ServerTls {
     const { publicKey } = this.#keys;
     const signer = { name: issuer, ...this.#signing };
     const certificate = peerCertificate({ subject, publicKey, validity: withoutEnd }, signer);
-    return `${certificate}${authorityCertificate(signer, this.#trust.voucher)}`;
+    return `${certificate}${authorityCertificate(signer, this.#trust.clientAuthority)}`;
   }
 
   /** Issuing takes milliseconds, so the logins of one client share a certificate. */

@@ -3,7 +3,7 @@ import { admissionStep } from '../core/admission/admission-step.ts';
 import { type CommandWeight, weightOf } from '../core/admission/command-weight.ts';
 import { type NextCommand, OpenTransaction } from '../core/admission/open-transaction.ts';
 import { SessionStaleness } from '../core/admission/stale-choice.ts';
-import type { ToldError } from '../core/client-error.ts';
+import type { ProxyClientError } from '../core/client-error.ts';
 import type { Admission, AdmissionVerdict } from '../core/session-types.ts';
 import type { StatementKind } from '../core/statement-kind.ts';
 import type { StepAnswer } from '../core/transaction-steps.ts';
@@ -15,7 +15,7 @@ import type { SessionHost } from './session-host.ts';
 /** A statement that is still running this long after `KILL QUERY` gets another one. */
 const killAgainMs = 1000;
 
-type Decision = 'pass' | 'wait' | ToldError;
+type Decision = 'pass' | 'wait' | ProxyClientError;
 
 /** The parts of a session that admission control uses. */
 export interface AdmittedSession extends HeldSession {
@@ -171,7 +171,7 @@ export class SessionAdmission implements Admission {
       nowMs,
       settings: this.#settingsOf(account),
       freshAsOfMs: isReplica ? gate.freshAsOfMs : Number.POSITIVE_INFINITY,
-      isBreakerInTheWay: account?.share.isBreakerInTheWay ?? false,
+      isBreakerBlocking: account?.share.isBreakerBlocking ?? false,
       takePlace: () => account === undefined || this.#takePlace(account),
     });
     if (step.kind === 'pass') return this.#decided('pass');

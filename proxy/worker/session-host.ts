@@ -10,8 +10,8 @@ import type { PortName, ProxyLimits } from '../options.ts';
 import type { SharedGate } from '../shared-gate.ts';
 import type { SharedMovedIds } from '../shared-moved-ids.ts';
 import { accessOf, type Binding, isForwarding } from './binding.ts';
+import type { IdleWatch } from './idle-watch.ts';
 import { userOf } from './login-name.ts';
-import type { LullWatch } from './lull-watch.ts';
 import type { MainRequests } from './main-requests.ts';
 import type { RoundWaiter } from './round-queue.ts';
 import type { SessionClient } from './session-client.ts';
@@ -27,7 +27,7 @@ export interface SessionHost {
   /** The sessions that leave the former primary after a switchover, and that enter the new one. */
   readonly departures: MoveQueue;
   readonly arrivals: MoveQueue;
-  readonly lull: LullWatch;
+  readonly idleWatch: IdleWatch;
   readonly limits: ProxyLimits;
   readonly usesLease: boolean;
   readonly reservedUsers: readonly string[];

@@ -10,7 +10,7 @@ import { finishState, restoreState, type SessionState } from '../core/move/sessi
 import type { SessionMachine } from '../core/session-machine.ts';
 import type { SessionArrival } from '../core/session-types.ts';
 import { Backend } from './backend.ts';
-import { type Binding, toldTls } from './binding.ts';
+import { type Binding, forwardedTlsOf } from './binding.ts';
 import { movedLogin } from './moved-account.ts';
 import { ServerDialogue } from './server-dialogue.ts';
 import type { SessionClient } from './session-client.ts';
@@ -170,7 +170,12 @@ export class SessionMove implements QueuedMove {
         if (!server.isLocal && !server.isFramed)
           throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the new primary is too old');
         const greetedId = server.isLocal ? null : record.greetedId;
-        return movedAnswer({ payload, sequence, greetedId, tls: toldTls(binding, client.tls()) });
+        return movedAnswer({
+          payload,
+          sequence,
+          greetedId,
+          tls: forwardedTlsOf(binding, client.tls()),
+        });
       },
     });
     const reason = await dialogue.run(restoreState(state));

@@ -18,9 +18,8 @@ import { SharedMovedIds } from '../shared-moved-ids.ts';
 import { SharedTimings } from '../shared-timings.ts';
 import { AdministratorReserve } from './administrator-reserve.ts';
 import { type Binding, bind, isStillWanted, refusalOf } from './binding.ts';
-import { ClientPlaces } from './client-places.ts';
+import { IdleWatch } from './idle-watch.ts';
 import { LocalServer } from './local-server.ts';
-import { LullWatch } from './lull-watch.ts';
 import { MainRequests } from './main-requests.ts';
 import { NodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
@@ -31,6 +30,7 @@ import { Session } from './session.ts';
 import type { Arrival, SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
+import { SourceHosts } from './source-hosts.ts';
 import { UnfinishedLogins } from './unfinished-logins.ts';
 import { WorkerAdmission } from './worker-admission.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts';
@@ -77,7 +77,7 @@ export class SessionTable implements SessionHost {
   readonly #timings: SharedTimings;
   readonly #readNowMs: () => number;
   readonly #readOnlyServers: ReadOnlyServers;
-  readonly #sourceHosts: ClientPlaces;
+  readonly #sourceHosts: SourceHosts;
   readonly #lookup = lookupBy((host) => this.main.ask('resolveHost', host));
   readonly #replicas = new ReplicaChoice();
   readonly #reserves: ReadonlyMap<PortName, AdministratorReserve>;
@@ -87,7 +87,7 @@ export class SessionTable implements SessionHost {
   #sessionsEver = 0;
   #turns = 0;
   #turnsEver = 0;
-  lull: LullWatch = this.#newIdleWatch();
+  idleWatch: IdleWatch = this.#newIdleWatch();
   #isClosing = false;
   #drainStage: DrainStage = 'none';
   /** Statements are held, and this worker has not yet reported that it is quiet. */
@@ -125,7 +125,7 @@ export class SessionTable implements SessionHost {
     this.links = nodeLinks(settings, (event, fields) => this.log(event, fields));
     this.#serverTls = settings.serverTrust === null ? null : new ServerTls(settings.serverTrust);
     this.#rounds = new RoundQueue(this.gate, settings.worker);
-    this.#sourceHosts = new ClientPlaces(() => world.ownAddresses());
+    this.#sourceHosts = new SourceHosts(() => world.ownAddresses());
     const reserved = settings.administrator === undefined ? [] : portsWithReserve;
     this.#reserves = new Map(reserved.map((port) => [port, this.#newReserve(port)]));
     this.#readOnlyServers = new ReadOnlyServers(() => this.#checkReadOnlyEnded());
@@ -237,7 +237,7 @@ export class SessionTable implements SessionHost {
         this.#forEach((session) => session.reconsider());
         break;
       case 'look-for-lull':
-        if (this.lull.look(this.#turnsEver)) this.#post({ kind: 'lull' });
+        if (this.idleWatch.poll(this.#turnsEver)) this.#post({ kind: 'lull' });
         break;
       case 'hold':
         this.#mustReportQuiet = true;
@@ -341,7 +341,7 @@ export class SessionTable implements SessionHost {
       path === undefined && sourceHosts[0] === address && this.#settings.tls === null;
     if (isDirect) return connectFrom(address);
     return new LocalServer(
-      { address, places: sourceHosts, connectFrom, tls, serverTls: this.#serverTls },
+      { address, sourceHosts, connectFrom, tls, serverTls: this.#serverTls },
       this,
     );
   }
@@ -429,8 +429,8 @@ export class SessionTable implements SessionHost {
     return false;
   }
 
-  #newIdleWatch(): LullWatch {
-    return new LullWatch(this.#sessions, () => this.#monotonicMs());
+  #newIdleWatch(): IdleWatch {
+    return new IdleWatch(this.#sessions, () => this.#monotonicMs());
   }
 
   #monotonicMs(): number {
@@ -463,7 +463,7 @@ export class SessionTable implements SessionHost {
   #endHold(isHandedOver: boolean): void {
     this.#mustReportQuiet = false;
     this.#isHandingOver &&= isHandedOver;
-    this.lull = this.#newIdleWatch();
+    this.idleWatch = this.#newIdleWatch();
     this.#forEach((session) => {
       const isOnPrimary = session.binding?.permission?.kind === 'gate';
       if (isHandedOver && isOnPrimary) session.end('moved');

@@ -9,7 +9,7 @@ import type { EndCause, GateView, SessionEffect, SessionInput } from '../core/se
 import type { PortName } from '../options.ts';
 import type { ListedSession } from '../proxy-api.ts';
 import { Backend } from './backend.ts';
-import { accessOf, type Binding, isForwarding, toldTls } from './binding.ts';
+import { accessOf, type Binding, forwardedTlsOf, isForwarding } from './binding.ts';
 import { Confirmation } from './confirmation.ts';
 import { FlowControl } from './flow-control.ts';
 import { Frontend } from './frontend.ts';
@@ -211,7 +211,7 @@ export class Session {
   /** A forwarding node reports its client's TLS in the handshake response. */
   get #tls(): ClientTls | null {
     return isForwarding(this.port)
-      ? this.#machine.login.saysTls
+      ? this.#machine.login.claimedTls
       : (this.#client.socket.tls ?? null);
   }
 
@@ -229,7 +229,7 @@ export class Session {
       inquirer: () => this.leaderChange.inquirer,
       admission: this.#admission,
       hasCapacityFor,
-      tellsTls: () => toldTls(this.binding, this.#tls),
+      forwardedTls: () => forwardedTlsOf(this.binding, this.#tls),
     });
   }
 
@@ -242,7 +242,7 @@ export class Session {
       server: () => (this.#state === 'open' ? this.#server : null),
       detach: (options) => this.#detach(options),
       adopt: (server, input) => this.#adopt(server, input),
-      tell: (input) => {
+      step: (input) => {
         if (this.#state === 'open') this.#step(input, strictView);
       },
       close: () => this.#close(),
@@ -255,7 +255,7 @@ export class Session {
     server.events = {
       onBytes: (bytes) => this.#onServerBytes(bytes),
       onDrain: () => this.#balance(),
-      onNotice: (notice) => this.leaderChange.hear(notice),
+      onNotice: (notice) => this.leaderChange.receive(notice),
       onLost: () => this.#onServerLost(),
     };
   }
@@ -436,7 +436,7 @@ export class Session {
 
   #startTurn({ head, isStep }: { readonly head: number; readonly isStep: boolean }): void {
     this.leaderChange.commandBegun();
-    this.#host.lull.commandBegun(this);
+    this.#host.idleWatch.commandBegun(this);
     this.#server?.beginCommand();
     if (this.#isOnPrimary) this.#confirmation.begin(head, { isStep });
     if (this.#machine.isLoggedIn) this.#times.commandBegun();

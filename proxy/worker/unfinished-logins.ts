@@ -1,6 +1,6 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import { networkOf } from '../../base/ip-address.ts';
-import { largestCrowd } from '../../base/pending-logins.ts';
+import { connectionsOfBusiestClient } from '../../base/pending-logins.ts';
 import type { Session } from './session.ts';
 import type { Arrival } from './session-client.ts';
 
@@ -33,7 +33,7 @@ export class UnfinishedLogins {
   nextToGiveWay(port: Arrival['port'], nowMs: number): Session | null {
     for (const session of this.#logins.keys()) if (session.isLoggedIn) this.delete(session);
     const ofPort = this.#logins.values().filter(({ session }) => session.port === port);
-    const crowd = largestCrowd(ofPort, ({ network }) => network);
+    const crowd = connectionsOfBusiestClient(ofPort, ({ network }) => network);
     const [oldest] = crowd;
     if (oldest === undefined) return null;
     const isProtected = crowd.length <= protectedLogins && nowMs - oldest.sinceMs <= protectedMs;

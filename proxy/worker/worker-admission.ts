@@ -1,6 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 import { AccountShare } from '../account-share.ts';
-import type { AdmissionNews, AdmissionRequest, SharedAccount } from '../admission-messages.ts';
+import type { AdmissionEvent, AdmissionRequest, SharedAccount } from '../admission-messages.ts';
 import { AccountQueue, type HeldSession } from './account-queue.ts';
 import type { MainRequests } from './main-requests.ts';
 
@@ -76,7 +76,7 @@ export class WorkerAdmission {
     return isDue;
   }
 
-  receive(event: AdmissionNews): void {
+  receive(event: AdmissionEvent): void {
     switch (event.kind) {
       case 'accounts':
         this.#accounts = new Map(event.accounts.map((each) => [each.user, this.#queueOf(each)]));

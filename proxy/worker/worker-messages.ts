@@ -1,6 +1,6 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
-import type { AdmissionNews, AdmissionRequest } from '../admission-messages.ts';
+import type { AdmissionEvent, AdmissionRequest } from '../admission-messages.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { Suspect } from '../core/suspects.ts';
 import type {
@@ -63,7 +63,7 @@ export type ToWorker =
   | { readonly kind: 'passwords'; readonly passwords: ReadonlyMap<string, string> }
   /** Host parts of the local server's accounts. */
   | { readonly kind: 'account-hosts'; readonly hosts: readonly string[] }
-  | { readonly kind: 'admission'; readonly news: AdmissionNews }
+  | { readonly kind: 'admission'; readonly news: AdmissionEvent }
   | { readonly kind: 'drain'; readonly stage: DrainStage }
   | { readonly kind: 'end-read-only' }
   | { readonly kind: 'end-readers'; readonly connectionIds: readonly number[] }

@@ -1,8 +1,8 @@
 import type { Disk } from './disk.ts';
-import { type Member, namesDisks } from './membership.ts';
-import { isQuorumHeard, mayChange, moveTo } from './membership-change.ts';
+import { hasDiskIds, type Member } from './membership.ts';
+import { isQuorumActive, mayChange, moveTo } from './membership-change.ts';
 import type { LeaderState } from './role-state.ts';
-import type { RaftState, ToldDisk } from './state.ts';
+import type { RaftState, ReportedDisk } from './state.ts';
 import type { NodeId } from './types.ts';
 
 // The Raft configuration records the disk id of each member. If a member returns with another disk,
@@ -16,11 +16,11 @@ export function admitDisks(state: RaftState, leader: LeaderState): void {
   if (!mayChange(state, leader)) return;
   const { membership } = state.memberships.current;
   const { incoming } = membership;
-  if (!namesDisks(membership) && !mayRecordDiskIds(state, incoming)) return;
+  if (!hasDiskIds(membership) && !mayRecordDiskIds(state, incoming)) return;
   const next = incoming.map((member) => withDisk(state, member));
   const hasChanged = next.some((member, position) => member !== incoming[position]);
   // The others must be able to commit this and all later entries without the demoted members.
-  if (!hasChanged || !isQuorumHeard(state, leader, next)) return;
+  if (!hasChanged || !isQuorumActive(state, leader, next)) return;
   for (const [id, reported] of state.disks) {
     if (reported.hasForgotten) state.disks.set(id, { ...reported, hasForgotten: false });
   }
@@ -46,7 +46,7 @@ function withDisk(state: RaftState, member: Member): Member {
 }
 
 /** The disk that a member has reported. The leader trusts its own, or it could not lead. */
-function diskOf(state: RaftState, id: NodeId): (Disk & Pick<ToldDisk, 'hasForgotten'>) | null {
+function diskOf(state: RaftState, id: NodeId): (Disk & Pick<ReportedDisk, 'hasForgotten'>) | null {
   const { disk, self } = state.config;
   if (id !== self) return state.disks.get(id) ?? null;
   return disk === undefined ? null : { id: disk.id, isNew: false, hasForgotten: false };

@@ -33,7 +33,7 @@ function lagBound(state: RaftState): number {
  * can grow to double that, so that the better of two lagging nodes goes first. A node whose MySQL
  * is down gets the maximum.
  */
-export function patienceTicks(state: RaftState): number {
+export function campaignDelayTicks(state: RaftState): number {
   // The only voter has nobody to wait for, and a witness already has a longer timeout.
   if (state.isOnlyVoter || state.isWitness) return 0;
   const { electionTicksMin, electionTicksMax } = state.config;
@@ -72,7 +72,7 @@ export function shouldLeadInstead(state: RaftState, candidate: PreVoteRequest): 
  * report never interrupts a serving primary. Each voter gets one offer per term, and each transfer
  * goes to a node that has applied more, so leadership cannot go in circles.
  */
-export function tickLagHandOn(state: RaftState, leader: LeaderState): void {
+export function tickLagTransfer(state: RaftState, leader: LeaderState): void {
   if (leader.transfer !== null) return;
   // Until the term's first entry is committed, the leader's view of the others is out of date.
   const ready = readyIndex(state, leader);
@@ -84,7 +84,7 @@ export function tickLagHandOn(state: RaftState, leader: LeaderState): void {
   const isLate = state.tick - leader.sinceTick >= 2 * state.config.electionTicksMax;
   if (applyLag(state) <= bound && !isLate) return;
   const target = bestTarget(state, leader);
-  if (target === null || leader.offersUntaken.has(target)) return;
+  if (target === null || leader.failedTransfers.has(target)) return;
   const theirs = progressOf(leader, target).appliedIndex;
   if (theirs === null) return;
   // Even a few entries can take long or forever: a schema change, or stopped replication. A voter

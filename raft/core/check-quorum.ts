@@ -15,7 +15,7 @@ export function tickCheckQuorum(state: RaftState, leader: LeaderState): boolean 
   const isHeard = hasQuorum(state.voters, (voter) => {
     if (voter === self) return true;
     if (!isCounted(state, leader, voter)) return false;
-    const heardAt = progressOf(leader, voter).heardAtTick ?? leader.sinceTick;
+    const heardAt = progressOf(leader, voter).respondedAtTick ?? leader.sinceTick;
     return state.tick - heardAt < state.electionTimeoutTicks;
   });
   if (!isHeard) becomeFollower(state, { term: state.term, leaderId: null });

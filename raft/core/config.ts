@@ -17,7 +17,7 @@ export interface RaftConfig {
    * How long an empty node waits before it takes part in a bootstrap. This gives an existing
    * cluster, which its settings may not name, time to contact it. Default: 0.
    */
-  readonly birthTicks?: number;
+  readonly bootstrapTicks?: number;
   /**
    * The node bootstraps a cluster only after the input `permit-bootstrap`, or when another member
    * has done so with this disk. Default: false.

@@ -1,4 +1,4 @@
-import { claimedAppliedIndex, patienceTicks } from './apply-lag.ts';
+import { campaignDelayTicks, claimedAppliedIndex } from './apply-lag.ts';
 import { lastResortTimeouts } from './limits.ts';
 import type { Message, PreVoteResponse, TimeoutNow, VoteResponse } from './messages.ts';
 import { allVoters, voteOutcome } from './quorum.ts';
@@ -14,7 +14,7 @@ export function tickElection(state: RaftState): void {
   state.leaderSilenceTicks += 1;
   state.electionElapsedTicks += 1;
   if (!state.mayCampaign) return;
-  if (state.electionElapsedTicks < state.electionTimeoutTicks + patienceTicks(state)) {
+  if (state.electionElapsedTicks < state.electionTimeoutTicks + campaignDelayTicks(state)) {
     if (state.electionElapsedTicks % state.config.heartbeatTicks === 0) askAgain(state);
     return;
   }

@@ -1,9 +1,9 @@
 import { beginCatchUp } from './catch-up.ts';
-import { birthIndex } from './membership-history.ts';
+import { bootstrapIndex } from './membership-history.ts';
 import type { Introduction } from './messages.ts';
 import { Progress } from './progress.ts';
 import type { LeaderState } from './role-state.ts';
-import type { RaftState, ToldDisk } from './state.ts';
+import type { RaftState, ReportedDisk } from './state.ts';
 import { logIndex, type NodeId } from './types.ts';
 
 // Each node reports its disk id in the first message of every connection, the introduction. A node
@@ -12,16 +12,16 @@ import { logIndex, type NodeId } from './types.ts';
 export function introduceTo(state: RaftState, peer: NodeId): void {
   const { disk } = state.config;
   if (disk === undefined) return;
-  const oldest = state.memberships.at(birthIndex);
+  const oldest = state.memberships.at(bootstrapIndex);
   const introduction: Introduction = {
     kind: 'introduction',
     term: state.term,
     disk,
     incarnation: state.incarnation,
     persistedIndex: state.writes.persistedIndex,
-    stage: state.birthStage,
-    hasStanding: state.hasStanding,
-    birth: oldest?.index === birthIndex ? oldest.membership : null,
+    stage: state.bootstrapStage,
+    mayVote: state.mayVote,
+    firstMembership: oldest?.index === bootstrapIndex ? oldest.membership : null,
   };
   state.send(peer, introduction, 'hard-state');
 }
@@ -32,9 +32,9 @@ export function introduceTo(state: RaftState, peer: NodeId): void {
  * that was added later is emptied.
  */
 export function tickIntroductions(state: RaftState): void {
-  const { disk, electionTicksMin, birthTicks } = state.config;
-  const isDue = state.tick % electionTicksMin === 0 || state.tick === birthTicks;
-  if (disk === undefined || !isDue || state.hasStanding) return;
+  const { disk, electionTicksMin, bootstrapTicks } = state.config;
+  const isDue = state.tick % electionTicksMin === 0 || state.tick === bootstrapTicks;
+  if (disk === undefined || !isDue || state.mayVote) return;
   const { peers, leaderId } = state;
   for (const peer of peers) introduceTo(state, peer);
   if (leaderId !== null && !peers.includes(leaderId)) introduceTo(state, leaderId);
@@ -49,14 +49,14 @@ export function receiveIntroduction(state: RaftState, from: NodeId, message: Int
   const { leader } = state;
   const isReplaced = (before !== undefined && before.id !== now.id) || now.hasForgotten;
   if (leader?.followers.has(from) === true && isReplaced) resetProgress(state, leader, from);
-  if (!message.hasStanding && state.hasStanding) introduceTo(state, from);
+  if (!message.mayVote && state.mayVote) introduceTo(state, from);
 }
 
 /** `matchIndex` is the newest entry that the sender has acknowledged to this leader, or 0. */
 function reportedDisk(
   { disk, incarnation, stage, persistedIndex }: Introduction,
-  known: { readonly before: ToldDisk | undefined; readonly matchIndex: number },
-): ToldDisk {
+  known: { readonly before: ReportedDisk | undefined; readonly matchIndex: number },
+): ReportedDisk {
   const { before, matchIndex } = known;
   // A running process loses no entries, and its older introductions may arrive late.
   const isSameProcess = before?.incarnation === incarnation && before.id === disk.id;

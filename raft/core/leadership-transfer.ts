@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Effect } from './effects.ts';
 import { memberOf } from './membership.ts';
-import { progressOf, sendHeldBack, wasHeardLately } from './replication.ts';
+import { isRecentlyActive, progressOf, sendHeldBack } from './replication.ts';
 import type { LeaderState, Transfer } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import type { NodeId } from './types.ts';
@@ -56,7 +56,7 @@ export function tickTransfer(state: RaftState, leader: LeaderState): void {
   if (leader.transfer === null) return;
   const { target, sinceTick } = leader.transfer;
   if (state.tick - sinceTick < state.config.transferTicksMax) return;
-  leader.offersUntaken.set(target, (leader.offersUntaken.get(target) ?? 0) + 1);
+  leader.failedTransfers.set(target, (leader.failedTransfers.get(target) ?? 0) + 1);
   abort(state, leader, `${target} did not take over within ${state.config.transferTicksMax} ticks`);
 }
 
@@ -90,11 +90,11 @@ export function endTransfer(
  */
 export function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
   const candidates = state.peers
-    .filter((peer) => mayLead(state, peer) && wasHeardLately(state, leader, peer))
+    .filter((peer) => mayLead(state, peer) && isRecentlyActive(state, leader, peer))
     .map((peer) => {
       const { matchIndex, appliedIndex } = progressOf(leader, peer);
       const lacks = matchIndex < state.log.commitIndex ? 1 : 0;
-      const untaken = leader.offersUntaken.get(peer) ?? 0;
+      const untaken = leader.failedTransfers.get(peer) ?? 0;
       return { peer, untaken, lacks, applied: appliedIndex ?? 0, matchIndex };
     })
     .sort(
@@ -115,9 +115,9 @@ function refusalOf(state: RaftState, leader: LeaderState, target: NodeId | null)
   if (progress === undefined || !mayLead(state, target)) {
     return `${target} is no voter of this cluster`;
   }
-  const isNew = progress.heardAtTick === null;
+  const isNew = progress.respondedAtTick === null;
   const mayStillAnswer = isNew && state.tick - leader.sinceTick < state.config.electionTicksMin;
-  if (mayStillAnswer || wasHeardLately(state, leader, target)) return null;
+  if (mayStillAnswer || isRecentlyActive(state, leader, target)) return null;
   return `${target} was not heard for an election timeout`;
 }
 

@@ -1,5 +1,5 @@
 import { isCaughtUp } from './catch-up.ts';
-import { type Member, type Membership, memberOf, namesDisks } from './membership.ts';
+import { hasDiskIds, type Member, type Membership, memberOf } from './membership.ts';
 import { mayChange, moveTo } from './membership-change.ts';
 import { progressOf } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
@@ -43,5 +43,5 @@ function willVote(state: RaftState, { id, disk }: Member): boolean {
 
 /** A voter whose disk id is not recorded would enlarge the quorum, but never vote. */
 function isDiskKnown(membership: Membership, { disk }: Member): boolean {
-  return disk !== undefined || !namesDisks(membership);
+  return disk !== undefined || !hasDiskIds(membership);
 }

@@ -1,8 +1,8 @@
 import { assertNever } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
 import { admitDisks } from './admission.ts';
-import { tickLagHandOn } from './apply-lag.ts';
-import { hearOfBirth, tickBirth } from './birth.ts';
+import { tickLagTransfer } from './apply-lag.ts';
+import { adoptBootstrap, tickBootstrap } from './bootstrap.ts';
 import { tickCheckQuorum } from './check-quorum.ts';
 import { compact, snapshotAt } from './compaction.ts';
 import { checkRaftConfig, type RaftConfig } from './config.ts';
@@ -22,7 +22,7 @@ import {
   tickForwardedReads,
 } from './follower-reads.ts';
 import { tickDeparting } from './followers.ts';
-import { tickHandOn } from './hand-on.ts';
+import { tickForcedTransfer } from './forced-transfer.ts';
 import type { Input } from './inputs.ts';
 import { introduceTo, receiveIntroduction, tickIntroductions } from './introductions.ts';
 import { Invariants } from './invariants.ts';
@@ -41,8 +41,8 @@ import {
   receiveSnapshotInstalled,
 } from './receive-snapshot.ts';
 import { receivePreVoteRequest, receiveVoteRequest } from './receive-vote.ts';
-import { receiveRemovedNotice, tellIfRemoved } from './removal.ts';
-import { broadcastCommitNews, repeatOffers, sendHeldBack } from './replication.ts';
+import { notifyIfRemoved, receiveRemovedNotice } from './removal.ts';
+import { broadcastCommitIndex, repeatOffers, sendHeldBack } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
 import { becomeFollower } from './roles.ts';
 import type { SnapshotMeta } from './snapshot.ts';
@@ -163,7 +163,7 @@ function receive(state: RaftState, input: Input): void {
 function receiveTick(state: RaftState): void {
   state.tick += 1;
   const { leader } = state;
-  tickBirth(state);
+  tickBootstrap(state);
   tickIntroductions(state);
   if (leader === null) tickElection(state);
   else tickLeader(state, leader);
@@ -174,15 +174,15 @@ function tickLeader(state: RaftState, leader: LeaderState): void {
   if (!tickCheckQuorum(state, leader)) return;
   tickTransfer(state, leader);
   tickDeparting(state, leader);
-  if (!tickHandOn(state, leader)) return;
-  tickLagHandOn(state, leader);
+  if (!tickForcedTransfer(state, leader)) return;
+  tickLagTransfer(state, leader);
   admitDisks(state, leader);
   promoteLearner(state, leader);
   sendHeldBack(state, leader);
   tickRounds(state, leader);
   leader.ticksSinceHeartbeat += 1;
   if (leader.ticksSinceHeartbeat < state.config.heartbeatTicks) {
-    broadcastCommitNews(state, leader);
+    broadcastCommitIndex(state, leader);
     return;
   }
   openRound(state, leader);
@@ -204,7 +204,7 @@ function receiveProposal(state: RaftState, proposal: Proposal): void {
 
 function receiveMessage(state: RaftState, from: NodeId, message: Message): void {
   const isOther = from !== state.config.self;
-  const wasNotified = isOther && tellIfRemoved(state, from, message);
+  const wasNotified = isOther && notifyIfRemoved(state, from, message);
   if (!isOther || !shouldProcess(state, from, message)) {
     if (!wasNotified) state.refusedMessages += 1;
     return;
@@ -245,7 +245,7 @@ function receiveMessage(state: RaftState, from: NodeId, message: Message): void 
       break;
     case 'introduction':
       receiveIntroduction(state, from, message);
-      if (message.birth !== null) hearOfBirth(state, message.birth);
+      if (message.firstMembership !== null) adoptBootstrap(state, message.firstMembership);
       break;
     default:
       assertNever(message);

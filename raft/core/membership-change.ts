@@ -18,7 +18,7 @@ import { encodeMembership } from './membership-codec.ts';
 import { appendAsLeader } from './proposals.ts';
 import { hasQuorum } from './quorum.ts';
 import { isOwnTermCommitted } from './read-index.ts';
-import { wasHeardLately } from './replication.ts';
+import { isRecentlyActive } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
 import type { RaftState } from './state.ts';
 import { logIndex, type NodeId } from './types.ts';
@@ -192,19 +192,19 @@ function quorumRefusal(
     const detail = `${behind.id} is no learner that is caught up: add it as one with a promotion`;
     return { reason: 'not-caught-up', detail };
   }
-  if (isQuorumHeard(state, leader, members)) return null;
+  if (isQuorumActive(state, leader, members)) return null;
   return { reason: 'no-quorum-heard', detail: 'no majority of the new voters was heard lately' };
 }
 
 /** Whether a majority of the voters among `members` has responded recently. */
-export function isQuorumHeard(
+export function isQuorumActive(
   state: RaftState,
   leader: LeaderState,
   members: readonly Member[],
 ): boolean {
   const { self } = state.config;
   const voters = voterSetsOf({ incoming: members, outgoing: [] });
-  return hasQuorum(voters, (id) => id === self || wasHeardLately(state, leader, id));
+  return hasQuorum(voters, (id) => id === self || isRecentlyActive(state, leader, id));
 }
 
 function appendMembership(state: RaftState, leader: LeaderState, membership: Membership): void {

@@ -1,13 +1,13 @@
 import { ByteReader, BytesError, ByteWriter, fromUtf8, utf8 } from '../../base/bytes.ts';
 import { type DiskId, isDiskId } from './disk.ts';
 import {
+  hasDiskIds,
   type Member,
   type MemberAddress,
   type MemberKind,
   type Membership,
   membershipFault,
   membersMax,
-  namesDisks,
 } from './membership.ts';
 import { isNodeId, nodeId } from './types.ts';
 
@@ -46,7 +46,7 @@ export type DecodedMembership =
  * ```
  */
 export function encodeMembership({ incoming, outgoing }: Membership): Uint8Array {
-  const hasDisks = namesDisks({ incoming, outgoing });
+  const hasDisks = hasDiskIds({ incoming, outgoing });
   const writer = new ByteWriter().u8(hasDisks ? codecVersions.withDisks : codecVersions.plain);
   for (const members of [incoming, outgoing]) {
     writer.u8(members.length);
@@ -73,7 +73,7 @@ export function decodeMembership(bytes: Uint8Array): DecodedMembership {
     if (!hasDisks && version !== codecVersions.plain) return malformed(`version ${version}`);
     const incoming = readMembers(reader, { hasDisks });
     const membership = { incoming, outgoing: readMembers(reader, { hasDisks }) };
-    if (hasDisks && !namesDisks(membership)) return malformed('no disk in a record with disks');
+    if (hasDisks && !hasDiskIds(membership)) return malformed('no disk in a record with disks');
     if (reader.left > 0) return malformed(`${reader.left} bytes too many`);
     const fault = membershipFault(membership);
     return fault === null ? { kind: 'membership', membership } : malformed(fault);

@@ -17,7 +17,7 @@ export interface MembershipRecord {
  * The index of the configuration that a bootstrap writes (`bootstrap.ts`). No other configuration
  * can have it, because a leader's first entry is a no-op.
  */
-export const birthIndex: LogIndex = logIndex(1);
+export const bootstrapIndex: LogIndex = logIndex(1);
 
 /**
  * The configurations of a log, oldest first. The newest is in effect from the moment it is
@@ -73,7 +73,7 @@ export class MembershipHistory {
     // A configuration with a successor is committed. So is the bootstrap entry, with which every
     // log of the cluster begins.
     const isSettled = (record: MembershipRecord): boolean =>
-      record !== current || record.index <= Math.max(commitIndex, birthIndex);
+      record !== current || record.index <= Math.max(commitIndex, bootstrapIndex);
     // This runs after every step, and usually stops at the newest record, so it copies nothing.
     const naming = this.#records.findLast(
       (record) => isSettled(record) && memberOf(record.membership, id)?.disk !== undefined,

@@ -70,7 +70,7 @@ export function isWithoutState({ kind, promotion }: Member): boolean {
 }
 
 /** Whether the configuration records disk ids. Version 0.1.0a recorded none. */
-export function namesDisks(membership: Membership): boolean {
+export function hasDiskIds(membership: Membership): boolean {
   return allMembers(membership).some(({ disk }) => disk !== undefined);
 }
 

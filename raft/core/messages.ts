@@ -141,8 +141,8 @@ export interface ReadIndexResponse {
  * - `ready`: no cluster has done so in time.
  * - `born`: the cluster is bootstrapped, because this node or another has a log.
  */
-export const birthStages = ['waiting', 'ready', 'born'] as const;
-export type BirthStage = (typeof birthStages)[number];
+export const bootstrapStages = ['waiting', 'ready', 'born'] as const;
+export type BootstrapStage = (typeof bootstrapStages)[number];
 
 /**
  * The first message on every connection, which reports the sender's disk. If the disk is new or has
@@ -156,9 +156,9 @@ export interface Introduction {
   readonly incarnation: number;
   /** The newest entry on the sender's disk. */
   readonly persistedIndex: LogIndex;
-  readonly stage: BirthStage;
+  readonly stage: BootstrapStage;
   /** Whether the sender may vote with this disk. If not, it expects an introduction in reply. */
-  readonly hasStanding: boolean;
+  readonly mayVote: boolean;
   /** The configuration that bootstrapped the cluster, while the sender remembers it. */
-  readonly birth: Membership | null;
+  readonly firstMembership: Membership | null;
 }

@@ -36,7 +36,7 @@ export class Progress {
   #nextIndex: LogIndex;
   #appliedIndex: LogIndex | null = null;
   #readRound = 0;
-  #heardAtTick: number | null = null;
+  #respondedAtTick: number | null = null;
   /** The commit index that was last sent to the follower. */
   sentCommitIndex: LogIndex = logIndex(0);
   /** When it was last sent entries. */
@@ -78,20 +78,20 @@ export class Progress {
   }
 
   /** The tick of its latest answer in this term; null before the first. */
-  get heardAtTick(): number | null {
-    return this.#heardAtTick;
+  get respondedAtTick(): number | null {
+    return this.#respondedAtTick;
   }
 
   /**
    * Records a response in this term. Responses can be duplicated and reordered (HAZARDS I12). The
    * applied index may really decrease, so it is not taken from a response to an older round.
    */
-  heard(answer: {
+  responded(answer: {
     readonly tick: number;
     readonly readRound: number;
     readonly appliedIndex: LogIndex;
   }): void {
-    this.#heardAtTick = answer.tick;
+    this.#respondedAtTick = answer.tick;
     if (answer.readRound < this.#readRound) return;
     this.#readRound = answer.readRound;
     this.#appliedIndex = answer.appliedIndex;

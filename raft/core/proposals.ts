@@ -29,7 +29,7 @@ export function propose(state: RaftState, { payloads, hasMore = false }: Proposa
     return;
   }
   const bytes = payloads.reduce((sum, payload) => sum + payload.length + entryOverheadBytes, 0);
-  if (!leader.uncommitted.hasRoomFor(bytes)) {
+  if (!leader.uncommitted.fits(bytes)) {
     reject(state, 'too-many-in-flight');
     return;
   }

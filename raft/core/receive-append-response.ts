@@ -29,7 +29,7 @@ export function receiveAppendResponse(
     return;
   }
   const progress = progressOf(leader, from);
-  progress.heard({ tick: state.tick, ...message });
+  progress.responded({ tick: state.tick, ...message });
   if (message.result.kind === 'matched') progress.matched(message.result.matchIndex);
   else backUp(state, progress, message.result);
   measureCatchUp(state, leader, from);

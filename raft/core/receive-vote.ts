@@ -1,4 +1,4 @@
-import { patienceTicks, shouldLeadInstead } from './apply-lag.ts';
+import { campaignDelayTicks, shouldLeadInstead } from './apply-lag.ts';
 import { campaignInstead } from './election.ts';
 import type { PreVoteRequest, VoteRequest } from './messages.ts';
 import { allVoters } from './quorum.ts';
@@ -24,7 +24,7 @@ export function receivePreVoteRequest(
   // A candidate with an old term must learn the current one, or it would ask forever (HAZARDS R6).
   const isOver = message.term < state.term;
   if (!isOver && state.mayALeaderBeAlive) return;
-  if (!isOver && !state.hasStanding) return;
+  if (!isOver && !state.mayVote) return;
   const isTermFree = message.term > state.term || hasVoteFor(state, from);
   const isEligible = !isOver && isTermFree && isUpToDate(state, message.last);
   const isDeniedForLag = isEligible && shouldLeadInstead(state, message);
@@ -48,7 +48,7 @@ export function receiveVoteRequest(state: RaftState, from: NodeId, message: Vote
   }
   // Ignore even the term: an isolated node must not depose a live leader (Raft thesis §4.2.3).
   if (!message.isTransfer && state.mayALeaderBeAlive) return;
-  if (!state.hasStanding) return;
+  if (!state.mayVote) return;
   if (message.term > state.term) becomeFollower(state, { term: message.term, leaderId: null });
   const granted = hasVoteFor(state, from) && isUpToDate(state, message.last);
   if (granted) {
@@ -71,7 +71,8 @@ function takesTurnOfAsker(state: RaftState): boolean {
   const { isThrifty = false, electionTicksMax } = state.config;
   // Among more voters several would campaign at once, and split the votes.
   if (!isThrifty || allVoters(state.voters).length > 3) return false;
-  const isHoldingOff = state.electionTimeoutTicks >= electionTicksMax || patienceTicks(state) > 0;
+  const isHoldingOff =
+    state.electionTimeoutTicks >= electionTicksMax || campaignDelayTicks(state) > 0;
   return state.isElectable && state.mayCampaign && !isHoldingOff;
 }
 

@@ -13,7 +13,7 @@ import type { NodeId } from './types.ts';
  * Followers do so too, because the node may not know the leader. That is safe, because the receiver
  * ignores a notice that is older than its own configuration. Returns whether one was sent.
  */
-export function tellIfRemoved(state: RaftState, from: NodeId, message: Message): boolean {
+export function notifyIfRemoved(state: RaftState, from: NodeId, message: Message): boolean {
   const isAsking = ['pre-vote-request', 'vote-request', 'introduction'].includes(message.kind);
   const { index, membership } = state.memberships.current;
   // The initial members, at index 0, are no evidence of a removal.
@@ -47,7 +47,7 @@ export function receiveRemovedNotice(state: RaftState, message: RemovedNotice): 
  */
 export function isRemoved(state: RaftState): boolean {
   const { index, membership } = state.memberships.current;
-  if (state.isToldRemoved) return true;
+  if (state.hasRemovalNotice) return true;
   const isCommitted = index <= state.log.commitIndex && index > 0;
   const { self } = state.config;
   return isCommitted && memberOf(membership, self) === null && state.memberships.hasNamed(self);

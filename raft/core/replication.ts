@@ -16,9 +16,9 @@ export function progressOf(leader: LeaderState, peer: NodeId): Progress {
 }
 
 /** Whether the peer has responded within an election timeout. */
-export function wasHeardLately(state: RaftState, leader: LeaderState, peer: NodeId): boolean {
-  const heardAtTick = leader.followers.get(peer)?.heardAtTick ?? null;
-  return heardAtTick !== null && state.tick - heardAtTick < state.config.electionTicksMin;
+export function isRecentlyActive(state: RaftState, leader: LeaderState, peer: NodeId): boolean {
+  const respondedAtTick = leader.followers.get(peer)?.respondedAtTick ?? null;
+  return respondedAtTick !== null && state.tick - respondedAtTick < state.config.electionTicksMin;
 }
 
 export function broadcastAppends(state: RaftState, leader: LeaderState): void {
@@ -127,7 +127,7 @@ export function broadcastHeartbeats(state: RaftState, leader: LeaderState): void
  * Tells followers of commits that no append has carried yet. Once per tick: under load the next
  * append carries it anyway, and an idle cluster learns within a tick.
  */
-export function broadcastCommitNews(state: RaftState, leader: LeaderState): void {
+export function broadcastCommitIndex(state: RaftState, leader: LeaderState): void {
   for (const [peer, progress] of leader.followers) {
     const hasAdvanced = progress.sentCommitIndex < state.log.commitIndex;
     if (hasAdvanced && progress.mode.kind === 'replicate') sendHeartbeat(state, leader, peer);

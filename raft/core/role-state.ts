@@ -47,7 +47,7 @@ export interface LeaderState {
   ticksSinceHeartbeat: number;
   transfer: Transfer | null;
   /** Counts the transfers to each voter that timed out in this term. It may be unelectable. */
-  readonly offersUntaken: Map<NodeId, number>;
+  readonly failedTransfers: Map<NodeId, number>;
   /** The id of the requested membership change that is in progress. */
   changeId: number | null;
   /** The latest proposal said `hasMore`: no configuration is appended before the rest. */
@@ -55,7 +55,7 @@ export interface LeaderState {
   /** A membership change that is deferred because of `awaitsMore`. */
   waitingChange: ChangeRequest | null;
   /** The leader is no longer a voter, and has made its one attempt at a transfer. */
-  hasTriedToHandOn: boolean;
+  hasTriedTransfer: boolean;
   /**
    * A TimeoutNow was sent in this term. It may arrive at any later time, and voters then elect its
    * receiver without waiting for their election timeout.

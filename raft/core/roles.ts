@@ -71,11 +71,11 @@ export function becomeLeader(state: RaftState): void {
     uncommitted: new UncommittedBytes(state.config.uncommittedBytesMax),
     ticksSinceHeartbeat: 0,
     transfer: null,
-    offersUntaken: new Map(),
+    failedTransfers: new Map(),
     changeId: null,
     awaitsMore: false,
     waitingChange: null,
-    hasTriedToHandOn: false,
+    hasTriedTransfer: false,
     hasOfferedLeadership: false,
   };
   state.resetElectionTimer();

@@ -14,7 +14,7 @@ import {
   voterSetsOf,
 } from './membership.ts';
 import { MembershipHistory, type MembershipRecord } from './membership-history.ts';
-import type { BirthStage, Message } from './messages.ts';
+import type { BootstrapStage, Message } from './messages.ts';
 import { allVoters, type VoterSets } from './quorum.ts';
 import type { LeaderState, RaftRole } from './role-state.ts';
 import type { SnapshotMeta } from './snapshot.ts';
@@ -34,9 +34,9 @@ const incarnationsMax = 2 ** 32;
 export type Condition = 'nothing' | 'hard-state' | 'everything';
 
 /** Another node's disk, according to its latest introduction. */
-export interface ToldDisk extends Disk {
+export interface ReportedDisk extends Disk {
   readonly incarnation: number;
-  readonly stage: BirthStage;
+  readonly stage: BootstrapStage;
   /** The disk lacks entries that it had acknowledged, so it was restored from an old copy. */
   readonly hasForgotten: boolean;
 }
@@ -87,7 +87,7 @@ export class RaftState {
   /** Counts refused messages that no correct peer sends. */
   refusedMessages = 0;
   /** The disks that the other nodes have reported. */
-  readonly disks: Map<NodeId, ToldDisk> = new Map<NodeId, ToldDisk>();
+  readonly disks: Map<NodeId, ReportedDisk> = new Map<NodeId, ReportedDisk>();
   /** The index of the configuration that removed this node, according to a peer; else 0. */
   removedAtIndex: LogIndex = logIndex(0);
   /** The content of the latest `role-changed` effect. */
@@ -194,7 +194,7 @@ export class RaftState {
    */
   get mayCampaign(): boolean {
     const { current, previous } = this.memberships;
-    if (this.isToldRemoved || !this.hasStanding) return false;
+    if (this.hasRemovalNotice || !this.mayVote) return false;
     if (this.isVoter(this.config.self)) return true;
     if (current.index <= this.log.commitIndex || previous === null) return false;
     return allVoters(voterSetsOf(previous.membership)).includes(this.config.self);
@@ -205,7 +205,7 @@ export class RaftState {
    * votes and the entries of its predecessor, so the node neither votes nor campaigns until a
    * committed configuration lists the disk.
    */
-  get hasStanding(): boolean {
+  get mayVote(): boolean {
     const { disk, self } = this.config;
     if (disk === undefined) return true;
     const settled = this.memberships.settledDisk(self, this.log.commitIndex);
@@ -213,7 +213,7 @@ export class RaftState {
   }
 
   /** Whether a peer has reported this node's removal, and the log has no newer configuration. */
-  get isToldRemoved(): boolean {
+  get hasRemovalNotice(): boolean {
     return this.removedAtIndex > 0 && this.removedAtIndex >= this.memberships.current.index;
   }
 
@@ -223,13 +223,13 @@ export class RaftState {
     return this.role.kind === 'leader' || this.leaderSilenceTicks < this.config.electionTicksMin;
   }
 
-  get birthStage(): BirthStage {
+  get bootstrapStage(): BootstrapStage {
     // Empty nodes would tell each other of a lost cluster for ever, and no permit could end that.
     const hasBootstrappedPeer =
       this.config.needsBootstrapPermit !== true &&
       [...this.disks.values()].some(({ stage }) => stage === 'born');
     if (this.log.lastIndex > 0 || hasBootstrappedPeer) return 'born';
-    return this.tick < (this.config.birthTicks ?? 0) ? 'waiting' : 'ready';
+    return this.tick < (this.config.bootstrapTicks ?? 0) ? 'waiting' : 'ready';
   }
 
   /** Whether the node reports another disk than the current configuration records for it. */

@@ -1,4 +1,4 @@
-import { waitsFor } from './birth.ts';
+import { waitsFor } from './bootstrap.ts';
 import { isCaughtUp } from './catch-up.ts';
 import type { MemberKind, Membership } from './membership.ts';
 import { memberOf } from './membership.ts';

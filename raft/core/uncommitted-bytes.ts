@@ -21,7 +21,7 @@ export class UncommittedBytes {
   }
 
   /** A proposal of any size fits when nothing else is uncommitted, so none is refused forever. */
-  hasRoomFor(bytes: number): boolean {
+  fits(bytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
   }
 

@@ -71,7 +71,7 @@ export type HelloVerdict =
  * Validates a hello on the receiving side. Any node of the cluster is accepted, because it may be a
  * member in a configuration that has not arrived here yet.
  */
-export function judgeHello(
+export function validateHello(
   bytes: Uint8Array,
   here: Cluster & { readonly self: NodeId },
   channel: Channel,

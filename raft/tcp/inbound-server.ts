@@ -11,7 +11,7 @@ import type { LogIndex, NodeId } from '../core/types.ts';
 import { CallerCheck } from './caller-check.ts';
 import { FrameConnection } from './frame-connection.ts';
 import { FrameKind } from './frame-reader.ts';
-import { type Cluster, encodeAnswer, type HelloVerdict, judgeHello } from './handshake.ts';
+import { type Cluster, encodeAnswer, type HelloVerdict, validateHello } from './handshake.ts';
 import { helloBytesMax, type TransportLimits } from './limits.ts';
 import type { Channel, LinkSecurity, PlainLinkRule } from './link-security.ts';
 import { decodeFrame } from './wire-codec.ts';
@@ -144,7 +144,7 @@ export class InboundServer {
   #greet(accepted: Accepted, content: Uint8Array): void {
     const { here, limits, logger, onHello } = this.#options;
     const { connection, channel } = accepted;
-    const verdict = judgeHello(content, here(), channel);
+    const verdict = validateHello(content, here(), channel);
     this.#adoptPlainLinkRule(verdict);
     connection.write(FrameKind.answer, encodeAnswer(verdict, this.#plainLinks));
     if (verdict.kind === 'refused') {
@@ -184,7 +184,7 @@ export class InboundServer {
   #adoptPlainLinkRule(verdict: HelloVerdict): void {
     if (verdict.kind === 'refused' || verdict.plainLinks === null) return;
     if (this.#isRemoved(verdict.from, verdict.membershipIndex)) return;
-    this.#options.security?.plainLinks.hear(verdict.plainLinks);
+    this.#options.security?.plainLinks.receive(verdict.plainLinks);
   }
 
   get #plainLinks(): PlainLinkRule {
@@ -197,7 +197,7 @@ export class InboundServer {
 
   /** Validates the hello of a `requireTls` request, which a removed node may not send. */
   #validateRequest(hello: Uint8Array, channel: Channel): HelloVerdict {
-    const verdict = judgeHello(hello, this.#options.here(), channel);
+    const verdict = validateHello(hello, this.#options.here(), channel);
     return verdict.kind === 'accepted' && this.#isRemoved(verdict.from, verdict.membershipIndex)
       ? { kind: 'refused', reason: 'removed', detail: removedText }
       : verdict;

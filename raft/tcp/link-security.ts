@@ -24,7 +24,7 @@ export interface PlainLinkPolicy {
   /** The current rule. `refused` is permanent. */
   readonly rule: PlainLinkRule;
   /** Receives the rule of a peer that has authenticated with its certificate. */
-  hear(rule: PlainLinkRule): void;
+  receive(rule: PlainLinkRule): void;
   /** Sets the rule to `refused` durably, or throws. */
   refuse(): void;
 }

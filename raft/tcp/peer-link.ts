@@ -143,7 +143,7 @@ export class PeerLink {
       } else if (typeof answer === 'string') this.#report(answer);
       else if (answer.kind === 'refused') this.#refuse(answer.reason, answer.detail);
       else {
-        if (answer.plainLinks !== null) security?.plainLinks.hear(answer.plainLinks);
+        if (answer.plainLinks !== null) security?.plainLinks.receive(answer.plainLinks);
         this.#channel = security === null ? 'plain' : 'tls';
         await this.#carry(stream, answer.wireVersion);
         return 'was-up';

@@ -1,7 +1,7 @@
 import type { MemberAddress } from '../core/membership.ts';
 import type { Message } from '../core/messages.ts';
 import type { NodeId } from '../core/types.ts';
-import type { PeerPlace } from '../transport.ts';
+import type { TransportMember } from '../transport.ts';
 import type { TransportLimits } from './limits.ts';
 import type { PeerAddress, PeerLink } from './peer-link.ts';
 
@@ -66,7 +66,7 @@ export class PeerLinks {
   }
 
   /** An open link to a removed member stays, so that it can learn of its removal. */
-  setMembers(members: readonly PeerPlace[]): void {
+  setMembers(members: readonly TransportMember[]): void {
     this.#members = new Set(members.map(({ id }) => id));
     for (const { id, address } of members) {
       const target = this.#knownAddress(id) ?? address;

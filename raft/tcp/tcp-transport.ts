@@ -6,7 +6,7 @@ import type { Random } from '../../base/random.ts';
 import type { MemberAddress } from '../core/membership.ts';
 import type { Message } from '../core/messages.ts';
 import { type LogIndex, logIndex, type NodeId } from '../core/types.ts';
-import type { PeerPlace, Transport, TransportEvents } from '../transport.ts';
+import type { Transport, TransportEvents, TransportMember } from '../transport.ts';
 import { FrameKind } from './frame-reader.ts';
 import type { Cluster, Hello } from './handshake.ts';
 import { InboundServer } from './inbound-server.ts';
@@ -111,7 +111,7 @@ export class TcpTransport implements Transport {
     return this.#links?.addressOf(id) ?? null;
   }
 
-  setMembers(members: readonly PeerPlace[], membershipIndex: LogIndex): void {
+  setMembers(members: readonly TransportMember[], membershipIndex: LogIndex): void {
     this.#membershipIndex = membershipIndex;
     this.#links?.setMembers(members);
   }

@@ -5,8 +5,8 @@ import type { Membership } from '../core/membership.ts';
 import { decodeMembership, encodeMembership } from '../core/membership-codec.ts';
 import {
   type AppendResponse,
-  type BirthStage,
-  birthStages,
+  type BootstrapStage,
+  bootstrapStages,
   type InstallSnapshot,
   type Introduction,
   type Message,
@@ -23,7 +23,7 @@ import {
   term,
 } from '../core/types.ts';
 import { frameValuesMax } from './limits.ts';
-import { packPieces, type TupleReader, unpackValues, WireFault } from './wire-values.ts';
+import { packBuffers, type TupleReader, unpackValues, WireFault } from './wire-values.ts';
 
 /**
  * This node's protocol version. Raise it with every new tuple below, and never change a released
@@ -50,7 +50,7 @@ export const plainWireVersion = 3;
  *  10 install-snapshot   term, last.term, last.index, membershipIndex, membership           (0, nil: as configured)
  *  11 read-index-request  term, readId, incarnation
  *  12 read-index-response term, readId, incarnation, index                                  (nil: rejected)
- *  13 introduction        term, disk, isNew, incarnation, persistedIndex, stage, hasStanding, birth  (since version 4)
+ *  13 introduction        term, disk, isNew, incarnation, persistedIndex, stage, mayVote, firstMembership  (since version 4)
  */
 const Tag = {
   preVoteRequest: 1,
@@ -80,7 +80,7 @@ export type DecodedFrame =
 
 /** The frame is the concatenation of the returned buffers. */
 export function encodeFrame(messages: readonly Message[]): readonly Uint8Array[] {
-  return packPieces(messages.map(tupleOf));
+  return packBuffers(messages.map(tupleOf));
 }
 
 /** Decodes a frame, and validates types, ranges and terms. One fault rejects the whole frame. */
@@ -105,7 +105,10 @@ export function isUnderstood(message: Message, version: number): boolean {
 /** About how many bytes a message takes in a frame; never less than what its payloads take. */
 export function wireBytes(message: Message): number {
   if (message.kind === 'introduction') {
-    return 120 + (message.birth === null ? 0 : encodeMembership(message.birth).length);
+    return (
+      120 +
+      (message.firstMembership === null ? 0 : encodeMembership(message.firstMembership).length)
+    );
   }
   const entries = message.kind === 'append-request' ? message.entries : [];
   return entries.reduce((sum, entry) => sum + entry.payload.length + 24, 80);
@@ -156,10 +159,14 @@ function tupleOf(message: Message): readonly unknown[] {
 }
 
 function introductionTuple(message: Introduction): readonly unknown[] {
-  const { disk, incarnation, persistedIndex, stage, hasStanding, birth } = message;
+  const { disk, incarnation, persistedIndex, stage, mayVote, firstMembership } = message;
   return [
     ...[Tag.introduction, message.term, disk.id, disk.isNew, incarnation, persistedIndex],
-    ...[birthStages.indexOf(stage), hasStanding, birth === null ? null : encodeMembership(birth)],
+    ...[
+      bootstrapStages.indexOf(stage),
+      mayVote,
+      firstMembership === null ? null : encodeMembership(firstMembership),
+    ],
   ];
 }
 
@@ -261,14 +268,14 @@ function takeIntroduction(tuple: TupleReader, sent: Term): Introduction {
     incarnation: tuple.natural(),
     persistedIndex: takeIndex(tuple),
     stage: takeStage(tuple),
-    hasStanding: tuple.boolean(),
-    birth: tuple.isNil() ? null : takeMembership(tuple),
+    mayVote: tuple.boolean(),
+    firstMembership: tuple.isNil() ? null : takeMembership(tuple),
   };
 }
 
-function takeStage(tuple: TupleReader): BirthStage {
+function takeStage(tuple: TupleReader): BootstrapStage {
   const code = tuple.natural();
-  const stage = birthStages[code];
+  const stage = bootstrapStages[code];
   if (stage === undefined) throw new WireFault(`birth stage ${code}`);
   return stage;
 }

@@ -23,7 +23,7 @@ export function packValues(values: readonly unknown[]): Uint8Array {
 }
 
 /** Like `packValues`, but returns several buffers, so that large values are not copied. */
-export function packPieces(values: readonly unknown[]): readonly Uint8Array[] {
+export function packBuffers(values: readonly unknown[]): readonly Uint8Array[] {
   return hasLargeBytes(values) ? joinSmallParts(buffersOf(values)) : [packValues(values)];
 }
 

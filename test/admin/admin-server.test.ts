@@ -11,7 +11,7 @@ import type { MemberReport, MemberRequest } from '../../cluster/member-change.ts
 import type { LatencyReport } from '../../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { StatementRequest, SuspectStatement } from '../../cluster/status/statement-news.ts';
-import type { SnapshotOrderReport } from '../../mysql-bridge/replication/snapshot/snapshot-schedule.ts';
+import type { SnapshotRequestResult } from '../../mysql-bridge/replication/snapshot/snapshot-schedule.ts';
 import type { ListedSession, SessionList } from '../../proxy/index.ts';
 import { nodeId, term } from '../../raft/core/types.ts';
 import type { RequireTlsReport } from '../../raft/index.ts';
@@ -80,7 +80,7 @@ class FakeHost implements LocalMember {
     this.heeded.push(request);
   }
 
-  takeSnapshot(): SnapshotOrderReport {
+  takeSnapshot(): SnapshotRequestResult {
     return { outcome: 'begun', reason: '' };
   }
 

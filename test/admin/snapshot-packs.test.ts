@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import Fastify from 'fastify';
 import { expect, test } from 'vitest';
 import { openRemoteCopy, snapshotFilesRoute } from '../../admin/snapshot-transfer.ts';
-import { readWhole } from '../../backup/archived-snapshot.ts';
+import { readWhole } from '../../backup/backup-snapshot.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
@@ -23,7 +23,7 @@ const contents: Readonly<Record<string, string>> = {
   'z/last': 'end',
 };
 const snapshot: SnapshotCopy = {
-  note: madeSnapshot(contents).note,
+  manifest: madeSnapshot(contents).manifest,
   read: (file, from) => Readable.from([utf8((Object.values(contents)[file] ?? '').slice(from))]),
 };
 
@@ -43,13 +43,13 @@ test.each([
     return (await fetch(address + understood(path))).body ?? new Blob([]).stream();
   };
   try {
-    const copy = await openRemoteCopy(snapshot.note, get, {
+    const copy = await openRemoteCopy(snapshot.manifest, get, {
       clock,
       signal: new AbortController().signal,
     });
     await readWhole(copy);
     expect(requests).toBe(requestCount);
-    const last = snapshot.note.files.length - 1;
+    const last = snapshot.manifest.files.length - 1;
     expect(String(await buffer(copy.read(last, 1)))).toBe('nd');
   } finally {
     await http.close();

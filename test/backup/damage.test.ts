@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { openArchive } from '../../backup/archive.ts';
-import { ArchiveLog } from '../../backup/archive-log.ts';
-import { ArchiveWriter } from '../../backup/archive-writer.ts';
-import { archiveSnapshot, snapshotName } from '../../backup/archived-snapshot.ts';
+import { BackupLog } from '../../backup/backup-log.ts';
+import { backUpSnapshot, snapshotName } from '../../backup/backup-snapshot.ts';
+import { BackupWriter } from '../../backup/backup-writer.ts';
 import { encodeFrames } from '../../backup/log-frames.ts';
-import { emptyIdentity, encodeArchiveIdentity, partName } from '../../backup/piece-record.ts';
+import { emptyIdentity, encodeBackupIdentity, partName } from '../../backup/manifests.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
-import { verifyArchive } from '../../backup/verify.ts';
+import { verifyStoredBackup } from '../../backup/verify.ts';
 import { formatGtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
 import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { logIndex } from '../../raft/core/types.ts';
@@ -20,15 +20,15 @@ import { entries, snapshotAt } from './numbered-log.ts';
 
 // No single lost object is fatal: it is reported, and everything before it can be restored.
 
-const options = { clusterId: 'shop', pieceBytes: 1500, executed: formatGtid(gtidOf(1)) };
+const options = { clusterId: 'shop', segmentBytes: 1500, executed: formatGtid(gtidOf(1)) };
 
 /** Writes the log entry by entry, and returns the first log index in each of its objects. */
 async function fill(store: ObjectStore, start: number): Promise<ReadonlyMap<string, number>> {
-  const writer = await ArchiveWriter.open({ store, ...options });
+  const writer = await BackupWriter.open({ store, ...options });
   for (const index of start === 0 ? [] : [start]) {
-    const archived = await archiveSnapshot(store, snapshotAt(index), () => undefined);
-    await writer.note(() => ({ snapshots: [archived] }));
-    await writer.leapTo(snapshotAt(index).note);
+    const archived = await backUpSnapshot(store, snapshotAt(index), () => undefined);
+    await writer.updateIdentity(() => ({ snapshots: [archived] }));
+    await writer.skipToSnapshot(snapshotAt(index).manifest);
   }
   const firsts = new Map<string, number>();
   for (const entry of entries.slice(start)) {
@@ -49,7 +49,7 @@ function damage(objects: Objects, name: string, how: 'remove' | 'cut' | 'flip', 
   else objects.set(name, bytes.with(place, (bytes[place] ?? 0) ^ 0xff));
 }
 
-const noteCopy = `${snapshotName(snapshotAt(2).note)}.copy.json`;
+const noteCopy = `${snapshotName(snapshotAt(2).manifest)}.copy.json`;
 const damages = ['remove', 'cut', 'flip'] as const;
 
 test.each([
@@ -58,7 +58,7 @@ test.each([
   ['a backup begun by release 0.1.0', 1, 2],
 ] as const)('in %s, any one object can be removed, cut or flipped', async (_, version, start) => {
   const intact: Objects = new Map();
-  intact.set('archive.json', encodeArchiveIdentity({ ...emptyIdentity('shop'), version }));
+  intact.set('archive.json', encodeBackupIdentity({ ...emptyIdentity('shop'), version }));
   const firsts = await fill(memoryStore(intact), start);
   if (version === 1) for (const name of ['archive.copy.json', noteCopy]) intact.delete(name);
   expect([...intact.keys()].filter((name) => /\d\.\d+\.log$/.test(name))).not.toEqual([]);
@@ -69,8 +69,8 @@ test.each([
     const property = fc.asyncProperty(fc.nat(), async (at) => {
       const objects = new Map(intact);
       damage(objects, name, how, at);
-      const backup = await openArchive(memoryStore(objects));
-      const report = await verifyArchive(backup, () => undefined);
+      const backup = await openBackup(memoryStore(objects));
+      const report = await verifyStoredBackup(backup, () => undefined);
       const said = [...report.faults.map(({ what }) => what), ...report.damagedSnapshots];
       expect([...said, ...report.rebuilt].join('\n')).toContain(name);
 
@@ -82,7 +82,7 @@ test.each([
       const gtid = formatGtid(gtidOf(last));
       const plan = await planRestore(backup, { kind: 'to-gtid', gtid }, {});
       const range = { first: logIndex(start + 1), last: logIndex(last) };
-      const read = await Array.fromAsync(readLog(new ArchiveLog(plan.archive, range.last), range));
+      const read = await Array.fromAsync(readLog(new BackupLog(plan.archive, range.last), range));
       expect(encodeFrames(read.flat())).toEqual(encodeFrames(entries.slice(start, last)));
     });
     await fc.assert(property, { numRuns: 1, seed, unbiased: true });
@@ -94,7 +94,7 @@ test('a restore to the end of a damaged log names the object and the last intact
   const [name = ''] = [...(await fill(memoryStore(objects), 2))].at(-1) ?? [];
   objects.delete(name);
 
-  const planned = planRestore(await openArchive(memoryStore(objects)), { kind: 'end' }, {});
+  const planned = planRestore(await openBackup(memoryStore(objects)), { kind: 'end' }, {});
 
   await expect(planned).rejects.toMatchObject({
     code: 'BACKUP_DAMAGED',
@@ -109,20 +109,20 @@ test('the next backup repairs the index and the newest segment', async () => {
   const lost = ['archive.json', 'archive.copy.json', '000000000000003.json', newestPart];
   for (const name of lost.slice(0, 2)) objects.delete(name);
   const stranger = { store, clusterId: 'other', executed: formatGtid(gtidOf(99)) };
-  await expect(ArchiveWriter.open(stranger)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
-  await ArchiveWriter.open({ store, ...options, executed: formatGtid(gtidOf(5)) });
-  for (const name of [lost[2] ?? '', partName((await openArchive(store)).identity.newestPiece, 0)])
+  await expect(BackupWriter.open(stranger)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
+  await BackupWriter.open({ store, ...options, executed: formatGtid(gtidOf(5)) });
+  for (const name of [lost[2] ?? '', partName((await openBackup(store)).identity.newestPiece, 0)])
     objects.delete(name);
 
   objects.delete(noteCopy.replace('.copy', ''));
 
-  const writer = await ArchiveWriter.open({ store, ...options });
+  const writer = await BackupWriter.open({ store, ...options });
   for (const entry of entries.slice(writer.ledger.index)) await writer.add(entry);
   await writer.save(null);
 
-  const backup = await openArchive(store);
+  const backup = await openBackup(store);
   expect(backup).toMatchObject({ rebuilt: [], identity: { clusterId: 'shop' } });
-  expect(await verifyArchive(backup, () => undefined)).toMatchObject({
+  expect(await verifyStoredBackup(backup, () => undefined)).toMatchObject({
     faults: [],
     rebuilt: [],
     restorableTo: 20,
@@ -138,20 +138,20 @@ test('an encrypted backup survives the loss of either key record', async () => {
   ] as const) {
     const objects = new Map(intact);
     damage(objects, name, how, 3);
-    const backup = await openArchive(await withEncryption(memoryStore(objects), 'key'));
+    const backup = await openBackup(await withEncryption(memoryStore(objects), 'key'));
     expect(backup.rebuilt).toEqual([name]);
-    expect(await verifyArchive(backup, () => undefined)).toMatchObject({ restorableTo: 20 });
+    expect(await verifyStoredBackup(backup, () => undefined)).toMatchObject({ restorableTo: 20 });
   }
 });
 
 test('a backup contains no password, and only a new backup has a compressed log', async () => {
   for (const version of [1, 2] as const) {
-    const identity = encodeArchiveIdentity({ ...emptyIdentity('shop'), version });
+    const identity = encodeBackupIdentity({ ...emptyIdentity('shop'), version });
     const objects: Objects = new Map([['archive.json', identity]]);
     await fill(memoryStore(objects), 2);
     const all = Buffer.concat([...objects.values()]);
-    expect(all.includes(snapshotAt(2).note.rootPassword.trim())).toBe(false);
-    const [piece] = (await openArchive(memoryStore(objects))).pieces;
+    expect(all.includes(snapshotAt(2).manifest.rootPassword.trim())).toBe(false);
+    const [piece] = (await openBackup(memoryStore(objects))).segments;
     const stored = objects.get(partName(3, 0))?.length ?? 0;
     expect(stored < (piece?.bytes ?? 0)).toBe(version === 2);
   }

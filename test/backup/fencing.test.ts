@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { openArchive } from '../../backup/archive.ts';
-import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { BackupWriter } from '../../backup/backup-writer.ts';
+import { openBackup } from '../../backup/open-backup.ts';
+import { directoryStore } from '../../backup/store/directory-store.ts';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
-import { folderStore } from '../../backup/store/folder-store.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { memoryStore } from './memory-store.ts';
 import { entries } from './numbered-log.ts';
@@ -15,18 +15,18 @@ test('a writer that stalls before any request does not damage the work of its su
 }, 180_000);
 
 test.each([
-  ['a directory', folderStore],
+  ['a directory', directoryStore],
   ['a bucket', () => memoryStore(new Map())],
 ])('in %s, a late writer does not replace the key of a new backup', async (_, open) => {
   using directory = temporaryFolder();
   const plain = open(directory.path);
   const [late, store] = [await withEncryption(plain, 'key'), await withEncryption(plain, 'key')];
   const stalled = await late.forWriter(() => Promise.resolve());
-  await ArchiveWriter.open({ store, clusterId: 'shop' });
+  await BackupWriter.open({ store, clusterId: 'shop' });
 
   await expect(stalled.put('archive.json', new Uint8Array(1))).rejects.toThrow('has begun');
 
-  const { identity } = await openArchive(await withEncryption(plain, 'key'));
+  const { identity } = await openBackup(await withEncryption(plain, 'key'));
   expect(identity.clusterId).toBe('shop');
 });
 
@@ -41,11 +41,11 @@ test.each(['unsupported', 'refused'] as const)(
         return Promise.resolve({ kind });
       },
     }));
-    const writer = await ArchiveWriter.open({ store, clusterId: 'shop' });
+    const writer = await BackupWriter.open({ store, clusterId: 'shop' });
     for (const entry of entries) await writer.add(entry);
     await writer.save(null);
 
-    expect((await openArchive(store)).pieces).toMatchObject([{ last: entries.length }]);
+    expect((await openBackup(store)).segments).toMatchObject([{ last: entries.length }]);
     expect(conditionalWrites).toBeLessThan(4);
   },
 );

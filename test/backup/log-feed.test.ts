@@ -1,7 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { feedLog } from '../../backup/log-feed.ts';
-import { encodeFrames, encodeMark, FrameCutter, type LogFrame } from '../../backup/log-frames.ts';
+import {
+  encodeFrames,
+  encodeWatermark,
+  FrameCutter,
+  type LogFrame,
+} from '../../backup/log-frames.ts';
 import { BytesError, concatBytes } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { logIndex } from '../../raft/core/types.ts';
@@ -15,7 +20,7 @@ test('frames come out as they went in, however the stream is cut', () => {
   fc.assert(
     fc.property(steps, fc.array(fc.integer({ min: 1, max: 200 })), (plan, cuts) => {
       const { entries } = buildLog(plan);
-      const bytes = concatBytes([encodeFrames(entries), encodeMark(mark)]);
+      const bytes = concatBytes([encodeFrames(entries), encodeWatermark(mark)]);
       const cutter = new FrameCutter();
       const found: LogFrame[] = [];
       let at = 0;

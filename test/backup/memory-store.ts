@@ -17,7 +17,7 @@ export function memoryStore(
     return bytes === undefined ? null : hash('md5', bytes);
   };
   const versioned = adapt({
-    place: 'memory',
+    location: 'memory',
     put: (name, bytes) => Promise.resolve(void objects.set(name, Uint8Array.from(bytes))),
     versionOf: (name) => Promise.resolve(versionOf(name)),
     putIf: (name, bytes, expected) => {
@@ -27,7 +27,7 @@ export function memoryStore(
     },
   });
   const store: ObjectStore = {
-    place: 'memory',
+    location: 'memory',
     list: () => Promise.resolve([...objects.keys()]),
     get: (name) => Promise.resolve(objects.get(name)?.slice() ?? null),
     put: versioned.put,

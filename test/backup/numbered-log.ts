@@ -1,4 +1,4 @@
-import { noMarks } from '../../backup/piece-record.ts';
+import { noMarks } from '../../backup/manifests.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
 import { EntryKind } from '../../raft/core/entry.ts';

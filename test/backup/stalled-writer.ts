@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import { identityName, openArchive } from '../../backup/archive.ts';
-import { ArchiveWriter } from '../../backup/archive-writer.ts';
-import { archiveSnapshot } from '../../backup/archived-snapshot.ts';
+import { backUpSnapshot } from '../../backup/backup-snapshot.ts';
+import { BackupWriter } from '../../backup/backup-writer.ts';
+import { identityName, openBackup } from '../../backup/open-backup.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
-import { verifyArchive } from '../../backup/verify.ts';
+import { verifyStoredBackup } from '../../backup/verify.ts';
 import { codeOf } from '../../base/errors.ts';
 import { memoryStore, type Objects } from './memory-store.ts';
 import { entries, snapshotAt } from './numbered-log.ts';
@@ -52,21 +52,21 @@ export function newBucket(): StoreOpener {
 }
 
 /** 0 opens the backup, another log index is saved, and a snapshot is copied and continued from. */
-type Step = number | { readonly leapTo: number };
-const formerSteps: readonly Step[] = [1, 2, 0, 4, 5, 7, { leapTo: 9 }, 11];
+type Step = number | { readonly skipToSnapshot: number };
+const formerSteps: readonly Step[] = [1, 2, 0, 4, 5, 7, { skipToSnapshot: 9 }, 11];
 export const successorPlans: readonly (readonly Step[])[] = [
   [3, 6, 8, 10, 13, 20],
-  [{ leapTo: 12 }, 14, 20],
+  [{ skipToSnapshot: 12 }, 14, 20],
 ];
 
 class Backup {
   /** The newest log index that a settled `save` has covered. */
   saved = 0;
-  readonly #open: () => Promise<ArchiveWriter>;
-  #writer: ArchiveWriter | null = null;
+  readonly #open: () => Promise<BackupWriter>;
+  #writer: BackupWriter | null = null;
 
-  constructor(store: ObjectStore, pieceBytes: number) {
-    this.#open = () => ArchiveWriter.open({ store, clusterId: 'shop', pieceBytes });
+  constructor(store: ObjectStore, segmentBytes: number) {
+    this.#open = () => BackupWriter.open({ store, clusterId: 'shop', segmentBytes });
   }
 
   /** False if it ends early, because another writer has taken over. */
@@ -89,12 +89,12 @@ class Backup {
       if (step > 0) this.saved = writer.ledger.index;
       return;
     }
-    if (step.leapTo <= writer.ledger.index) return;
-    const copy = snapshotAt(step.leapTo);
-    const archived = await archiveSnapshot(writer.archive.store, copy, () => undefined);
-    await writer.note(({ snapshots }) => ({ snapshots: [...snapshots, archived] }));
+    if (step.skipToSnapshot <= writer.ledger.index) return;
+    const copy = snapshotAt(step.skipToSnapshot);
+    const archived = await backUpSnapshot(writer.backup.store, copy, () => undefined);
+    await writer.updateIdentity(({ snapshots }) => ({ snapshots: [...snapshots, archived] }));
     await writer.sweep();
-    await writer.leapTo(copy.note);
+    await writer.skipToSnapshot(copy.manifest);
   }
 }
 
@@ -144,7 +144,7 @@ async function checkStall(
   // A writer that stalled before it opened the backup becomes the successor itself.
   const isFinished = await successor.run(plan.slice(successorSteps));
 
-  const report = await verifyArchive(await openArchive(store), () => undefined);
+  const report = await verifyStoredBackup(await openBackup(store), () => undefined);
   const label = JSON.stringify(order);
   expect(report, label).toMatchObject({ faults: [], damagedSnapshots: [], rebuilt: [] });
   expect(report.restorableTo, label).toBeGreaterThanOrEqual(isFinished ? 20 : savedBefore);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
+  ancestorsUpToNpm,
   isUnderNohup,
-  lineUpToNpm,
   type ProcessView,
   type ReadProcess,
 } from '../../cli/starter.ts';
@@ -14,13 +14,13 @@ test('the ancestors lead through shells up to npm, and change when any of them e
     30: { parent: 20, environment: inScript },
     20: { parent: 10, environment: ['HOME=/'] },
   });
-  expect(lineUpToNpm(40, processes)).toEqual([30, 20]);
+  expect(ancestorsUpToNpm(40, processes)).toEqual([30, 20]);
 
   const withoutNpm = table({
     40: { parent: 30, environment: inScript },
     30: { parent: 1, environment: inScript },
   });
-  expect(lineUpToNpm(40, withoutNpm)).toEqual([30, 1]);
+  expect(ancestorsUpToNpm(40, withoutNpm)).toEqual([30, 1]);
 });
 
 test('no ancestor is watched for a process that npm did not start, or that has its own session', () => {
@@ -29,9 +29,9 @@ test('no ancestor is watched for a process that npm did not start, or that has i
     40: { parent: 30, environment: inScript, session: 40 },
     30: { parent: 20, environment: inScript, session: 7 },
   });
-  expect(lineUpToNpm(40, typed)).toEqual([]);
-  expect(lineUpToNpm(40, apart)).toEqual([]);
-  expect(lineUpToNpm(40, () => null)).toEqual([]);
+  expect(ancestorsUpToNpm(40, typed)).toEqual([]);
+  expect(ancestorsUpToNpm(40, apart)).toEqual([]);
+  expect(ancestorsUpToNpm(40, () => null)).toEqual([]);
 });
 
 test('nohup is detected on the program itself, or on npm if a shell is in between', () => {

@@ -7,7 +7,7 @@ import type { RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
-import { fileAt } from '../../mysql-bridge/replication/source/log-place.ts';
+import { fileAt } from '../../mysql-bridge/replication/source/log-file-position.ts';
 import { eventually } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { type PrintedStatus, step } from './checks.ts';

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { openArchive } from '../../backup/archive.ts';
-import { ArchiveWriter } from '../../backup/archive-writer.ts';
-import { folderStore } from '../../backup/store/folder-store.ts';
+import { BackupWriter } from '../../backup/backup-writer.ts';
+import { openBackup } from '../../backup/open-backup.ts';
+import { directoryStore } from '../../backup/store/directory-store.ts';
 import { SystemClock } from '../../base/clock.ts';
-import type { ProofSubject } from '../../tools/backup/archive-care.ts';
+import type { ProofSubject } from '../../tools/backup/backup-maintenance.ts';
 import { findLogNodes } from '../../tools/backup/cluster-log.ts';
-import { proveArchive } from '../../tools/backup/prove.ts';
+import { proveBackup } from '../../tools/backup/prove.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { testInstallation } from '../support/mysql-server.ts';
@@ -19,8 +19,8 @@ import { mustSucceed, runCommand } from '../support/run-command.ts';
 
 /** Between the ports of the cluster in backup.test.ts. */
 const basePort = basePortOf('backup') + 20;
-const folder = mkdtempSync(join(tmpdir(), 'binraft-restore-table-'));
-const backup = join(folder, 'archive');
+const directory = mkdtempSync(join(tmpdir(), 'binraft-restore-table-'));
+const backup = join(directory, 'archive');
 const admin = ['--admin', String(basePort + 105)];
 let cluster: BinraftCluster;
 let session: Connection;
@@ -92,7 +92,7 @@ beforeAll(async () => {
 afterAll(async () => {
   session?.destroy();
   await cluster?.[Symbol.asyncDispose]();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test('a statement that ran twice in two spellings is listed twice, and none is chosen', async () => {
@@ -129,7 +129,7 @@ test('a wrong DELETE is found in the log, and tables are copied back exactly', a
   const gtid = transactions.find((one) => one.changes[0]?.operation === 'delete')?.gtid ?? '';
 
   const output = await mustSucceed([
-    ...['restore', backup, '--into', join(folder, 'then'), '--before-gtid', gtid],
+    ...['restore', backup, '--into', join(directory, 'then'), '--before-gtid', gtid],
     ...['--copy-back', 'shop.orders', '--copy-back', 'shop.Köln ?'],
     ...['--port', String(basePort + 50), ...admin],
   ]);
@@ -173,18 +173,18 @@ test('a proof that needs several read views stops the restore at the log index o
       await session.query(`INSERT INTO cart VALUES (${views}); INSERT INTO \`Köln ?\` VALUES (1)`);
       return (await findLogNodes(new Map([['', { host: '127.0.0.1', port: basePort + 105 }]])))[0];
     },
-    archiveUpTo: async () => {
+    backupUpTo: async () => {
       await session.query('DELETE FROM cart');
       await mustSucceed(['backup', backup, ...admin]);
-      return await openArchive(folderStore(backup));
+      return await openBackup(directoryStore(backup));
     },
   };
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
   const shell = { clock, terminal, findMySql: testInstallation };
 
-  await proveArchive(
+  await proveBackup(
     subject,
-    { directory: folder, port: basePort + 50 },
+    { directory, port: basePort + 50 },
     shell,
     new AbortController().signal,
   );
@@ -197,17 +197,19 @@ test('a proof fails when a restore computes other rows than the cluster, and sta
   await session.query(`CREATE TABLE shop.thirds (n INT PRIMARY KEY, v TEXT AS (n / 3) STORED);
     INSERT INTO shop.thirds (n) VALUES (100)`);
   await mustSucceed(['backup', backup, ...admin]);
-  const store = folderStore(backup);
-  const { clusterId, serverSettings } = (await openArchive(store)).identity;
+  const store = directoryStore(backup);
+  const { clusterId, serverSettings } = (await openBackup(store)).identity;
   const options = { div_precision_increment: '8' };
-  const writer = await ArchiveWriter.open({ store, clusterId });
-  await writer.note(() => ({ serverSettings: serverSettings.map((one) => ({ ...one, options })) }));
+  const writer = await BackupWriter.open({ store, clusterId });
+  await writer.updateIdentity(() => ({
+    serverSettings: serverSettings.map((one) => ({ ...one, options })),
+  }));
 
   const proof = await runCommand([
     'backup',
     backup,
     '--prove-in',
-    folder,
+    directory,
     '--port',
     String(basePort + 50),
     ...admin,

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';
 import { compileFunction } from 'node:vm';
 import { assert, assertNever } from '../../base/assert.ts';
-import { judgeApplierError } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import { classifyApplierError } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { hasServer } from '../../mysql-bridge/replication/role/core/role-servers.ts';
-import { condemnationOf } from '../../mysql-bridge/replication/role/core/role-types.ts';
+import { rebuildCauseOf } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import { unloggedWrite } from '../../mysql-bridge/replication/role/core/unlogged-writes.ts';
 import { type TextEdit, withEdits } from '../support/planted-source.ts';
 
@@ -26,9 +26,9 @@ const root = new URL('../../', import.meta.url);
 const runtimeImports: Readonly<Record<string, unknown>> = {
   assert,
   assertNever,
-  condemnationOf,
+  rebuildCauseOf,
   hasServer,
-  judgeApplierError,
+  classifyApplierError,
   unloggedWrite,
 };
 

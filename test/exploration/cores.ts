@@ -21,7 +21,7 @@ export type RoleAutomaton = Automaton<RoleInput, RoleEffect>;
 export type AckQueueAutomaton = Automaton<AckQueueInput, AckEffect>;
 export type TrustRules = Pick<
   typeof serverTrust,
-  'judgeEqual' | 'judgeErrantWrite' | 'judgeExecuted'
+  'classifyGtidDifference' | 'classifyErrantWrite' | 'classifyExecuted'
 >;
 
 /** Task ids are only compared for equality, so the running and the ending task get fixed ids. */
@@ -99,7 +99,7 @@ function pendingOf(fields: Fields): readonly unknown[] {
 export function loadTrustRules(edits: readonly TextEdit[] = []): TrustRules {
   return loadFunctions<TrustRules>({
     file: serverTrustFile,
-    names: ['judgeEqual', 'judgeErrantWrite', 'judgeExecuted'],
+    names: ['classifyGtidDifference', 'classifyErrantWrite', 'classifyExecuted'],
     edits,
   });
 }

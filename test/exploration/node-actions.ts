@@ -1,6 +1,6 @@
 import { roleFieldsOf } from './cores.ts';
 import {
-  blankSidecar,
+  blankNodeProcess,
   contentOf,
   errantHidden,
   errantWaiting,
@@ -17,7 +17,7 @@ import {
   endServer,
   execute,
   nextToApply,
-  stopPolitely,
+  stopGracefully,
   takeAck,
   writeBinlog,
 } from './server-model.ts';
@@ -118,7 +118,7 @@ function listSidecar(model: Model, node: NodeState, list: Listing): void {
     if (next !== null) apply(step.node, next);
   });
   if (node.isJudging) {
-    list('its sidecar judges an errant write', (step) => step.judgeErrant());
+    list('its sidecar judges an errant write', (step) => step.classifyErrant());
   }
   if (node.isExitUntold) {
     list('its sidecar hears that mysqld ended', (step) => {
@@ -209,7 +209,7 @@ function listOperators(model: Model, node: NodeState, list: Listing): void {
     list(
       'it is stopped politely',
       ({ node: next }) => {
-        stopPolitely(next);
+        stopGracefully(next);
         endNodeProcess(next);
       },
       { cost: 'crash' },
@@ -249,12 +249,12 @@ function startSidecar(model: Model, step: NodeStep): void {
   if (!step.has('left-behind-survives')) endServer(node);
   node.isUp = true;
   node.role = model.role.initial();
-  if (node.isCondemned) step.feedCondemned();
+  if (node.isCondemned) step.feedMarkWritten();
   step.tellRaft();
 }
 
 /** Clears the node process's memory. */
 function endNodeProcess(node: NodeState): void {
   raft.stepDown(node);
-  Object.assign(node, blankSidecar);
+  Object.assign(node, blankNodeProcess);
 }

@@ -136,7 +136,7 @@ export interface NodeState {
 }
 
 /** The fields that a crash of the node process resets, besides those that a step-down resets. */
-export const blankSidecar: Readonly<
+export const blankNodeProcess: Readonly<
   Pick<
     NodeState,
     | 'isUp'
@@ -174,7 +174,7 @@ export const blankSidecar: Readonly<
 };
 
 export const blankNode: Readonly<NodeState> = {
-  ...blankSidecar,
+  ...blankNodeProcess,
   term: 0,
   log: [],
   isLeader: false,

@@ -134,7 +134,7 @@ export class NodeStep {
       case 'condemn':
         // The write takes no time: a crash before it is like one before the decision to rebuild.
         node.isCondemned = true;
-        this.feedCondemned();
+        this.feedMarkWritten();
         return;
       case 'cancel-task':
         node.ending = node.running;
@@ -161,12 +161,12 @@ export class NodeStep {
   }
 
   /** Feeds the verdict on the server as `RoleTasks` does. Its message is not state. */
-  feedJudged({ kind }: Trust): void {
+  feedTrust({ kind }: Trust): void {
     if (kind === 'restart') this.feed({ kind: 'server-unsafe', reason: 'judged' });
     else if (kind === 'rebuild') this.feed({ kind: 'errant-found', reason: 'judged', gtids: '' });
   }
 
-  feedCondemned(): void {
+  feedMarkWritten(): void {
     this.feed({ kind: 'condemned', reason: 'the mark is there', gtids: '' });
   }
 
@@ -198,7 +198,7 @@ export class NodeStep {
   #disconnect(): void {
     this.node.intake = 'none';
     this.#forgetIntake();
-    if (this.node.isJudging) this.judgeErrant();
+    if (this.node.isJudging) this.classifyErrant();
   }
 
   beginProposing(term: number): void {
@@ -274,12 +274,12 @@ export class NodeStep {
     const { node } = this;
     node.intake = 'shut';
     const isLogged = committedOf(node).some((each) => gtidOf(each) === gtidOf(transaction));
-    if (isLogged) this.feedJudged(this.model.trust.judgeErrantWrite('it', 'in-the-log'));
+    if (isLogged) this.feedTrust(this.model.trust.classifyErrantWrite('it', 'in-the-log'));
     else node.isJudging = true;
   }
 
   /** `RoleTasks.#onErrantWrite`, when its questions are answered, or fail with the connection. */
-  judgeErrant(): void {
+  classifyErrant(): void {
     const { node } = this;
     node.isJudging = false;
     const isAnswered = node.isServerUp && node.intake !== 'none';
@@ -288,7 +288,7 @@ export class NodeStep {
     const fate: WriteFate = isAnswered
       ? { kind: 'known', isExecuted, semisync: [], traces: [] }
       : { kind: 'unknown', reason: 'the connection is lost' };
-    this.feedJudged(this.model.trust.judgeErrantWrite('it', fate));
+    this.feedTrust(this.model.trust.classifyErrantWrite('it', fate));
   }
 
   #stepAcks(input: AckQueueInput): void {

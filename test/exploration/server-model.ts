@@ -101,7 +101,7 @@ export function endServer(node: NodeState): void {
 }
 
 /** SIGTERM: everything that waits for its ack is committed ("SEMISYNC: Forced shutdown"). */
-export function stopPolitely(node: NodeState): void {
+export function stopGracefully(node: NodeState): void {
   node.engine = [...node.engine, ...waitingOf(node)];
   endServer(node);
 }

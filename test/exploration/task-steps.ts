@@ -15,7 +15,7 @@ import {
   errantOf,
   missingOf,
   startServer,
-  stopPolitely,
+  stopGracefully,
 } from './server-model.ts';
 
 // The tasks of `RoleTasks`, split into stages at their awaits. Anything may happen between two
@@ -118,9 +118,9 @@ function start(step: NodeStep, task: Task, slot: TaskSlot): Ending {
   }
   if (slot === 'ending' || !node.isServerUp) return 'failed';
   const errant = textOfSome(errantOf(node));
-  const trust = step.model.trust.judgeExecuted({ unacked: '', errant, vanished: '' });
+  const trust = step.model.trust.classifyExecuted({ unacked: '', errant, vanished: '' });
   if (trust.kind !== 'fine') {
-    step.feedJudged(trust);
+    step.feedTrust(trust);
     return 'failed';
   }
   step.attachIntake();
@@ -140,7 +140,7 @@ function takeOver(step: NodeStep, task: Task, slot: TaskSlot): Ending {
     node[slot] = { ...task, stage: 1 };
     return null;
   }
-  const trust = step.model.trust.judgeEqual({
+  const trust = step.model.trust.classifyGtidDifference({
     errant: textOfSome(errantOf(node)),
     missing: textOfSome(missingOf(node)),
   });
@@ -179,7 +179,7 @@ function quiesce(step: NodeStep, task: Task, slot: TaskSlot): Ending {
 
 function kill(step: NodeStep): Ending {
   const { node } = step;
-  if (node.isServerUp && step.has('polite-kill')) stopPolitely(node);
+  if (node.isServerUp && step.has('polite-kill')) stopGracefully(node);
   else endServer(node);
   node.isExitUntold = false;
   return 'done';

@@ -28,5 +28,5 @@ test('one write every twenty seconds is enough', async () => {
 test('a late report of earlier writes does not hide that writes have stopped', async () => {
   const meter = await afterOneWait((second) => (second < 1 ? 0 : 1000));
   expect(meter.check().outcome).toBe('violated');
-  expect(meter.standstill.aborted).toBe(true);
+  expect(meter.stalled.aborted).toBe(true);
 });

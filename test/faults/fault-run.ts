@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { unlessAborted } from '../../base/unless-aborted.ts';
 import { standardOutput as terminal } from '../../cli/standard-streams.ts';
-import { isSound } from '../../fault-test/checks/check.ts';
+import { allChecksHeld } from '../../fault-test/checks/check.ts';
 import { checkRun, type RunRecord } from '../../fault-test/checks/check-run.ts';
 import { completenessChecks } from '../../fault-test/checks/completeness.ts';
 import type { ClientWorkload } from '../../fault-test/load/client-workload.ts';
@@ -245,7 +245,7 @@ async function judge(
     more: { windows },
   });
   print(page);
-  return isSound(judged.checks);
+  return allChecksHeld(judged.checks);
 }
 
 function lengthText({ minutes, rounds }: FaultOptions): string {

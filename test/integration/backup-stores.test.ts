@@ -6,8 +6,8 @@ import { type IncomingHttpHeaders, request } from 'node:http';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
+import { directoryStore } from '../../backup/store/directory-store.ts';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
-import { folderStore } from '../../backup/store/folder-store.ts';
 import { severalAtOnce } from '../../backup/store/object-store.ts';
 import { s3Store } from '../../backup/store/s3-store.ts';
 import { utf8 } from '../../base/bytes.ts';
@@ -33,7 +33,7 @@ import { temporaryFolder } from '../support/temporary-folder.ts';
 
 test('a directory works as a store, and refuses a key once it has unencrypted objects', async () => {
   using folder = temporaryFolder();
-  const store = folderStore(join(folder.path, 'new'));
+  const store = directoryStore(join(folder.path, 'new'));
 
   await checkStore(store);
 
@@ -42,7 +42,7 @@ test('a directory works as a store, and refuses a key once it has unencrypted ob
 
 test('an encrypted store opens only with its key, and refuses a renamed object', async () => {
   using folder = temporaryFolder();
-  const bare = folderStore(folder.path);
+  const bare = directoryStore(folder.path);
   await checkStore(await withEncryption(bare, 'key'));
   const sealed = readFileSync(join(folder.path, 'a'));
   await bare.put('c', sealed);
@@ -177,7 +177,7 @@ test.each(successorPlans.map((plan) => ({ plan })))(
   async ({ plan }) => {
     using folder = temporaryFolder();
     await checkEveryStall(
-      (stallAt) => (gate) => gatedStore(folderStore(join(folder.path, `${stallAt}`)), gate),
+      (stallAt) => (gate) => gatedStore(directoryStore(join(folder.path, `${stallAt}`)), gate),
       { plan, successorSteps: 1 },
     );
     for (const successorSteps of [0, plan.length])

@@ -398,7 +398,7 @@ test('a GTID reused after a reset is detected by its content, and the server is 
     code: 'BINLOG_UNDECIDABLE',
     message: expect.stringContaining('is something else in the log'),
   });
-  await mysql.server.condemn({ reason: String(failure), gtids: '', atMs: 0 });
+  await mysql.server.markForRebuild({ reason: String(failure), gtids: '', atMs: 0 });
   await mysql.server.prepare();
   await expect(mysql.server.start()).rejects.toMatchObject({
     code: 'MYSQL_SERVER_CONDEMNED',
@@ -406,7 +406,7 @@ test('a GTID reused after a reset is detected by its content, and the server is 
   });
 
   await mysql.server.rebuild();
-  expect(await mysql.server.condemnedMark()).toBeNull();
+  expect(await mysql.server.rebuildMark()).toBeNull();
   await mysql.server.start();
   await using connection = await root(mysql);
   expect(await executedGtids(connection)).toBe('');

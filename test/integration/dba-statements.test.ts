@@ -5,7 +5,7 @@ import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { ensureAppAccount } from '../../mysql-bridge/replication/server/app-account.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
-import { SettingsKeeper } from '../../mysql-bridge/replication/settings/settings-keeper.ts';
+import { SettingsManager } from '../../mysql-bridge/replication/settings/settings-manager.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { scalarOf, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
@@ -31,7 +31,7 @@ beforeAll(async () => {
   const own = { ...login, isAdministrator: true };
   await ensureAppAccount({ account: own, control, matches: new Map(), socketPath, clock });
   control.close();
-  const keeper = new SettingsKeeper({
+  const keeper = new SettingsManager({
     server,
     account,
     isServerUp: () => true,

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { type Clock, SystemClock } from '../../base/clock.ts';
-import { judgeApplierError } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import { classifyApplierError } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
 import { isApplierError } from '../../mysql-bridge/replication/server/replica-status.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';
@@ -103,7 +103,7 @@ test('a replica follows by GTID, is promoted without a restart, and follows agai
   expect((await reader.query(channel))[0]).toEqual([{ GTID_ONLY: '1' }]);
   await writer.query('SET SESSION binlog_format = STATEMENT; INSERT INTO d.t VALUES (2)');
   await until(async () => (await admin.replicaFaults()).some(isApplierError));
-  expect(judgeApplierError((await admin.applierFailure()) ?? { number: 0, error: '' })).toEqual({
+  expect(classifyApplierError((await admin.applierFailure()) ?? { number: 0, error: '' })).toEqual({
     kind: 'passing',
     lacks: 'another try',
   });
@@ -138,7 +138,7 @@ test('a reader that keeps STOP REPLICA waiting is found, so that it can be ended
   await reader.query('BEGIN');
   await reader.query('SELECT * FROM d.t');
   await writer.query('ALTER TABLE d.t ADD a INT');
-  await until(async () => (await admin.sessionsInTheWay()).length > 0);
+  await until(async () => (await admin.blockingSessions()).length > 0);
 
   const stopped = admin.stopFollowing();
   const observer = await replica.connect();
@@ -146,7 +146,7 @@ test('a reader that keeps STOP REPLICA waiting is found, so that it can be ended
     JSON.stringify((await observer.query('SHOW PROCESSLIST'))[0]).includes('STOP REPLICA'),
   );
 
-  expect(await admin.sessionsInTheWay()).toMatchObject([{ connectionId: reader.threadId }]);
+  expect(await admin.blockingSessions()).toMatchObject([{ connectionId: reader.threadId }]);
   await admin.killConnections([reader.threadId]);
   await stopped;
 });

@@ -28,7 +28,7 @@ test('a commit released by a replica that left between two polls is detected, an
   expect(stateBefore).toBe('primary');
   expect(node.closed).toContainEqual(reason);
   expect(node.states).toContainEqual({ kind: 'rebuilding', reason });
-  expect(await node.mysql.server.condemnedMark()).toBe(null);
+  expect(await node.mysql.server.rebuildMark()).toBe(null);
 });
 
 test('a server that leads, follows and leads again without a restart causes no false bypass alarm (G2)', async () => {

@@ -48,10 +48,10 @@ test('the node works on a server with unusual options, on new data and on a copy
   await administrator.query('CREATE DATABASE Shop', patient);
   administrator.close();
 
-  const place = join(mysql.directory, 'copy');
+  const destination = join(mysql.directory, 'copy');
   const signal = new AbortController().signal;
   await cloneServer(connect, {
-    place,
+    destination,
     mebibytesPerSecond: 0,
     onProgress: () => undefined,
     signal,
@@ -59,7 +59,7 @@ test('the node works on a server with unusual options, on new data and on a copy
   });
   await server.kill();
   await rm(server.dataDirectory, { recursive: true });
-  await rename(place, server.dataDirectory);
+  await rename(destination, server.dataDirectory);
   await server.start();
 
   const facts = `SELECT @@innodb_page_size = 8192 AS has_small_pages, MD5('') != '' AS has_hashing,

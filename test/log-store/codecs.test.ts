@@ -33,8 +33,8 @@ const entries = fc.record({
 test('a record decodes to its entry and its checksums', () => {
   fc.assert(
     fc.property(entries, checksums, (entry, previousChecksum) => {
-      const { pieces, checksum } = encodeRecord(entry, previousChecksum);
-      const bytes = concatBytes(pieces);
+      const { buffers, checksum } = encodeRecord(entry, previousChecksum);
+      const bytes = concatBytes(buffers);
 
       expect(decodeRecord(bytes, entry.index)).toEqual({
         kind: 'record',
@@ -47,7 +47,7 @@ test('a record decodes to its entry and its checksums', () => {
 test('a record with any bit flipped or any part cut off is damaged, with a reason', () => {
   fc.assert(
     fc.property(entries, anyShare, fc.nat(7), (entry, share, bit) => {
-      const bytes = concatBytes(encodeRecord(entry, 7).pieces);
+      const bytes = concatBytes(encodeRecord(entry, 7).buffers);
       const at = Math.round(share * (bytes.length - 1));
       const flipped = bytes.map((byte, offset) => (offset === at ? byte ^ (1 << bit) : byte));
 

@@ -8,13 +8,13 @@ import { checkAgainstModel } from './model.ts';
 import { batch, entries, entry, hardState, readAll, rejection, snapshot } from './support.ts';
 
 /** The storage of a log, which a test opens repeatedly. */
-export interface StorePlace extends AsyncDisposable {
+export interface StoreFixture extends AsyncDisposable {
   /** Opens a new store on the data of the earlier ones, which must be closed. */
   open(): Promise<LogStore>;
 }
 
 /** The contract of `LogStore` (raft/log-store.ts), for each implementation. */
-export function describeLogStore(name: string, makePlace: () => Promise<StorePlace>): void {
+export function describeLogStore(name: string, makePlace: () => Promise<StoreFixture>): void {
   describe(`${name} keeps the contract of a log store`, () => {
     describeContent(makePlace);
     describeWrites(makePlace);
@@ -28,7 +28,7 @@ export function describeLogStore(name: string, makePlace: () => Promise<StorePla
   });
 }
 
-function describeContent(makePlace: () => Promise<StorePlace>): void {
+function describeContent(makePlace: () => Promise<StoreFixture>): void {
   test('a new store is empty', async () => {
     await using place = await makePlace();
     const store = await place.open();
@@ -110,7 +110,7 @@ function describeContent(makePlace: () => Promise<StorePlace>): void {
   });
 }
 
-function describeWrites(makePlace: () => Promise<StorePlace>): void {
+function describeWrites(makePlace: () => Promise<StoreFixture>): void {
   test('a truncation and what replaces the entries are one write', async () => {
     await using place = await makePlace();
 
@@ -229,7 +229,7 @@ function describeWrites(makePlace: () => Promise<StorePlace>): void {
   });
 }
 
-function describeCompaction(makePlace: () => Promise<StorePlace>): void {
+function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
   test('a log continues after its compacted entries, also after a restart', async () => {
     await using place = await makePlace();
     const before = await place.open();
@@ -378,7 +378,7 @@ function describeCompaction(makePlace: () => Promise<StorePlace>): void {
   });
 }
 
-function describeReads(makePlace: () => Promise<StorePlace>): void {
+function describeReads(makePlace: () => Promise<StoreFixture>): void {
   test('a read ends at its byte limit, but never before its first entry', async () => {
     await using place = await makePlace();
     const store = await place.open();
@@ -439,7 +439,7 @@ function describeReads(makePlace: () => Promise<StorePlace>): void {
   });
 }
 
-function describeEnd(makePlace: () => Promise<StorePlace>): void {
+function describeEnd(makePlace: () => Promise<StoreFixture>): void {
   test('close waits for what was accepted, and can be called twice', async () => {
     await using place = await makePlace();
     const store = await place.open();

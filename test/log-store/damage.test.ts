@@ -425,7 +425,7 @@ function replace(stale: Entry): (db: Raw) => Promise<void> {
   return (db) =>
     change(db, stale.index, (bytes) => {
       const previousChecksum = Buffer.from(bytes).readUInt32LE(24);
-      return Buffer.concat(encodeRecord(stale, previousChecksum).pieces);
+      return Buffer.concat(encodeRecord(stale, previousChecksum).buffers);
     });
 }
 

@@ -6,7 +6,7 @@ import { type HardState, logIndex } from '../../raft/core/types.ts';
 import type { LogBatch, LogStore } from '../../raft/log-store.ts';
 import { anyShare } from '../support/any-share.ts';
 import { mustReach } from '../support/must-reach.ts';
-import type { StorePlace } from './conformance.ts';
+import type { StoreFixture } from './conformance.ts';
 import { batch, entry, hardState, snapshot } from './support.ts';
 
 /**
@@ -24,7 +24,7 @@ interface Model {
 
 interface Real {
   readonly reach: (name: 'read') => void;
-  readonly place: StorePlace;
+  readonly place: StoreFixture;
   store: LogStore;
 }
 
@@ -136,7 +136,7 @@ class Reopen implements fc.AsyncCommand<Model, Real> {
 }
 
 /** Runs random sequences of writes, reads and restarts against a store and the array. */
-export async function checkAgainstModel(makePlace: () => Promise<StorePlace>): Promise<void> {
+export async function checkAgainstModel(makePlace: () => Promise<StoreFixture>): Promise<void> {
   const commands = [
     fc.array(writePlans, { minLength: 1, maxLength: 4 }).map((plans) => new Write(plans)),
     fc

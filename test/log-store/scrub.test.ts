@@ -41,7 +41,7 @@ async function pausesOf(isWritten: boolean, chunkMs: number): Promise<readonly n
     last,
     firstHeld: () => logIndex(1),
     lastHeld: () => last,
-    checkPiece: (piece) => {
+    checkChunk: (piece) => {
       work();
       return Promise.resolve(piece.last - piece.first + 1);
     },

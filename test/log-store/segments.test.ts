@@ -196,7 +196,7 @@ test('the size of the log after an entry counts both LevelDB and the segments', 
   store.startSegments();
   for (let index = 11; index <= 30; index += 1) await store.write(large(index));
 
-  const sizes = await Promise.all([0, 5, 10, 13, 29, 30].map((index) => store.bytesBehind(index)));
+  const sizes = await Promise.all([0, 5, 10, 13, 29, 30].map((index) => store.bytesAfter(index)));
 
   const [all = 0, half = 0, ...inSegments] = sizes.map((bytes) =>
     Math.round(bytes / (100 * kibibyte)),

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { concatBytes, fromUtf8 } from '../../base/bytes.ts';
 import { CommandCode, ServerStatus } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { AccountShare } from '../../proxy/account-share.ts';
-import type { AdmissionNews, AdmissionRequest } from '../../proxy/admission-messages.ts';
+import type { AdmissionEvent, AdmissionRequest } from '../../proxy/admission-messages.ts';
 import type { AccountSettings } from '../../proxy/core/admission/account-settings.ts';
 import { answer, command, greeting, modern, query, Response } from './core/wire.ts';
 import { type Pair, TableUnderTest } from './table-under-test.ts';
@@ -43,7 +43,7 @@ class Worker extends TableUnderTest {
     await settle();
   }
 
-  tell(news: AdmissionNews): void {
+  tell(news: AdmissionEvent): void {
     this.table.receive({ kind: 'admission', news });
   }
 

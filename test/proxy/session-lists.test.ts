@@ -13,10 +13,10 @@ test('concurrent callers share one request to the workers, and sessions are list
     asked += 1;
   });
   const answers = [lists.read(), lists.read()];
-  lists.heard(0, { sessions: [{ ...session, ageMs: 5 }], total: 1 });
-  lists.heard(0, { sessions: [session], total: 1 });
+  lists.receive(0, { sessions: [{ ...session, ageMs: 5 }], total: 1 });
+  lists.receive(0, { sessions: [session], total: 1 });
   const many = Array.from({ length: listedMax }, () => ({ ...session, ageMs: 9 }));
-  lists.heard(1, { sessions: many, total: listedMax + 7 });
+  lists.receive(1, { sessions: many, total: listedMax + 7 });
   for (const { sessions, total } of await Promise.all(answers)) {
     expect([sessions.length, sessions[0]?.ageMs, total]).toEqual([listedMax, 9, listedMax + 8]);
   }

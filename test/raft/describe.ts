@@ -65,8 +65,8 @@ export function describeMessage(
     case 'removed-notice':
       return `${head} member=${message.member} by=${message.membershipIndex}`;
     case 'introduction': {
-      const { disk, persistedIndex, hasStanding } = message;
-      return `${head} disk=${disk.id.slice(0, 4)} persisted=${persistedIndex}${hasStanding ? '' : ' without standing'}`;
+      const { disk, persistedIndex, mayVote } = message;
+      return `${head} disk=${disk.id.slice(0, 4)} persisted=${persistedIndex}${mayVote ? '' : ' without standing'}`;
     }
     case 'install-snapshot':
       return `${head} snapshot=${describeId(message.meta.last)}`;

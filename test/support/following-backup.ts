@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { openArchive } from '../../backup/archive.ts';
-import { folderStore } from '../../backup/store/folder-store.ts';
+import { openBackup } from '../../backup/open-backup.ts';
+import { directoryStore } from '../../backup/store/directory-store.ts';
 import { WriteHistory } from './workload.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
@@ -22,8 +22,8 @@ export function followWithBackup(
 
 /** The wall-clock time up to which the backup claims to have every acknowledged write. */
 export async function completeUntilMs(archive: string): Promise<number> {
-  const { pieces } = await openArchive(folderStore(archive));
-  return Date.parse(pieces.at(-1)?.completeUntil ?? '');
+  const { segments } = await openBackup(directoryStore(archive));
+  return Date.parse(segments.at(-1)?.completeUntil ?? '');
 }
 
 /** Limits a history to what a backup must contain. Later writes may be present or absent. */

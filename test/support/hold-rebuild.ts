@@ -4,7 +4,7 @@ import { plantOnLoad } from './planted-source.ts';
 // in its MySQL directory. A test can then kill a node whose server is marked for rebuild, but not
 // yet rebuilt.
 
-const rebuilding = '    await moveDataFolderAside(this.#options.directory);\n';
+const rebuilding = '    await moveDataDirectoryAside(this.#options.directory);\n';
 const held = `    while (await (await import('node:fs/promises')).stat(join(this.#options.directory, 'hold-rebuild')).catch(() => null))
       await this.#options.clock.delay(20);
 `;

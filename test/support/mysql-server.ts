@@ -198,7 +198,7 @@ async function newServer(
  */
 async function initialisedTemplate(installation: MySqlInstallation): Promise<string> {
   const recipe = await readFile(
-    new URL('../../mysql-bridge/replication/server/data-folder.ts', import.meta.url),
+    new URL('../../mysql-bridge/replication/server/data-directory.ts', import.meta.url),
   );
   const digest = hash('sha256', `${testAccount.password} ${recipe}`).slice(0, 12);
   const cache = join(homedir(), '.cache', 'binraft-tests');

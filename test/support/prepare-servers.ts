@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFileSync } from '../../base/durable-files.ts';
-import { isClaimed } from '../../node/directory/data-folder.ts';
+import { isClaimed } from '../../node/directory/data-directory.ts';
 import { copyInitialised, testClusterSecret } from './mysql-server.ts';
 
 /**

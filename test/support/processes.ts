@@ -1,9 +1,9 @@
 import {
   isDead,
+  isPausedOrDead,
   kill,
   lifeOf,
   readdirProc,
-  standsStill,
   statOf,
 } from '../../tools/scratch/processes.ts';
 import { eventually } from './eventually.ts';
@@ -11,11 +11,11 @@ import { eventually } from './eventually.ts';
 export {
   isDead,
   isPaused,
+  isPausedOrDead,
   kill,
   lifeOf,
   type ProcessLife,
   processesNaming,
-  standsStill,
 } from '../../tools/scratch/processes.ts';
 
 export function descendantsOf(ancestor: number): number[] {
@@ -30,7 +30,7 @@ export function descendantsOf(ancestor: number): number[] {
 /** Sends SIGSTOP, and waits until all threads have stopped. */
 export async function pause(pid: number): Promise<void> {
   kill(pid, 'SIGSTOP');
-  await eventually(async () => (standsStill(pid) ? true : null), `${pid} stands still`);
+  await eventually(async () => (isPausedOrDead(pid) ? true : null), `${pid} stands still`);
 }
 
 /** The process continues afterwards, even if the work fails. */

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
-import { writerOf } from '../../backup/archive-owner.ts';
-import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
-import type { Archive } from '../../backup/archive-state.ts';
+import { endOf, spanOf, stretchesOf } from '../../backup/backup-layout.ts';
+import { writerOf } from '../../backup/backup-owner.ts';
 import { atStore, type ObjectStore } from '../../backup/store/object-store.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
-import { makeFolder } from '../../base/make-folder.ts';
+import { makeDirectory } from '../../base/make-directory.ts';
 import type { LeaseAnswer } from '../../cluster/backup-leases.ts';
 import type { BackupReport } from '../../cluster/status/backup-report.ts';
-import { lockFolder } from '../../node/directory/folder-lock.ts';
+import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { answerOf, askNode } from '../client/admin-client.ts';
 import type { LogNode } from './cluster-log.ts';
 import { isUrl } from './open-store.ts';
@@ -30,7 +30,7 @@ export interface BackupLeaseOptions {
 /** The progress that a backup process reports with its lease. */
 export interface BackupProgress {
   /** Null until the backup is open. */
-  readonly archive: Archive | null;
+  readonly archive: StoredBackup | null;
   readonly completeUntil: string | null;
   readonly failure: string | null;
   readonly nowMs: number;
@@ -38,7 +38,9 @@ export interface BackupProgress {
 
 /** The name of a target in `binraft status`. All nodes share the directory in `node.yaml`. */
 export function targetName({ store, node }: Omit<BackupLeaseOptions, 'isFollowed'>): string {
-  return isUrl(store.place) || node !== undefined ? store.place : `${hostname()}:${store.place}`;
+  return isUrl(store.location) || node !== undefined
+    ? store.location
+    : `${hostname()}:${store.location}`;
 }
 
 /**
@@ -86,7 +88,7 @@ export class BackupLease {
       if (writer === this.#replaces) break;
       this.#replaces = writer;
     }
-    if (!isUrl(store.place)) this.#lock = await lockDirectory(store.place);
+    if (!isUrl(store.location)) this.#lock = await lockDirectory(store.location);
     this.#isHeld = true;
     return null;
   }
@@ -135,7 +137,7 @@ export class BackupLease {
       runsOn: node ?? hostname(),
       state,
       isFollowed,
-      index: archive?.pieces.at(-1)?.last ?? 0,
+      index: archive?.segments.at(-1)?.last ?? 0,
       completeUntil,
       provenAt: archive?.identity.provenAt ?? null,
       proofFailure: printable(archive?.identity.proofFailure ?? null),
@@ -146,14 +148,14 @@ export class BackupLease {
 }
 
 async function lockDirectory(directory: string): Promise<Server> {
-  await atStore(`make ${directory}`, async () => makeFolder(directory));
+  await atStore(`make ${directory}`, async () => makeDirectory(directory));
   const inUse = `another \`binraft backup\` writes to ${directory}; stop it, or give another directory`;
-  return await lockFolder(directory, 'backup', inUse);
+  return await acquireDirectoryLock(directory, 'backup', inUse);
 }
 
-function gapOf({ faults, pieces, identity }: Archive, nowMs: number): string | null {
+function gapOf({ faults, segments, identity }: StoredBackup, nowMs: number): string | null {
   if (faults[0] !== undefined) return faults[0].what;
-  const [before, after] = stretchesOf(pieces).slice(-2);
+  const [before, after] = stretchesOf(segments).slice(-2);
   const since = (after && spanOf(after, identity)?.since) ?? null;
   if (since === null || nowMs - Date.parse(since) > gapAlarmMs) return null;
   return `the log from ${endOf(before?.at(-1) ?? null)} to ${since} was compacted before it was copied`;

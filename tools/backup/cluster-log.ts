@@ -9,7 +9,7 @@ import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { dataBytesOf } from '../../cluster/status/snapshot-space.ts';
 import type {
-  ReaderPlace,
+  ReaderPosition,
   SnapshotLabel,
   SnapshotStatus,
 } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
@@ -159,9 +159,9 @@ export function openNodeCopy(
 }
 
 /** Asks the cluster to retain what the backup needs next. Never rejects, because it is repeated. */
-export async function tellPlace(
+export async function reportBackupPosition(
   { address }: LogNode,
-  position: Omit<ReaderPlace, 'seenAt'>,
+  position: Omit<ReaderPosition, 'seenAt'>,
 ): Promise<void> {
   await askNode(address, '/backup', { body: position, timeoutMs: silenceMs })
     .then(answerOf)

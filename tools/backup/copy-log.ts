@@ -1,8 +1,8 @@
-import type { Archive } from '../../backup/archive-state.ts';
-import { ArchiveWriter } from '../../backup/archive-writer.ts';
+import { BackupWriter } from '../../backup/backup-writer.ts';
 import { BackupError } from '../../backup/errors.ts';
 import type { LogFrame } from '../../backup/log-frames.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { aborted } from '../../base/aborted.ts';
 import { AssertionFailure } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -15,18 +15,18 @@ import type { Entry } from '../../raft/core/entry.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
-import type { CareOptions, ProofSubject } from './archive-care.ts';
-import { ArchiveCare, NoSnapshotError } from './archive-care.ts';
 import { BackupLease, type BackupProgress } from './backup-lease.ts';
+import type { MaintenanceOptions, ProofSubject } from './backup-maintenance.ts';
+import { BackupMaintenance, NoSnapshotError } from './backup-maintenance.ts';
 import {
   findLogNodes,
   type LogNode,
   newestSnapshotNode,
   readNodeLog,
-  tellPlace,
+  reportBackupPosition,
 } from './cluster-log.ts';
 import { isUrl } from './open-store.ts';
-import { SnapshotOrders } from './snapshot-orders.ts';
+import { SnapshotRequester } from './snapshot-requester.ts';
 
 /** Without `--follow`, the backup fails after this long without progress. */
 const stallTimeoutMs = scaledDeadline(60_000);
@@ -38,7 +38,7 @@ const leaseMs = 2000;
 const positionReportMs = 5000;
 const maintenanceMs = 60_000;
 
-export interface LogCopyOptions extends CareOptions {
+export interface LogCopyOptions extends MaintenanceOptions {
   readonly store: ObjectStore;
   readonly admin: AdminAddress;
   readonly isFollowed: boolean;
@@ -54,9 +54,9 @@ export class LogCopy {
   readonly #options: LogCopyOptions;
   readonly #shell: LogCopyShell;
   readonly #known: Map<string, AdminAddress>;
-  #open: { readonly writer: ArchiveWriter; readonly maintenance: ArchiveCare } | null = null;
+  #open: { readonly writer: BackupWriter; readonly maintenance: BackupMaintenance } | null = null;
   readonly #lease: BackupLease;
-  readonly #snapshotRequests: SnapshotOrders;
+  readonly #snapshotRequests: SnapshotRequester;
   /** The nodes that answered last. */
   #nodes: readonly LogNode[] = [];
   /** The node that the log is read from. */
@@ -80,13 +80,13 @@ export class LogCopy {
     this.#options = options;
     this.#shell = shell;
     this.#lease = new BackupLease(options);
-    this.#snapshotRequests = new SnapshotOrders(shell);
+    this.#snapshotRequests = new SnapshotRequester(shell);
     this.#known = new Map([['', options.admin]]);
     this.#progressedAtMs = shell.clock.monotonicMs();
   }
 
   /** Returns the backup's writer; null if it was stopped early, or another process did the work. */
-  async run(signal: AbortSignal): Promise<ArchiveWriter | null> {
+  async run(signal: AbortSignal): Promise<BackupWriter | null> {
     const { clock } = this.#shell;
     const stopTimers = [
       clock.every(positionReportMs, () => void this.#reportPosition()),
@@ -114,7 +114,7 @@ export class LogCopy {
 
   get #progress(): BackupProgress {
     return {
-      archive: this.#open?.writer.archive ?? null,
+      archive: this.#open?.writer.backup ?? null,
       completeUntil: this.#completeUntil,
       failure: this.#failure,
       nowMs: this.#shell.clock.wallMs(),
@@ -194,17 +194,17 @@ export class LogCopy {
     const nodes = await this.#findNodes();
     const [node] = nodes;
     if (node === undefined || !(await this.#open?.maintenance.wantsSnapshot(nodes))) return false;
-    const reason = await this.#snapshotRequests.order(node, signal);
+    const reason = await this.#snapshotRequests.request(node, signal);
     if (reason !== null && !signal.aborted)
       this.#print(`Warning: the backup should get a new snapshot, but ${reason}`);
     return reason === null;
   }
 
-  async #archiveUpTo(index: number, signal: AbortSignal): Promise<Archive> {
+  async #backupUpTo(index: number, signal: AbortSignal): Promise<StoredBackup> {
     for (;;) {
       signal.throwIfAborted();
-      const archive = this.#open?.writer.archive;
-      if (archive !== undefined && (archive.pieces.at(-1)?.last ?? 0) >= index) return archive;
+      const archive = this.#open?.writer.backup;
+      if (archive !== undefined && (archive.segments.at(-1)?.last ?? 0) >= index) return archive;
       if (this.#options.isFollowed) await this.#shell.clock.delay(retryMs, { signal });
       else await this.#copy(signal);
     }
@@ -212,20 +212,20 @@ export class LogCopy {
 
   async #reportPosition(): Promise<void> {
     if (this.#node !== null && this.#open !== null)
-      await tellPlace(this.#node, this.#open.maintenance.place);
+      await reportBackupPosition(this.#node, this.#open.maintenance.retainedPosition);
   }
 
   async #maintain(signal: AbortSignal): Promise<void> {
     const node = newestSnapshotNode(await this.#findNodes());
     const subject: ProofSubject = {
       findPrimary: async () => (await this.#findNodes()).find(({ isPrimary }) => isPrimary),
-      archiveUpTo: (index, stop) => this.#archiveUpTo(index, stop),
+      backupUpTo: (index, stop) => this.#backupUpTo(index, stop),
     };
-    if (node !== undefined) await this.#open?.maintenance.tend(node, subject, signal);
+    if (node !== undefined) await this.#open?.maintenance.runDueTasks(node, subject, signal);
   }
 
   /** Without `--follow`, copies the snapshot concurrently, so that neither it nor the log waits. */
-  #copySnapshotBeside(maintenance: ArchiveCare, outer: AbortSignal): void {
+  #copySnapshotBeside(maintenance: BackupMaintenance, outer: AbortSignal): void {
     if (this.#maintenanceTask !== null) return;
     const stop = new AbortController();
     const signal = AbortSignal.any([outer, stop.signal]);
@@ -298,7 +298,7 @@ export class LogCopy {
   /** Requests a snapshot, because no log continues the backup. Returns true once a node has one. */
   async #requestFirstSnapshot([node]: readonly LogNode[], signal: AbortSignal): Promise<boolean> {
     if (node === undefined) return false;
-    const reason = await this.#snapshotRequests.order(node, signal);
+    const reason = await this.#snapshotRequests.request(node, signal);
     if (reason !== null && !signal.aborted)
       throw new Error(`the backup must begin with a snapshot, but ${reason}`);
     this.#progressedAtMs = this.#shell.clock.monotonicMs();
@@ -334,19 +334,22 @@ export class LogCopy {
     id,
     clusterId,
     executed,
-  }: LogNode): Promise<{ readonly writer: ArchiveWriter; readonly maintenance: ArchiveCare }> {
+  }: LogNode): Promise<{ readonly writer: BackupWriter; readonly maintenance: BackupMaintenance }> {
     if (this.#open === null) {
       await this.#stopMaintenance();
-      const writer = await ArchiveWriter.open({
+      const writer = await BackupWriter.open({
         store: this.#options.store,
         clusterId,
         executed,
         writer: this.#lease.writer,
       });
       for (const what of writer.repairs) this.#shell.terminal.line(`repairing the backup: ${what}`);
-      this.#open = { writer, maintenance: new ArchiveCare(writer, this.#options, this.#shell) };
+      this.#open = {
+        writer,
+        maintenance: new BackupMaintenance(writer, this.#options, this.#shell),
+      };
     }
-    const known = this.#open.writer.archive.identity.clusterId;
+    const known = this.#open.writer.backup.identity.clusterId;
     if (known !== clusterId)
       throw new BackupError(
         'BACKUP_FOREIGN',
@@ -366,7 +369,7 @@ export class LogCopy {
     await maintenance.recordSettings(node);
     if (!goesOn(node)) {
       await this.#stopMaintenance();
-      await maintenance.leap(node, signal);
+      await maintenance.continueFromSnapshot(node, signal);
     }
     await this.#reportPosition();
     if (!isFollowed) this.#copySnapshotBeside(maintenance, signal);
@@ -383,13 +386,13 @@ export class LogCopy {
   }
 
   /** Returns whether the copy is complete. */
-  async #take(frame: LogFrame, writer: ArchiveWriter): Promise<boolean> {
+  async #take(frame: LogFrame, writer: BackupWriter): Promise<boolean> {
     if (frame.kind === 'entry') {
       const { entry } = frame;
       const next = writer.ledger.index + 1;
       if (entry.index > next) throw new Error(`it sent log index ${entry.index}, not ${next}`);
       if (entry.index === next) await writer.add(entry, frame.bytes);
-      else checkSame(entry, writer, this.#options.store.place);
+      else checkSame(entry, writer, this.#options.store.location);
       return false;
     }
     const nowMs = this.#shell.clock.monotonicMs();
@@ -398,7 +401,7 @@ export class LogCopy {
     this.#savedMs = nowMs;
     // Requests to an object store cost money, so an idle cluster causes none.
     const isIdle = isFollowed && writer.isSaved && this.#completeUntil !== null;
-    if (!(isIdle && isUrl(this.#options.store.place))) await writer.save(frame.mark.atMs);
+    if (!(isIdle && isUrl(this.#options.store.location))) await writer.save(frame.mark.atMs);
     this.#completeUntil = new Date(frame.mark.atMs).toISOString();
     this.#open?.maintenance.caughtUp();
     if (isFollowed) this.#startMaintenance();
@@ -411,7 +414,7 @@ export class LogCopy {
   }
 }
 
-function checkSame(entry: Entry, { ledger }: ArchiveWriter, location: string): void {
+function checkSame(entry: Entry, { ledger }: BackupWriter, location: string): void {
   const { index, term, payloadCrc32 } = ledger.settled;
   if (entry.index !== index) return;
   if (entry.term === term && crc32(entry.payload) === payloadCrc32) return;

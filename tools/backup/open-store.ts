@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
+import { directoryStore } from '../../backup/store/directory-store.ts';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
-import { folderStore } from '../../backup/store/folder-store.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { readExactPassword } from '../../node/config/secret-files.ts';
 
@@ -12,7 +12,7 @@ export interface StoreArguments {
 /** Opens a directory, or `s3://BUCKET/PREFIX`. Rejects with BACKUP_KEY or BACKUP_INTERRUPTED. */
 export async function openStore(target: string, { keyFile }: StoreArguments): Promise<ObjectStore> {
   const secret = keyFile === undefined ? null : readExactPassword(resolve(keyFile));
-  if (!isUrl(target)) return await withEncryption(folderStore(resolve(target)), secret);
+  if (!isUrl(target)) return await withEncryption(directoryStore(resolve(target)), secret);
   if (!/^s3:\/\/[^/]/.test(target))
     throw new BackupError('BACKUP_FOREIGN', `${target} is neither a folder nor s3://BUCKET/PREFIX`);
   // The S3 library is loaded on demand, so that other commands do not pay for it.

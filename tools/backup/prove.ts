@@ -12,10 +12,10 @@ import { nameOf } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import type { Restoration, RestoreShell, RestoreSource } from '../restore/restoration.ts';
-import { archiveSource, restore } from '../restore/restoration.ts';
+import { backupSource, restore } from '../restore/restoration.ts';
 import { stallMs, stallText } from '../restore/restore-progress.ts';
 import { counted } from '../restore/transaction-text.ts';
-import type { ProofSubject } from './archive-care.ts';
+import type { ProofSubject } from './backup-maintenance.ts';
 import { type ClusterChecksums, clusterChecksums } from './cluster-checksums.ts';
 
 interface ProofLocation {
@@ -27,7 +27,7 @@ interface ProofLocation {
  * Has the cluster compute checksums of its data, restores the backup to the same log index, and
  * compares. Rejects unless they are equal. Nothing stays in `directory`.
  */
-export async function proveArchive(
+export async function proveBackup(
   subject: ProofSubject,
   location: ProofLocation,
   shell: RestoreShell,
@@ -58,12 +58,12 @@ async function prove(
   const remove = (): Promise<void> => rm(location.directory, { recursive: true, force: true });
   const quiet = { ...shell, terminal: { ...terminal, line: () => undefined } };
   const last = views.at(-1)?.point.index ?? 0;
-  const archive = await subject.archiveUpTo(last, signal);
+  const archive = await subject.backupUpTo(last, signal);
   let starts: RestoreSource['starts'] | undefined;
   await remove();
   try {
     for (const view of views) {
-      const source = await archiveSource(archive, logIndex(view.point.index));
+      const source = await backupSource(archive, logIndex(view.point.index));
       if (!source.wanted.equals(GtidSet.parse(view.point.gtids)))
         throw new Difference('the GTID set', view);
       // A restore would start from this snapshot, so no older one may stand in for it.

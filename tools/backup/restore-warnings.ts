@@ -1,4 +1,4 @@
-import type { Archive } from '../../backup/archive-state.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { barriersOf } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { asTyped } from '../text/own-command.ts';
@@ -7,10 +7,10 @@ import { timeText } from '../text/time-text.ts';
 // `backup verify` and `backup list` start no MySQL, so they cannot know that a restore succeeds.
 
 /** The known reasons why a restore may fail although the backup has all its objects. */
-export function restoreWarnings({ identity, pieces }: Archive): readonly string[] {
+export function restoreWarnings({ identity, segments }: StoredBackup): readonly string[] {
   const { proofFailure, snapshots, suspicions } = identity;
   const barriers = barriersOf(suspicions).filter(({ first, last }) =>
-    pieces.some((piece) => first <= piece.last && piece.first <= last),
+    segments.some((piece) => first <= piece.last && piece.first <= last),
   );
   const warnings = barriers.map(({ first, last }) => {
     const next = snapshots.find(({ index }) => index >= last);
@@ -24,7 +24,7 @@ export function restoreWarnings({ identity, pieces }: Archive): readonly string[
 }
 
 /** Names the command that shows whether MySQL can apply the backup. */
-export function restoreAdvice({ store }: Archive): string {
-  const command = asTyped(`binraft restore ${quoteForShell(store.place)} --into DIR`);
+export function restoreAdvice({ store }: StoredBackup): string {
+  const command = asTyped(`binraft restore ${quoteForShell(store.location)} --into DIR`);
   return `Only a restore proves that MySQL can apply the log: \`${command}\``;
 }

@@ -11,8 +11,8 @@ export async function runBackup(
   const written = await new LogCopy(options, shell).run(signal);
   if (written === null) return;
   const count = counted(written.ledger.committed.count, 'transaction');
-  const until = written.archive.pieces.at(-1)?.completeUntil ?? null;
+  const until = written.backup.segments.at(-1)?.completeUntil ?? null;
   shell.terminal.line(
-    `${options.store.place} has ${count}, all until ${until === null ? 'an unknown time' : timeText(until)}`,
+    `${options.store.location} has ${count}, all until ${until === null ? 'an unknown time' : timeText(until)}`,
   );
 }

@@ -1,9 +1,9 @@
-import { openArchive } from '../../backup/archive.ts';
-import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
-import type { Archive } from '../../backup/archive-state.ts';
+import { endOf, spanOf, stretchesOf } from '../../backup/backup-layout.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
-import { isSuspect } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
+import { isUntrusted } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { counted } from '../restore/transaction-text.ts';
 import { renderTable } from '../text/table.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -39,29 +39,29 @@ export async function runList(
   { isJson }: { readonly isJson: boolean },
   { terminal }: { readonly terminal: Terminal },
 ): Promise<void> {
-  const archive = await openArchive(store);
+  const archive = await openBackup(store);
   const listing = listingOf(archive);
   terminal.line(isJson ? JSON.stringify(listing, null, 2) : listingText(listing, terminal));
   if (!isJson && listing.spans.length > 0)
     terminal.line(`\nThe data was not read.\n${restoreAdvice(archive)}`);
 }
 
-function listingOf(archive: Archive): BackupListing {
-  const { store, identity, pieces, faults, rebuilt } = archive;
+function listingOf(archive: StoredBackup): BackupListing {
+  const { store, identity, segments, faults, rebuilt } = archive;
   const settings = identity.serverSettings.at(-1);
   return {
-    target: store.place,
+    target: store.location,
     clusterId: identity.clusterId,
     mysqlSeries: settings?.mysqlSeries ?? null,
     serverOptions: settings?.options ?? null,
     provenAt: identity.provenAt,
-    logBytes: pieces.reduce((sum, { bytes }) => sum + bytes, 0),
-    spans: stretchesOf(pieces)
+    logBytes: segments.reduce((sum, { bytes }) => sum + bytes, 0),
+    spans: stretchesOf(segments)
       .flatMap((stretch) => spanOf(stretch, identity) ?? [])
       .map(({ since, end }) => ({ since, until: endOf(end) ?? since })),
     snapshots: identity.snapshots.map(({ reachesAtMost: _, ...snapshot }) => ({
       ...snapshot,
-      isSuspect: isSuspect(snapshot, identity.suspicions),
+      isSuspect: isUntrusted(snapshot, identity.suspicions),
     })),
     faults: [
       ...faults.map(({ what }) => what),

@@ -1,8 +1,8 @@
-import { openArchive } from '../../backup/archive.ts';
-import type { Archive } from '../../backup/archive-state.ts';
-import { type ArchivedTransaction, transactionsOf } from '../../backup/archived-transactions.ts';
+import { type BackupTransaction, transactionsOf } from '../../backup/backup-transactions.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import type { RowOperation } from '../../backup/row-events.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { intactLog } from '../../backup/verify.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
@@ -25,7 +25,7 @@ export interface LogSearch {
 }
 
 interface Matches {
-  readonly newest: readonly ArchivedTransaction[];
+  readonly newest: readonly BackupTransaction[];
   readonly count: number;
 }
 
@@ -35,7 +35,7 @@ export async function runLog(
   search: LogSearch,
   { terminal }: { readonly terminal: Terminal },
 ): Promise<void> {
-  let archive = await openArchive(store);
+  let archive = await openBackup(store);
   const { newest, count } = await findMatches(archive, search).catch(async (thrown: unknown) => {
     if (codeOf(thrown) !== 'BACKUP_DAMAGED') throw thrown;
     archive = await intactLog(archive, () => undefined);
@@ -60,14 +60,16 @@ export async function runLog(
   for (const what of faults) terminal.line(`Warning: ${what}; its transactions are not listed.`);
 }
 
-async function findMatches(archive: Archive, search: LogSearch): Promise<Matches> {
+async function findMatches(archive: StoredBackup, search: LogSearch): Promise<Matches> {
   const sinceMs = search.sinceMs ?? Number.NEGATIVE_INFINITY;
   const untilMs = search.untilMs ?? Number.POSITIVE_INFINITY;
-  const from = archive.pieces.find(({ latestCommit }) => Date.parse(latestCommit ?? '') >= sinceMs);
-  const end = archive.pieces.findLast(
+  const from = archive.segments.find(
+    ({ latestCommit }) => Date.parse(latestCommit ?? '') >= sinceMs,
+  );
+  const end = archive.segments.findLast(
     ({ earliestCommit }) => Date.parse(earliestCommit ?? '') <= untilMs,
   );
-  const newest: ArchivedTransaction[] = [];
+  const newest: BackupTransaction[] = [];
   let count = 0;
   for await (const one of transactionsOf(archive, from)) {
     if (one.firstIndex > (end?.last ?? 0)) break;
@@ -81,9 +83,9 @@ async function findMatches(archive: Archive, search: LogSearch): Promise<Matches
 
 /** The transaction with only the changes that match; null if nothing in it does. */
 function narrowed(
-  transaction: ArchivedTransaction,
+  transaction: BackupTransaction,
   { table, only, rowsMin }: LogSearch,
-): ArchivedTransaction | null {
+): BackupTransaction | null {
   const { statement } = transaction;
   const changes = transaction.changes.filter(
     (change) =>

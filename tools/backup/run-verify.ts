@@ -1,8 +1,8 @@
-import { openArchive } from '../../backup/archive.ts';
-import type { ArchiveFault } from '../../backup/archive-plan.ts';
-import { endOf } from '../../backup/archive-plan.ts';
+import type { BackupGap } from '../../backup/backup-layout.ts';
+import { endOf } from '../../backup/backup-layout.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
-import { verifyArchive } from '../../backup/verify.ts';
+import { verifyStoredBackup } from '../../backup/verify.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { counted } from '../restore/transaction-text.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -14,8 +14,8 @@ export async function runVerify(
   store: ObjectStore,
   { terminal }: { readonly terminal: Terminal },
 ): Promise<number> {
-  const archive = await openArchive(store);
-  const report = await verifyArchive(archive, (share) => terminal.progress('reading', share));
+  const archive = await openBackup(store);
+  const report = await verifyStoredBackup(archive, (share) => terminal.progress('reading', share));
   for (const fault of report.faults) terminal.line(faultText(fault));
   for (const text of report.damagedSnapshots) terminal.line(text);
   for (const name of report.rebuilt)
@@ -40,7 +40,7 @@ export async function runVerify(
   return isWhole && spans.length > 0 ? 0 : 1;
 }
 
-function faultText({ from, to, after, until, what }: ArchiveFault): string {
+function faultText({ from, to, after, until, what }: BackupGap): string {
   const range = `log indexes ${from} to ${to ?? 'the end'}`;
   const span = `${after === null ? 'the beginning' : timeText(after)} to ${until === null ? 'the end' : timeText(until)}`;
   return `${what}\n  lost: ${range}, committed from ${span}`;

@@ -13,7 +13,7 @@ import { findPorts, type PortSearch } from './find-ports.ts';
 /** After Ctrl-C the reader gets this long to take the current batch, so that it is not repeated. */
 const graceMs = 5000;
 
-export interface PrintOrder
+export interface PrintChangesOptions
   extends Omit<ConsumerRequest, 'eventBytesMax' | 'isGrouped'>,
     PortSearch {
   readonly cursorFile: string | null;
@@ -31,7 +31,7 @@ export interface PrintShell {
 /**
  * `binraft changes`. Settles when the stream has ended, the signal aborts, or the reader leaves.
  */
-export async function printChanges(options: PrintOrder, shell: PrintShell): Promise<void> {
+export async function printChanges(options: PrintChangesOptions, shell: PrintShell): Promise<void> {
   const { notices, clock, signal } = shell;
   const file = options.cursorFile === null ? null : new CursorFile(options.cursorFile, clock);
   const cursor = options.cursor || ((await file?.read()) ?? '');

@@ -10,11 +10,11 @@ import { packageVersion } from '../../node/version.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import { localNodeAt } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { evaluateHost } from './evaluate-host.ts';
+import { evaluateMember, evaluateOwnName } from './evaluate-members.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { needsOf, readCapacity, readHostFacts } from './host-facts.ts';
-import { dataFolder, hostSettings, withSizes } from './host-settings.ts';
-import { judgeHost } from './judge-host.ts';
-import { judgeMember, judgeOwnName } from './judge-members.ts';
+import { dataDirectoryName, hostSettings, withSizes } from './host-settings.ts';
 import { askOwnNode, readMemberFacts, resolveHost } from './member-facts.ts';
 import { sizesFor } from './sizing.ts';
 
@@ -37,7 +37,7 @@ export async function runDoctor(
 /** The configuration that `binraft init` would write here. */
 function defaultNodeConfig(): NodeConfig {
   const plan = { clusterId: 'not-there-yet', hosts: ['127.0.0.1'], self: 0, listenHost: '0.0.0.0' };
-  const sizes = sizesFor(readCapacity(resolve(dataFolder)));
+  const sizes = sizesFor(readCapacity(resolve(dataDirectoryName)));
   return configOf(withSizes(hostSettings(plan), sizes), resolve('node.yaml'));
 }
 
@@ -71,7 +71,7 @@ export async function examineHost(
 ): Promise<readonly Finding[]> {
   const resolved = await resolveHost(ownMember(config).host);
   const addresses = { own: allOwnAddresses(), listenHost: config.listen.host };
-  return [...(await examineMachine(config, options)), judgeOwnName(resolved, addresses)];
+  return [...(await examineMachine(config, options)), evaluateOwnName(resolved, addresses)];
 }
 
 async function examineMachine(
@@ -79,7 +79,7 @@ async function examineMachine(
   options: { readonly clock: Clock; readonly isRunning: boolean },
 ): Promise<readonly Finding[]> {
   const facts = await readHostFacts(config, options);
-  return judgeHost(facts, needsOf(config, facts));
+  return evaluateHost(facts, needsOf(config, facts));
 }
 
 async function examineMembers(
@@ -100,5 +100,5 @@ async function examineMembers(
     mysqlVersion: own?.mysql.version ?? null,
     isRunning: own !== null,
   };
-  return facts.flatMap((member) => judgeMember(member, ownFacts));
+  return facts.flatMap((member) => evaluateMember(member, ownFacts));
 }

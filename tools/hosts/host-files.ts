@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { stringify } from 'yaml';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { makeFolder } from '../../base/make-folder.ts';
-import { isClaimed } from '../../node/directory/data-folder.ts';
-import { accountFiles, dataFolder, type HostSettings } from './host-settings.ts';
+import { makeDirectory } from '../../base/make-directory.ts';
+import { isClaimed } from '../../node/directory/data-directory.ts';
+import { accountFiles, dataDirectoryName, type HostSettings } from './host-settings.ts';
 
 const head = '# Every field: docs/reference/configuration.md\n';
 
@@ -13,7 +13,7 @@ const head = '# Every field: docs/reference/configuration.md\n';
 export function checkNoHostFiles(configFile: string): void {
   const directory = dirname(configFile);
   const names = [configFile, ...Object.values(accountFiles).map((name) => join(directory, name))];
-  const data = join(directory, dataFolder);
+  const data = join(directory, dataDirectoryName);
   const found = [...names.filter(existsSync), ...(isClaimed(data) ? [data] : [])];
   if (found.length === 0) return;
   const message = `this host has a node already, and nothing was changed: ${found.join(', ')}. Start it with \`binraft node\`, or choose another path with --config`;
@@ -32,7 +32,7 @@ export function writeHostFiles(
   const directory = dirname(configFile);
   const written: string[] = [];
   try {
-    makeFolder(directory);
+    makeDirectory(directory);
     const owner = statSync(directory);
     const all = [
       ...[...files].map(([name, content]) => [join(directory, name), content] as const),

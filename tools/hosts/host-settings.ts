@@ -14,7 +14,7 @@ export const accountFiles = {
   administrator: 'administrator.password',
   binlog: 'binlog.password',
 } as const;
-export const dataFolder = 'data';
+export const dataDirectoryName = 'data';
 
 /** Every host has the same ports: those of the first node of a local cluster. */
 const ports = localPorts(defaultBasePort, 1);
@@ -45,7 +45,7 @@ export function hostSettings(plan: {
     })),
     ...(plan.hasWitness === true && { witnesses: [`n${plan.hosts.length}`] }),
     node: `n${plan.self + 1}`,
-    dataDirectory: dataFolder,
+    dataDirectory: dataDirectoryName,
     listen: {
       host: plan.listenHost,
       readWritePort: ports.readWrite,
@@ -123,7 +123,7 @@ export function joinedSettings(
   return {
     ...shared,
     node: here.node,
-    dataDirectory: dataFolder,
+    dataDirectory: dataDirectoryName,
     listen: { ...recordOf(there['listen']), host: here.listenHost },
     mysql,
     accounts: {

@@ -14,7 +14,7 @@ import { readCapacity } from './host-facts.ts';
 import { checkNoHostFiles, writeHostFiles } from './host-files.ts';
 import {
   accountFiles,
-  dataFolder,
+  dataDirectoryName,
   hostSettings,
   invitationPort,
   isOwnAddress,
@@ -52,7 +52,7 @@ export async function runInit(
   checkNoHostFiles(configFile);
   const listenHost = await ownListenHost(hosts);
   const sizes = sizesFor({
-    ...readCapacity(join(dirname(configFile), dataFolder)),
+    ...readCapacity(join(dirname(configFile), dataDirectoryName)),
     ...(memoryMiB !== undefined && { memoryBytes: chosenMemoryBytes(memoryMiB) }),
   });
   const plan = { ...options, clusterId: randomUUID(), self: 0, listenHost };

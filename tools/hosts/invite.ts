@@ -6,7 +6,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { addressText } from '../../base/host.ts';
-import { configOf, configRefusal, judgeNodeConfig } from '../../node/config/config.ts';
+import { configOf, configRefusal, validateNodeConfig } from '../../node/config/config.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { usualMember } from '../../node/member-book.ts';
@@ -119,7 +119,7 @@ function planInvitation(
   readonly guests: readonly MemberConfig[];
   readonly settings: HostSettings;
 } {
-  const { input, config, faults } = judgeNodeConfig(configFile);
+  const { input, config, faults } = validateNodeConfig(configFile);
   if (config === null) throw configRefusal(configFile, faults);
   if (config.membership === 'declared')
     throw configRefusal(configFile, [

@@ -17,6 +17,7 @@ import { asTyped } from '../text/own-command.ts';
 import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { examineHost } from './doctor.ts';
+import { evaluateMember } from './evaluate-members.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { PortGreeter } from './greeting.ts';
 import { readCapacity } from './host-facts.ts';
@@ -38,7 +39,6 @@ import {
   settingsMessage,
 } from './invitation-messages.ts';
 import { type InvitationText, readInvitation } from './invitation-text.ts';
-import { judgeMember } from './judge-members.ts';
 import { resolveHost } from './member-facts.ts';
 import { sizesFor } from './sizing.ts';
 
@@ -219,7 +219,7 @@ async function checkInviter(
     said: { ...seen, here: seen.ports },
   };
   const versions = { programVersion: packageVersion, mysqlVersion: own?.version ?? null };
-  return judgeMember(facts, { ...versions, isRunning: true });
+  return evaluateMember(facts, { ...versions, isRunning: true });
 }
 
 function memberOf({ members }: NodeConfig, wanted: string): MemberConfig {

@@ -9,7 +9,7 @@ import type { AdminPeer } from '../../cluster/cluster-link.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
-import type { MemberFacts, MemberWords, ResolvedHost } from './judge-members.ts';
+import type { MemberFacts, MemberSelfReport, ResolvedHost } from './evaluate-members.ts';
 
 /** Long enough for the asked node to time out on ports that do not answer. */
 const answerTimeoutMs = scaledDeadline(5000);
@@ -50,7 +50,7 @@ export async function readMemberFacts(
 async function readReport(
   member: MemberConfig,
   options: { readonly self: string; readonly access: PeerAccess; readonly clock: Clock },
-): Promise<MemberWords | { readonly fault: string }> {
+): Promise<MemberSelfReport | { readonly fault: string }> {
   const { self, access, clock } = options;
   try {
     const { version, mysql } = await ask<NodeStatus>(member, '/status', access);

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
-import { isOutOfReach } from '../../proxy/core/login/client-place.ts';
+import { isOutOfReach } from '../../proxy/core/login/source-host.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { checkTarget, type TargetSchema } from './check-target.ts';
 import { readClusterAccounts } from './cluster-accounts.ts';

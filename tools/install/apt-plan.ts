@@ -9,7 +9,7 @@ export interface PlannedPackage {
 }
 
 /** The directories of a private apt, which shares nothing with the machine's own. */
-export interface AptFolders {
+export interface AptDirectories {
   readonly state: string;
   readonly cache: string;
   readonly archives: string;
@@ -17,7 +17,7 @@ export interface AptFolders {
   readonly partialLists: string;
 }
 
-export function aptFolders(work: string): AptFolders {
+export function aptDirectories(work: string): AptDirectories {
   const cache = join(work, 'apt-cache');
   const state = join(work, 'apt-state');
   return {
@@ -40,7 +40,7 @@ export function aptConfiguration(options: {
   readonly sourcesPath: string | null;
   readonly acquireLines: readonly string[];
 }): string {
-  const directories = aptFolders(options.work);
+  const directories = aptDirectories(options.work);
   const nothing = '/dev/null';
   const settings: readonly (readonly [string, string])[] = [
     ['Dir::State', directories.state],

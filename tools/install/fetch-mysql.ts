@@ -9,7 +9,7 @@ import {
   parseServerProduct,
 } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import type { PlannedPackage } from './apt-plan.ts';
-import { newestFetchedTree, treesFolder, writeManifest } from './fetched-trees.ts';
+import { newestFetchedTree, treesDirectory, writeManifest } from './fetched-trees.ts';
 import { installationOfTree } from './mysql-tree.ts';
 import {
   type FetchProgress,
@@ -37,7 +37,7 @@ const packageNames: Readonly<Record<'debian' | 'ubuntu', readonly (readonly stri
 export async function fetchMySql(options: FetchOptions): Promise<MySqlInstallation> {
   const { machine, cacheDirectory } = options;
   return await fetchOnce(options, {
-    folder: treesFolder(cacheDirectory),
+    directory: treesDirectory(cacheDirectory),
     earlier: () => newestFetchedTree(cacheDirectory, machine.architecture),
     async fetch(packages) {
       const plan = await packages.fetch(packageNames[machine.family ?? 'debian']);
@@ -78,7 +78,7 @@ async function moveIntoPlace(
   const packages = fetched.plan.map(({ digest, fileName }) => `${digest} ${fileName}`);
   await writeManifest(tree, { version, architecture: machine.architecture, packages });
   const destination = join(
-    treesFolder(cacheDirectory),
+    treesDirectory(cacheDirectory),
     `${machine.family}-${machine.architecture}-${version}`,
   );
   // An existing tree here is unusable, or it would have been chosen instead of fetching.

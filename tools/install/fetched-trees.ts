@@ -23,7 +23,7 @@ const askTimeoutMs = scaledDeadline(20_000);
 const manifestName = 'binraft-tree.json';
 
 /** The directory in the cache that has one subdirectory for each fetched tree. */
-export function treesFolder(cacheDirectory: string): string {
+export function treesDirectory(cacheDirectory: string): string {
   return join(cacheDirectory, 'mysql');
 }
 
@@ -38,7 +38,7 @@ export async function newestFetchedTree(
   cacheDirectory: string,
   architecture: string,
 ): Promise<MySqlInstallation | null> {
-  const directory = treesFolder(cacheDirectory);
+  const directory = treesDirectory(cacheDirectory);
   const names = await readdir(directory).catch(() => []);
   const found = await Promise.all(
     names.map((name) => readTree(join(directory, name), architecture)),

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
-import { makeFolder } from '../../base/make-folder.ts';
+import { makeDirectory } from '../../base/make-directory.ts';
 import { poll } from '../../base/poll.ts';
 import { MySqlServerError } from '../../mysql-bridge/replication/server/errors.ts';
 import { type HostSystem, pathExists } from '../../mysql-bridge/replication/server/machine.ts';
@@ -15,7 +15,7 @@ import {
 } from '../../mysql-bridge/replication/server/run-program.ts';
 import {
   aptConfiguration,
-  aptFolders,
+  aptDirectories,
   debianSource,
   mirrorsOf,
   networkSettings,
@@ -60,18 +60,18 @@ const abandonedAgeMs = 24 * 60 * 60 * 1000;
 export async function fetchOnce<Result>(
   options: PackageFetchOptions,
   steps: {
-    readonly folder: string;
+    readonly directory: string;
     readonly earlier: () => Promise<Result | null>;
     readonly fetch: (packages: PackageFetch) => Promise<Result>;
   },
 ): Promise<Result> {
-  const { folder } = steps;
-  makeFolder(folder);
-  return await withLockFile({ ...options, path: join(folder, 'fetch.lock') }, async () => {
+  const { directory } = steps;
+  makeDirectory(directory);
+  return await withLockFile({ ...options, path: join(directory, 'fetch.lock') }, async () => {
     const earlier = await steps.earlier();
     if (earlier !== null) return earlier;
-    await removeAbandoned(folder, options.clock);
-    const work = await mkdtemp(join(folder, '.fetching-'));
+    await removeAbandoned(directory, options.clock);
+    const work = await mkdtemp(join(directory, '.fetching-'));
     try {
       return await steps.fetch(new PackageFetch(options, work));
     } finally {
@@ -153,7 +153,7 @@ export class PackageFetch {
 
   async #plan(source: string | null, alternatives: readonly (readonly string[])[]): Promise<Plan> {
     await this.#writeAptDirectories(source);
-    const partial = aptFolders(this.#work).partialLists;
+    const partial = aptDirectories(this.#work).partialLists;
     const update = await this.#watching('index', { directories: [partial], total: null }, () =>
       this.#apt(['update', '-q', '--error-on=any']),
     );
@@ -171,7 +171,7 @@ export class PackageFetch {
   }
 
   async #writeAptDirectories(source: string | null): Promise<void> {
-    const directories = aptFolders(this.#work);
+    const directories = aptDirectories(this.#work);
     await rm(directories.state, { recursive: true, force: true });
     await rm(directories.cache, { recursive: true, force: true });
     await mkdir(directories.partialLists, { recursive: true });
@@ -201,7 +201,7 @@ export class PackageFetch {
   }
 
   async #download(packages: readonly string[], plan: readonly PlannedPackage[]): Promise<void> {
-    const { archives, partialArchives } = aptFolders(this.#work);
+    const { archives, partialArchives } = aptDirectories(this.#work);
     const watched = { directories: [archives, partialArchives], total: totalBytes(plan) };
     const result = await this.#watching('download', watched, () =>
       this.#apt(['install', '--download-only', '-y', '-q', ...packages]),
@@ -210,7 +210,7 @@ export class PackageFetch {
   }
 
   async #unpack(): Promise<void> {
-    const { archives } = aptFolders(this.#work);
+    const { archives } = aptDirectories(this.#work);
     const files = (await readdir(archives)).filter((name) => name.endsWith('.deb')).sort();
     await mkdir(this.tree);
     for (const [done, name] of files.entries()) {

@@ -7,13 +7,13 @@ import type { Clock } from '../../base/clock.ts';
 import { replaceFileSync } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { makeFolder } from '../../base/make-folder.ts';
+import { makeDirectory } from '../../base/make-directory.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { poll } from '../../base/poll.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import type { ClusterSecrets } from '../../node/config/secret-files.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import { formatOf, isClaimed } from '../../node/directory/data-folder.ts';
+import { formatOf, isClaimed } from '../../node/directory/data-directory.ts';
 import { authoritiesOf } from '../../node/identity/authorities.ts';
 import { mayChange } from '../../node/identity/secret-change.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
@@ -153,8 +153,8 @@ export function planLocalCluster(options: LocalClusterOptions): LocalCluster {
 }
 
 /** Creates the directory if needed. Throws the FatalError DATA_NOT_WRITABLE or DISK_FULL. */
-export function makeClusterFolder(directory: string): void {
-  writing(directory, () => makeFolder(directory));
+export function makeClusterDirectory(directory: string): void {
+  writing(directory, () => makeDirectory(directory));
 }
 
 /** Writes the planned identity, the secrets (mode 600) and each `node.yaml`, at every start. */
@@ -179,7 +179,7 @@ export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOp
     keepSecret(cluster.appPasswordPath, options.appPassword);
     keepSecret(join(directory, 'binlog.password'), null);
     for (const { node, config } of configs) {
-      makeFolder(join(directory, node.id));
+      makeDirectory(join(directory, node.id));
       replaceFileSync(node.configPath, `${configHead}${stringify(config)}`);
     }
   });

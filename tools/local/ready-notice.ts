@@ -23,7 +23,7 @@ const pollMs = 500;
  * Prints each reason why writes are not possible yet once, and then where to connect. Resolves
  * after that, or when `signal` aborts. Never rejects.
  */
-export async function tellWhenReady(
+export async function reportWhenReady(
   config: NodeConfig,
   { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
   signal: AbortSignal,

@@ -10,7 +10,7 @@ import { NodeProgress } from '../../cluster/status/server-progress.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readPassword } from '../../node/config/secret-files.ts';
-import { lockFolder } from '../../node/directory/folder-lock.ts';
+import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { checkPortsFree } from '../../node/ports.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
@@ -27,7 +27,7 @@ import {
   type LocalCluster,
   type LocalClusterOptions,
   localPorts,
-  makeClusterFolder,
+  makeClusterDirectory,
   planLocalCluster,
   portUses,
   writeClusterIdentity,
@@ -58,9 +58,9 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
   const { clock, terminal } = options;
   planLocalCluster(options);
   const installation = await options.findMySql();
-  makeClusterFolder(options.directory);
+  makeClusterDirectory(options.directory);
   const inUse = `the data directory ${options.directory} is in use by another \`binraft up\`; stop it, or give another --data-dir`;
-  const lock = await lockFolder(options.directory, 'up', inUse);
+  const lock = await acquireDirectoryLock(options.directory, 'up', inUse);
   try {
     // The plan is made again under the lock. Files are written only after all checks have passed.
     const cluster = planLocalCluster(options);
@@ -76,7 +76,7 @@ export async function runUp(options: UpOptions, signal: AbortSignal): Promise<vo
     const children = cluster.nodes.map(
       (node) =>
         new NodeChild(node, clock, {
-          onProgress: (_node, text) => stages.tell(text),
+          onProgress: (_node, text) => stages.print(text),
           onWait: ({ id }, code, message) => terminal.line(`${id}  waits: ${code}: ${message}`),
           onReturn: ({ id }) => terminal.line(`${id}  is back`),
           onFatal: ({ id }, code, message) => {
@@ -122,7 +122,7 @@ class Stages {
     this.#terminal = terminal;
   }
 
-  tell(text: string): void {
+  print(text: string): void {
     if (this.#isEnded || this.#printed.has(text)) return;
     this.#printed.add(text);
     this.#terminal.line(`… ${text}`);

@@ -9,7 +9,7 @@ import type { EventTimeline } from '../../cluster/timeline/timeline.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { startDegradedMode } from '../../node/degraded-mode.ts';
-import { hasRoomToStart } from '../../node/directory/data-folder.ts';
+import { hasSpaceToStart } from '../../node/directory/data-directory.ts';
 import { discardData } from '../../node/directory/discard-data.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { Lifetime } from '../../node/lifetime.ts';
@@ -41,7 +41,7 @@ export async function waitForSpace(node: OfflineNode, message: string): Promise<
     () => ({ code: 'disk-full', text: message }),
     async () => {
       await pause(node, node.pauseMs);
-      while (!signal.aborted && !hasRoomToStart(config.dataDirectory))
+      while (!signal.aborted && !hasSpaceToStart(config.dataDirectory))
         await pause(node, spacePollMs);
     },
   );

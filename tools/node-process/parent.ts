@@ -33,7 +33,7 @@ export class Parent {
     return this.#stopped.promise;
   }
 
-  tell(message: ChildMessage): void {
+  send(message: ChildMessage): void {
     // The parent may exit at any moment. The message is then lost, which is harmless.
     if (process.connected === true) process.send?.(message, () => undefined);
   }

@@ -19,14 +19,14 @@ import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { fileFaults } from '../../node/config/named-files.ts';
 import { accessOfHost } from '../../node/config/own-node.ts';
-import { DataDirectoryWatch } from '../../node/directory/data-directory-watch.ts';
 import {
-  checkDataFolder,
-  claimDataFolder,
+  checkDataDirectory,
+  claimDataDirectory,
   isClaimed,
+  retireDirectory,
   retiredError,
-  retireFolder,
-} from '../../node/directory/data-folder.ts';
+} from '../../node/directory/data-directory.ts';
+import { DataDirectoryWatch } from '../../node/directory/data-directory-watch.ts';
 import { checkSeries } from '../../node/directory/data-series.ts';
 import { discardData, isDiscardUnfinished } from '../../node/directory/discard-data.ts';
 import { readPredecessor } from '../../node/directory/predecessor-file.ts';
@@ -43,18 +43,22 @@ import { startWitness } from '../../node/witness.ts';
 import { drainTailMs } from '../../proxy/session-drain.ts';
 import { superviseBackup } from '../backup/backup-supervisor.ts';
 import { locateMySql } from '../install/locate-mysql.ts';
-import { tellWhenReady } from '../local/ready-notice.ts';
+import { reportWhenReady } from '../local/ready-notice.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { discardIfSafe, restoreFirstNode, waitForSpace } from './offline-work.ts';
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
-import { type OrderedEnd, RestartOrder, type RestartOrderOptions } from './restart-order.ts';
+import {
+  type RequestedEnd,
+  RestartRequests,
+  type RestartRequestsOptions,
+} from './restart-requests.ts';
 import { SystemdStart } from './systemd.ts';
 
 /** Makes the next signal call back instead of ending the process. Returns a cancel function. */
 export type TakeNextSignal = (callback: () => void) => () => void;
 
-export interface RunNodeOptions extends Pick<RestartOrderOptions, 'failedRestore'> {
+export interface RunNodeOptions extends Pick<RestartRequestsOptions, 'failedRestore'> {
   readonly takeNextSignal?: TakeNextSignal;
   readonly config: NodeConfig;
   /** The path from which `config` was read. */
@@ -118,7 +122,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
       message,
       stack: thrown instanceof Error ? thrown.stack : undefined,
     });
-    parent.tell({ kind: 'fatal', code, message });
+    parent.send({ kind: 'fatal', code, message });
     await reportExit(options, { code, message });
     throw thrown;
   } finally {
@@ -148,7 +152,7 @@ async function runUntilStopped(first: RunNodeOptions, context: ProcessContext): 
       const reason = await restoreFirstNode(offline, end.backup);
       if (reason !== null) options = { ...options, failedRestore: { ...end.backup, reason } };
     } else {
-      parent.tell(end);
+      parent.send(end);
       await (end.code === 'DISK_FULL' ? waitForSpace : discardIfSafe)(offline, end.message);
     }
   } while (!signal.aborted);
@@ -188,7 +192,7 @@ interface ProcessContext {
 /** Why a node has shut down cleanly. */
 type RunEnd =
   | { readonly kind: 'stopped' }
-  | OrderedEnd
+  | RequestedEnd
   | {
       readonly kind: 'waiting';
       readonly code: 'DISK_FULL' | 'LOG_STORE_CORRUPT';
@@ -222,13 +226,13 @@ async function claimDirectory(config: NodeConfig, logger: Logger): Promise<void>
   const { dataDirectory, clusterId, node } = config;
   const identity = { formatVersion: 1, clusterId, node };
   if (isDiscardUnfinished(dataDirectory)) {
-    checkDataFolder(dataDirectory, identity);
+    checkDataDirectory(dataDirectory, identity);
     // A process that is still at work in this directory holds the ports.
     await checkPortsFree(config.listen.host, portsOf(config));
     logger.warn('data-discarded', { reason: 'a deletion or a restore did not finish' });
     await discardData(dataDirectory);
   }
-  claimDataFolder(dataDirectory, identity);
+  claimDataDirectory(dataDirectory, identity);
 }
 
 /**
@@ -258,9 +262,9 @@ async function runClaimed(
   for (const { promise } of [fatal, retired]) promise.catch(() => undefined);
   const start = isWitness(options.config) ? startWitness : startNode;
   const lifetime = new Lifetime(logger);
-  const restart = new RestartOrder(options);
+  const restart = new RestartRequests(options);
   const onProgress = (text: string): void => {
-    parent.tell({ kind: 'progress', text });
+    parent.send({ kind: 'progress', text });
     terminal?.line(`… ${text}`);
   };
   const stopReports = options.clock.every(activityEveryMs, () => {
@@ -285,7 +289,7 @@ async function runClaimed(
       const { dataDirectory } = options.config;
       logger.error('node-retired', { into });
       // The node also stops if its retirement cannot be recorded on disk.
-      await retireFolder(dataDirectory, options.config).finally(() =>
+      await retireDirectory(dataDirectory, options.config).finally(() =>
         retired.reject(retiredError(dataDirectory)),
       );
     },
@@ -302,11 +306,11 @@ async function runClaimed(
     directory.run(options.clock).catch(fatal.reject);
     await using _backup = superviseBackup({ ...options, logger });
     logger.info('node-open');
-    parent.tell({ kind: 'open' });
+    parent.send({ kind: 'open' });
     if (terminal !== null)
-      void tellWhenReady(options.config, { ...options, terminal }, closing.signal);
+      void reportWhenReady(options.config, { ...options, terminal }, closing.signal);
     const stopped = Promise.race([aborted(signal), parent.stopped]).then(() => null);
-    const end = await Promise.race([stopped, fatal.promise, retired.promise, restart.given]);
+    const end = await Promise.race([stopped, fatal.promise, retired.promise, restart.requested]);
     const failed = Promise.race([fatal.promise, retired.promise]);
     await awaitSuccessor(lifetime, { ...options, parent, failed, onProgress });
     if (end === null) return { kind: 'stopped' };
@@ -370,7 +374,7 @@ async function closeInTime(
   const { config, clock, logger, parent } = context;
   const stallMs = closeStallMs + (how.skipHandover ? 0 : drainMsMax(config));
   const progress = (): string => {
-    parent.tell({ kind: 'stopping' });
+    parent.send({ kind: 'stopping' });
     return node.closeProgress;
   };
   if (await whileProgressing(node.close(how), { stallMs, progress, clock })) return;

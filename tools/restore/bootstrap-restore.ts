@@ -1,11 +1,11 @@
-import { openArchive } from '../../backup/archive.ts';
 import { BackupError } from '../../backup/errors.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import type { BootstrapBackup } from '../../cluster/declared/bootstrap.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
 import { openStore } from '../backup/open-store.ts';
-import type { WantedMoment } from './find-moment.ts';
+import type { WantedRestorePoint } from './find-restore-point.ts';
 import { restoreFounder } from './found-cluster.ts';
 import { planRestore, planText } from './plan-restore.ts';
 import type { RestoreShell } from './restoration.ts';
@@ -20,10 +20,10 @@ export async function planBootstrapRestore(
   { config, configFile }: { readonly config: NodeConfig; readonly configFile: string },
   shell: RestoreShell,
 ): Promise<(signal: AbortSignal) => Promise<unknown>> {
-  const point: WantedMoment =
+  const point: WantedRestorePoint =
     toTimeMs === undefined ? { kind: 'end' } : { kind: 'to-time', ms: toTimeMs };
   const store = await openStore(target, keyFile === undefined ? {} : { keyFile });
-  const plan = await planRestore(await openArchive(store), point, {});
+  const plan = await planRestore(await openBackup(store), point, {});
   if (plan.source.clusterId === config.clusterId) {
     const message = `the backup is of cluster ${config.clusterId}, whose old nodes must stay out: start the nodes with a new clusterId and empty data directories`;
     throw new BackupError('RESTORE_REFUSED', message);

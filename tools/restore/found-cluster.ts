@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText, seriesOf } from '../../backup/server-settings.ts';
-import { replaceFile, syncFolder } from '../../base/durable-files.ts';
+import { replaceFile, syncDirectory } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
@@ -13,16 +13,19 @@ import { emptyRecord } from '../../mysql-bridge/replication/ledger/ledger-state.
 import {
   dataDirectoryOf,
   rootPasswordName,
-} from '../../mysql-bridge/replication/server/data-folder.ts';
+} from '../../mysql-bridge/replication/server/data-directory.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { encodeLogStarts, logStartOf } from '../../mysql-bridge/replication/snapshot/log-start.ts';
 import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
-import { settleFiles } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { NoteHead } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
-import { encodeNote, noteName } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { syncAndVerifyFiles } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { ManifestHead } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import {
+  encodeManifest,
+  manifestName,
+} from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
-import { claimDataFolder, isClaimed } from '../../node/directory/data-folder.ts';
+import { claimDataDirectory, isClaimed } from '../../node/directory/data-directory.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { isWitness, listedMembers } from '../../node/wiring/raft-wiring.ts';
 import type { Member } from '../../raft/core/membership.ts';
@@ -30,7 +33,7 @@ import { isWithoutState } from '../../raft/core/membership.ts';
 import { type EntryId, logIndex, nodeId, term } from '../../raft/core/types.ts';
 import {
   defaultBasePort,
-  makeClusterFolder,
+  makeClusterDirectory,
   planLocalCluster,
   writeLocalCluster,
 } from '../local/local-cluster.ts';
@@ -116,7 +119,7 @@ export async function restoreFounder(
   const start = startAfter(source.logFrom(1).status.lastIndex);
   const membership = { index: start.index, membership: { incoming, outgoing: [] } };
   const empty = emptyRecord(4);
-  const head: NoteHead = {
+  const head: ManifestHead = {
     version: 2,
     ...start,
     membership,
@@ -140,8 +143,8 @@ export async function restoreFounder(
   });
   await rm(directory, { recursive: true });
   // The other nodes clone this one, also if some member of the new cluster never starts.
-  claimDataFolder(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
-  await syncFolder(dataDirectory);
+  claimDataDirectory(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
+  await syncDirectory(dataDirectory);
   return restored.installation;
 }
 
@@ -198,7 +201,7 @@ export function founderIn(
       reads: 'read-index',
       tickMs: null,
     } as const;
-    makeClusterFolder(into);
+    makeClusterDirectory(into);
     writeLocalCluster(planLocalCluster(options), options);
   }
   const config = readNodeConfig(path);
@@ -216,7 +219,7 @@ export function founderIn(
 }
 
 /** The data is moved to where a clone arrives, and the node's first start moves it into place. */
-async function moveToIncoming(server: string, place: string, head: NoteHead): Promise<void> {
+async function moveToIncoming(server: string, place: string, head: ManifestHead): Promise<void> {
   const data = join(place, 'data');
   await rm(place, { recursive: true, force: true });
   await mkdir(place, { recursive: true, mode: 0o700 });
@@ -228,10 +231,10 @@ async function moveToIncoming(server: string, place: string, head: NoteHead): Pr
     ...head,
     reachesAtMost: head.index,
     rootPassword,
-    files: await settleFiles(data, () => undefined),
+    files: await syncAndVerifyFiles(data, () => undefined),
   };
-  await replaceFile(join(place, noteName), encodeNote(note));
-  for (const folder of [place, dirname(place)]) await syncFolder(folder);
+  await replaceFile(join(place, manifestName), encodeManifest(note));
+  for (const folder of [place, dirname(place)]) await syncDirectory(folder);
 }
 
 function taken(reason: string): BackupError {

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
-import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-folder.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-directory.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import { canRunOn } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import {
@@ -12,8 +12,8 @@ import {
 } from '../../mysql-bridge/replication/snapshot/install-snapshot.ts';
 import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
-import { bytesOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import { bytesOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
 
@@ -41,13 +41,13 @@ type Destination = Parameters<typeof installSnapshot>[1] & {
 export async function installStart(
   { starts, open, acceptsDamagedPages }: RestoreStarts,
   destination: Destination,
-): Promise<SnapshotNote | null> {
+): Promise<SnapshotManifest | null> {
   const { directory, version, terminal } = destination;
   if (existsSync(dataDirectoryOf(directory))) {
     const origin = await originOf(dataDirectoryOf(directory));
     const start = starts.find((one) => one?.index === origin?.index);
     if (start === undefined) throw holdsLaterData(directory);
-    return start && (await open(start)).note;
+    return start && (await open(start)).manifest;
   }
   const usable = starts.filter((one) => one === null || canRunOn(one, version));
   if (usable.length === 0) {
@@ -74,7 +74,7 @@ async function installFirst(
   starts: RestoreStarts['starts'],
   open: RestoreStarts['open'],
   destination: Destination,
-): Promise<SnapshotNote | null> {
+): Promise<SnapshotManifest | null> {
   const { directory, terminal } = destination;
   let damage = '';
   for (const start of starts) {
@@ -82,7 +82,7 @@ async function installFirst(
     try {
       const copy = await open(start);
       await installCopy(copy, destination);
-      return copy.note;
+      return copy.manifest;
     } catch (thrown) {
       if (!(thrown instanceof SnapshotDamagedError)) throw notWritten(directory, thrown);
       terminal.line(thrown.message);
@@ -94,8 +94,8 @@ async function installFirst(
 
 async function installCopy(copy: StartCopy, destination: Destination): Promise<void> {
   const { directory, terminal, signal } = destination;
-  const { copyOwnData, note } = copy;
-  const what = copyOwnData === undefined ? 'the snapshot' : `the data of ${note.takenBy}`;
+  const { copyOwnData, manifest } = copy;
+  const what = copyOwnData === undefined ? 'the snapshot' : `the data of ${manifest.takenBy}`;
   const onShare = (share: number): void => {
     if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
     terminal.progress(`copying ${what}`, share);
@@ -106,7 +106,7 @@ async function installCopy(copy: StartCopy, destination: Destination): Promise<v
     await copyOwnData(movableFrom, onShare);
     return await installSnapshot({ ...copy, movableFrom }, destination);
   }
-  const count = { bytes: 0, total: bytesOf(note) };
+  const count = { bytes: 0, total: bytesOf(manifest) };
   await installSnapshot(copy, destination, (bytes) => {
     count.bytes += bytes;
     onShare(count.bytes / count.total);

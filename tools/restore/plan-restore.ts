@@ -1,22 +1,22 @@
-import { endOf, spanOf, stretchesOf } from '../../backup/archive-plan.ts';
-import type { Archive } from '../../backup/archive-state.ts';
-import type { ArchivedTransaction } from '../../backup/archived-transactions.ts';
+import { endOf, spanOf, stretchesOf } from '../../backup/backup-layout.ts';
+import type { BackupTransaction } from '../../backup/backup-transactions.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { intactLog } from '../../backup/verify.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
-import { isSuspect } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import { isUntrusted } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { timeText } from '../text/time-text.ts';
-import type { MomentNeighbours, WantedMoment } from './find-moment.ts';
-import { findMoment, neighboursOf } from './find-moment.ts';
-import { archiveSource, type RestoreSource } from './restoration.ts';
+import type { RestorePointNeighbours, WantedRestorePoint } from './find-restore-point.ts';
+import { findRestorePoint, neighboursOf } from './find-restore-point.ts';
+import { backupSource, type RestoreSource } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';
 import { effectText } from './transaction-text.ts';
 
 /** The restore point, and the snapshot and log that lead to it. */
-export interface RestorePlan extends MomentNeighbours {
+export interface RestorePlan extends RestorePointNeighbours {
   /** The backup, without the damaged parts that were found. */
-  readonly archive: Archive;
+  readonly archive: StoredBackup;
   readonly last: number;
   readonly source: RestoreSource;
 }
@@ -27,8 +27,8 @@ export interface RestorePlan extends MomentNeighbours {
  * restored instead.
  */
 export async function planRestore(
-  archive: Archive,
-  point: WantedMoment,
+  archive: StoredBackup,
+  point: WantedRestorePoint,
   options: MySqlOptions,
 ): Promise<RestorePlan> {
   try {
@@ -47,30 +47,30 @@ export async function planRestore(
       messageOf(thrown),
       await advice(intact),
     ];
-    throw new BackupError('BACKUP_DAMAGED', `${archive.store.place}: ${lines.join('\n')}`);
+    throw new BackupError('BACKUP_DAMAGED', `${archive.store.location}: ${lines.join('\n')}`);
   }
 }
 
 async function planIn(
-  archive: Archive,
-  point: WantedMoment,
+  archive: StoredBackup,
+  point: WantedRestorePoint,
   options: MySqlOptions,
 ): Promise<RestorePlan> {
   // Restoring to the end of the intact part would silently lose the rest.
   if (point.kind === 'end' && archive.faults.some(({ to }) => to === null))
     throw new BackupError('BACKUP_DAMAGED', 'The end of the log is lost.');
-  if (archive.pieces.length === 0)
+  if (archive.segments.length === 0)
     throw new BackupError(
       'RESTORE_MOMENT_UNKNOWN',
-      `the backup in ${archive.store.place} has nothing yet`,
+      `the backup in ${archive.store.location} has nothing yet`,
     );
-  const last = await findMoment(archive, point);
-  const source = await archiveSource(archive, last, options);
+  const last = await findRestorePoint(archive, point);
+  const source = await backupSource(archive, last, options);
   return { archive, last, source, ...(await neighboursOf(archive, last)) };
 }
 
-async function advice(archive: Archive): Promise<string> {
-  const spans = stretchesOf(archive.pieces).flatMap((one) => spanOf(one, archive.identity) ?? []);
+async function advice(archive: StoredBackup): Promise<string> {
+  const spans = stretchesOf(archive.segments).flatMap((one) => spanOf(one, archive.identity) ?? []);
   const end = spans.at(-1)?.end;
   const { previous = null } = end === undefined ? {} : await neighboursOf(archive, end.last);
   if (previous === null) return 'No intact transaction can be restored.';
@@ -78,7 +78,7 @@ async function advice(archive: Archive): Promise<string> {
 }
 
 /** Says what was understood, where the restore stops, and what it starts from. */
-export function planText(plan: RestorePlan, point: WantedMoment): string {
+export function planText(plan: RestorePlan, point: WantedRestorePoint): string {
   const { archive, previous, next, source } = plan;
   const [start = null] = source.starts;
   const facts: readonly (readonly [string, string])[] = [
@@ -98,8 +98,8 @@ export function planText(plan: RestorePlan, point: WantedMoment): string {
   return [...lines, ...warningsOf(plan).map((text) => `Warning: ${text}`)].join('\n');
 }
 
-function restorePointText(point: WantedMoment, { pieces }: Archive): string {
-  const end = endOf(pieces.at(-1) ?? null);
+function restorePointText(point: WantedRestorePoint, { segments }: StoredBackup): string {
+  const end = endOf(segments.at(-1) ?? null);
   switch (point.kind) {
     case 'end':
       return `the end of the backup${end === null ? '' : `: all that was acknowledged until ${timeText(end)}`}`;
@@ -114,7 +114,7 @@ function restorePointText(point: WantedMoment, { pieces }: Archive): string {
   }
 }
 
-function transactionText(transaction: ArchivedTransaction | null, otherwise: string): string {
+function transactionText(transaction: BackupTransaction | null, otherwise: string): string {
   if (transaction === null) return otherwise;
   return `${effectText(transaction)}\n${timeText(transaction.commitMs)}, GTID ${transaction.gtid}`;
 }
@@ -130,7 +130,7 @@ function warningsOf({ archive, last, source }: RestorePlan): readonly string[] {
       : [];
   });
   const untrusted =
-    start !== null && isSuspect(start, identity.suspicions)
+    start !== null && isUntrusted(start, identity.suspicions)
       ? [
           `only a snapshot of ${start.takenBy} leads there, whose data was later found to differ: check what you restore.`,
         ]

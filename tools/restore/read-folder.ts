@@ -7,9 +7,9 @@ import { FatalError } from '../../base/fatal.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
-import { SnapshotFolder } from '../../mysql-bridge/replication/snapshot/snapshot-folder.ts';
-import type { DataIdentity } from '../../node/directory/data-folder.ts';
-import { readIdentity } from '../../node/directory/data-folder.ts';
+import { SnapshotDirectory } from '../../mysql-bridge/replication/snapshot/snapshot-directory.ts';
+import type { DataIdentity } from '../../node/directory/data-directory.ts';
+import { readIdentity } from '../../node/directory/data-directory.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { snapshotPaths } from '../../node/wiring/snapshot-wiring.ts';
 import type { EntryId } from '../../raft/core/types.ts';
@@ -21,7 +21,7 @@ export interface SurvivingNode extends AsyncDisposable {
   readonly directory: string;
   readonly identity: DataIdentity;
   readonly store: LogStore;
-  readonly snapshots: SnapshotFolder;
+  readonly snapshots: SnapshotDirectory;
   /** Of its newest entry. */
   readonly last: EntryId;
 }
@@ -50,7 +50,7 @@ export async function readFolder(directory: string, clock: Clock): Promise<Survi
     throw thrown;
   });
   closers.use(store);
-  const snapshots = await SnapshotFolder.open({
+  const snapshots = await SnapshotDirectory.open({
     ...around,
     ...snapshotPaths(directory),
     mebibytesPerSecond: 0,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { BackupError } from '../../backup/errors.ts';
-import { noMarks } from '../../backup/piece-record.ts';
+import { noMarks } from '../../backup/manifests.ts';
 import { commitTimeOf } from '../../backup/read-entry.ts';
 import { seriesOf } from '../../backup/server-settings.ts';
 import { assert } from '../../base/assert.ts';
@@ -13,22 +13,22 @@ import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
-import { bytesBelow, freeBytesOf } from '../../mysql-bridge/replication/server/data-folder.ts';
+import { bytesBelow, freeBytesOf } from '../../mysql-bridge/replication/server/data-directory.ts';
 import {
   bytesForClone,
   spaceFault,
 } from '../../mysql-bridge/replication/snapshot/core/disk-space.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import {
-  isSuspect,
+  isUntrusted,
   joinSuspicions,
   oldestStartFor,
 } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { decodeMemory } from '../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
-import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import { readMembersFile } from '../../node/config/members-file.ts';
-import { retireFolder } from '../../node/directory/data-folder.ts';
+import { retireDirectory } from '../../node/directory/data-directory.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
 import { writePredecessor } from '../../node/directory/predecessor-file.ts';
@@ -111,7 +111,7 @@ export async function runRecover(
   withOptionsOf(configFiles[0], options);
   seriesText(source, await shell.findMySql());
   if (data !== null) await checkCopy(data, founder.dataDirectory);
-  for (const { directory, identity } of nodes) await retireFolder(directory, identity);
+  for (const { directory, identity } of nodes) await retireDirectory(directory, identity);
   if (predecessor !== null)
     await writePredecessor(founder.dataDirectory, { ...predecessor, retiresServing });
   await foundCluster(source, apply, shell, signal);
@@ -158,12 +158,14 @@ function snapshotsFor(
   );
   const oldest = Math.max(store.opened.firstIndex - 1, oldestStartFor(last.index, suspicions));
   const copies = nodes
-    .flatMap(({ snapshots }) => snapshots.held.map((note) => snapshots.copyOf(note)))
+    .flatMap(({ snapshots }) => snapshots.held.map((manifest) => snapshots.copyOf(manifest)))
     .filter(
-      ({ note }) =>
-        !isSuspect(note, suspicions) && oldest <= note.index && note.reachesAtMost <= last.index,
+      ({ manifest }) =>
+        !isUntrusted(manifest, suspicions) &&
+        oldest <= manifest.index &&
+        manifest.reachesAtMost <= last.index,
     )
-    .toSorted((one, other) => other.note.index - one.note.index);
+    .toSorted((one, other) => other.manifest.index - one.manifest.index);
   return { snapshots: copies, isLogWhole: oldest === 0 };
 }
 
@@ -178,7 +180,7 @@ async function recoveryOf(
   const { snapshots, isLogWhole } = snapshotsFor(newest, nodes);
   const { usable, faults } = await findSurvivorData(newest, isLogWhole ? [] : nodes);
   const copies: readonly StartCopy[] = [...snapshots, ...usable.slice(0, 1)];
-  const starts = [...copies.map(({ note }) => note), ...(isLogWhole ? [null] : [])];
+  const starts = [...copies.map(({ manifest }) => manifest), ...(isLogWhole ? [null] : [])];
   const [start] = starts;
   if (start === undefined)
     throw refused(
@@ -198,7 +200,7 @@ async function recoveryOf(
     }
   }
   const open = (label: SnapshotLabel): Promise<StartCopy> => {
-    const copy = copies.find(({ note }) => note === label);
+    const copy = copies.find(({ manifest }) => manifest === label);
     assert(copy !== undefined, 'a start is one of the copies');
     return Promise.resolve(copy);
   };
@@ -213,7 +215,7 @@ async function recoveryOf(
     logFrom,
     acceptsLaterData: usable.length > 0,
   };
-  const data = usable.find(({ note }) => note === start) ?? null;
+  const data = usable.find(({ manifest }) => manifest === start) ?? null;
   return { source, data, lastCommit: new Date(commitMs).toISOString() };
 }
 

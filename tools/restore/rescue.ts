@@ -16,7 +16,7 @@ import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connect
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
-import { checkDataFolder, formatOf } from '../../node/directory/data-folder.ts';
+import { checkDataDirectory, formatOf } from '../../node/directory/data-directory.ts';
 import { checkSeries } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
@@ -47,7 +47,7 @@ export async function runRescue(
   const given = readNodeConfig(configFile);
   const config = { ...given, mysql: { ...given.mysql, port, adminPort: port + 1 } };
   const { clusterId, dataDirectory, listen, node } = config;
-  checkDataFolder(dataDirectory, { formatVersion: 1, clusterId, node });
+  checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node });
   if (!existsSync(dataPath(dataDirectory, 'mysqlData'))) {
     throw new FatalError('CONFIG_INVALID', `${dataDirectory} has no data of a MySQL server`);
   }

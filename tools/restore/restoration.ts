@@ -1,10 +1,10 @@
-import { ArchiveLog, ledgerAt } from '../../backup/archive-log.ts';
-import { startsFor } from '../../backup/archive-plan.ts';
-import type { Archive } from '../../backup/archive-state.ts';
-import { decisionsAfter } from '../../backup/archived-decisions.ts';
-import { openArchivedSnapshot } from '../../backup/archived-snapshot.ts';
+import { decisionsAfter } from '../../backup/backup-decisions.ts';
+import { startsFor } from '../../backup/backup-layout.ts';
+import { BackupLog, ledgerAt } from '../../backup/backup-log.ts';
+import { openBackupSnapshot } from '../../backup/backup-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
 import { seriesOf, settingsAt } from '../../backup/server-settings.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
 import type { Clock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
@@ -18,15 +18,15 @@ import type { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
 import { oldestStartFor } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
-import type { SnapshotNote } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
-import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
-import { lockFolder } from '../../node/directory/folder-lock.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
 import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { holdsLaterData, installStart, type RestoreStarts } from './install-start.ts';
-import { claimRestoreFolder } from './restore-folder.ts';
+import { claimRestoreDirectory } from './restore-directory.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { mergedOptions, optionSourcesText } from './restore-options.ts';
 import { stallMs } from './restore-progress.ts';
@@ -76,13 +76,13 @@ export interface Restoration extends AsyncDisposable {
 }
 
 /** Rejects with RESTORE_MOMENT_UNKNOWN if no snapshot and log of the backup lead to `last`. */
-export async function archiveSource(
-  archive: Archive,
+export async function backupSource(
+  archive: StoredBackup,
   last: LogIndex,
   given: MySqlOptions = {},
 ): Promise<RestoreSource> {
-  const { store, identity, pieces } = archive;
-  const starts = startsFor(last, pieces, identity);
+  const { store, identity, segments } = archive;
+  const starts = startsFor(last, segments, identity);
   if (starts.length === 0 && oldestStartFor(last, identity.suspicions) > 0) {
     const message = `that moment follows a statement that cannot be replayed, and the backup has no snapshot between the two: restore a time before the statement or after the next snapshot (docs/operating/verification.md)`;
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
@@ -99,8 +99,8 @@ export async function archiveSource(
     options: { known: settings?.options ?? null, origin: 'the backup', given },
     mysqlSeries: settings?.mysqlSeries ?? null,
     wanted: last === 0 ? new GtidSet() : (await ledgerAt(archive, last)).committed.clone(),
-    open: (start) => openArchivedSnapshot(store, start),
-    logFrom: (first) => new ArchiveLog(archive, last, first),
+    open: (start) => openBackupSnapshot(store, start),
+    logFrom: (first) => new BackupLog(archive, last, first),
   };
 }
 
@@ -128,9 +128,12 @@ export async function restore(
   const { clusterId, wanted, decisions, given = [] } = source;
   await using closers = new AsyncDisposableStack();
   const mysqlOptions = mergedOptions(source.options);
-  const { password } = claimRestoreFolder(directory, { clusterId, mysqlOptions });
+  const { password } = claimRestoreDirectory(directory, { clusterId, mysqlOptions });
   const inUse = `another \`binraft restore\` uses ${directory}; stop it, or give another folder`;
-  closers.adopt(await lockFolder(directory, 'restore', inUse), (lock) => void lock.close());
+  closers.adopt(
+    await acquireDirectoryLock(directory, 'restore', inUse),
+    (lock) => void lock.close(),
+  );
   await checkServerPorts(port);
   const installation = await findMySql();
   terminal.line(`${seriesText(source, installation)}\n${optionSourcesText(source.options)}`);
@@ -209,7 +212,7 @@ export function seriesText(
   );
 }
 
-function checkReplayed(decisions: readonly ReplayDecision[], start: SnapshotNote): void {
+function checkReplayed(decisions: readonly ReplayDecision[], start: SnapshotManifest): void {
   const { committed } = recordOf(start);
   const early = decisions.find(({ gtid }) => GtidSet.parse(gtid).isSubsetOf(committed));
   if (early === undefined) return;

@@ -15,19 +15,19 @@ import { TransactionLedger } from '../../mysql-bridge/replication/ledger/transac
 import type { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
 import {
   type ApplierFailure,
-  judgeApplierError,
+  classifyApplierError,
   statementRefused,
 } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import {
   rootPasswordName,
   writeSecret,
-} from '../../mysql-bridge/replication/server/data-folder.ts';
+} from '../../mysql-bridge/replication/server/data-directory.ts';
 import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
 import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
-import type { SnapshotNote } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { SourceServer } from '../../mysql-bridge/replication/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
 import { checkPortsFree } from '../../node/ports.ts';
@@ -99,7 +99,7 @@ export async function feedServer(
   feed: RestoredServerOptions & {
     readonly log: ReadableLog;
     /** The snapshot before the log's first entry; null if the log starts at 1. */
-    readonly start: SnapshotNote | null;
+    readonly start: SnapshotManifest | null;
     readonly wanted: GtidSet;
     /** The decisions that the command line has given. */
     readonly given: readonly { readonly gtid: string }[];
@@ -193,7 +193,7 @@ async function untilApplied(
     const failure = await progress.ask(() => admin.applierFailure());
     if (failure?.number === statementRefused) await admin.applyAgain();
     else if (failure !== null) {
-      const { kind } = judgeApplierError(failure);
+      const { kind } = classifyApplierError(failure);
       if (failure.gtid !== '' && (kind === 'data' || kind === 'server')) return failure;
       throw incomplete(`${failure.gtid}: ${failure.number} ${failure.error}`);
     }

@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openArchive } from '../../backup/archive.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { aborted } from '../../base/aborted.ts';
 import { replaceFileSync } from '../../base/durable-files.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
-import { rootPasswordName } from '../../mysql-bridge/replication/server/data-folder.ts';
+import { rootPasswordName } from '../../mysql-bridge/replication/server/data-directory.ts';
 import { writeClientScript } from '../local/client-script.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { type CopyBackTarget, copyBack } from './copy-back.ts';
-import type { WantedMoment } from './find-moment.ts';
+import type { WantedRestorePoint } from './find-restore-point.ts';
 import { foundCluster } from './found-cluster.ts';
 import { planRestore, planText } from './plan-restore.ts';
 import type { Restoration, RestoreShell } from './restoration.ts';
@@ -31,7 +31,7 @@ export type RestoreUse =
 
 export interface RestoreOptions {
   readonly store: ObjectStore;
-  readonly point: WantedMoment;
+  readonly point: WantedRestorePoint;
   readonly use: RestoreUse;
   /** From `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
@@ -47,7 +47,7 @@ export async function runRestore(
   signal: AbortSignal,
 ): Promise<void> {
   const { terminal } = shell;
-  const plan = await planRestore(await openArchive(store), point, mysqlOptions);
+  const plan = await planRestore(await openBackup(store), point, mysqlOptions);
   const source = withDecisions(plan.source, decisions);
   terminal.line(planText(plan, point));
   if (use.kind === 'dry-run') {

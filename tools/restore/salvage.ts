@@ -1,12 +1,9 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import {
-  type ArchivedTransaction,
-  transactionsBetween,
-} from '../../backup/archived-transactions.ts';
+import { type BackupTransaction, transactionsBetween } from '../../backup/backup-transactions.ts';
 import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
-import { replaceFile, syncFolder } from '../../base/durable-files.ts';
+import { replaceFile, syncDirectory } from '../../base/durable-files.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { decodeEntryPayload } from '../../mysql-bridge/formats/binlog/entry-payload.ts';
@@ -16,7 +13,7 @@ import {
   type LoggedTransaction,
   TransactionScan,
 } from '../../mysql-bridge/replication/ledger/transaction-scan.ts';
-import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { shortPath } from '../text/shell-words.ts';
@@ -134,7 +131,7 @@ async function* fileContent(
 async function save(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
   try {
     await replaceFile(path, content);
-    await syncFolder(dirname(path));
+    await syncDirectory(dirname(path));
   } catch (thrown) {
     throw refused(`${shortPath(path)} could not be written: ${messageOf(thrown)}`);
   }
@@ -145,7 +142,7 @@ async function savedText(
   { lost, first }: Pick<Survey, 'first' | 'lost'>,
   path: string,
 ): Promise<string> {
-  const listed: ArchivedTransaction[] = [];
+  const listed: BackupTransaction[] = [];
   for (const { firstIndex, finalIndex } of first)
     listed.push(
       ...(await Array.fromAsync(transactionsBetween(log, { first: firstIndex, last: finalIndex }))),

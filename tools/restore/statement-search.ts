@@ -1,4 +1,4 @@
-import type { LoggedStatement } from '../../backup/archived-transactions.ts';
+import type { LoggedStatement } from '../../backup/backup-transactions.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { quoteName } from '../../base/quote-name.ts';
 import { SqlLexer, type SqlToken } from '../../mysql-bridge/formats/sql/sql-lexer.ts';

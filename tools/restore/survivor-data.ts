@@ -5,19 +5,19 @@ import { connect } from 'node:net';
 import { join, relative } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { BackupError } from '../../backup/errors.ts';
-import { syncFolder } from '../../base/durable-files.ts';
+import { syncDirectory } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { stateFile } from '../../base/state-file.ts';
-import { VerificationNote } from '../../mysql-bridge/consistency/verify/verification-note.ts';
+import { VerificationState } from '../../mysql-bridge/consistency/verify/verification-state.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import { purgedMark, startingRecord } from '../../mysql-bridge/replication/ledger/ledger-start.ts';
 import { emptyRecord } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
-import { readCondemnedMark } from '../../mysql-bridge/replication/server/condemned-mark.ts';
-import { bytesOfTables } from '../../mysql-bridge/replication/server/data-folder.ts';
+import { bytesOfTables } from '../../mysql-bridge/replication/server/data-directory.ts';
+import { readRebuildMark } from '../../mysql-bridge/replication/server/rebuild-mark.ts';
 import { socketPathFor } from '../../mysql-bridge/replication/server/socket-path.ts';
 import { storedCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { readRootPassword } from '../../mysql-bridge/replication/snapshot/write-copy.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
@@ -67,9 +67,9 @@ async function dataOf(node: SurvivingNode, newest: SurvivingNode): Promise<Survi
   const data = dataPath(directory, 'mysqlData');
   const series = seriesOfData(directory);
   if (series === null) return 'has no MySQL data';
-  const mark = await readCondemnedMark(data);
+  const mark = await readRebuildMark(data);
   if (mark !== null) return `was about to be rebuilt: ${mark.reason}`;
-  const known = new VerificationNote(stateFile(dataPath(directory, 'verification')));
+  const known = new VerificationState(stateFile(dataPath(directory, 'verification')));
   await known.load(0);
   if (known.damage !== null) return `has damaged pages: ${known.damage}`;
   const base = firstIndexOf(node) >= firstIndexOf(newest) ? node : newest;
@@ -77,7 +77,7 @@ async function dataOf(node: SurvivingNode, newest: SurvivingNode): Promise<Survi
     return `has data that the log of ${newest.identity.node} does not continue`;
   const start = await startOfLog(base);
   if (start === null) return `lacks the record of what came before its log`;
-  const note: SnapshotNote = {
+  const note: SnapshotManifest = {
     ...start,
     version: 2,
     mysqlVersion: `${series}.0`,
@@ -107,7 +107,7 @@ function firstIndexOf({ store }: SurvivingNode): number {
 /** What the cluster had committed before the first entry of this node's log; null if unknown. */
 export async function startOfLog(
   node: SurvivingNode,
-): Promise<Pick<SnapshotNote, 'index' | 'term' | 'ledger' | 'membership'> | null> {
+): Promise<Pick<SnapshotManifest, 'index' | 'term' | 'ledger' | 'membership'> | null> {
   const { directory, snapshots, store } = node;
   const log = logOf(node, firstIndexOf(node));
   const record = await startingRecord(
@@ -178,5 +178,5 @@ async function copyData(
       createWriteStream(join(target, path), { mode: 0o640, flush: true }),
     );
   }
-  for (const path of folders) await syncFolder(join(target, path));
+  for (const path of folders) await syncDirectory(join(target, path));
 }

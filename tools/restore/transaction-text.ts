@@ -1,4 +1,4 @@
-import type { ArchivedTransaction } from '../../backup/archived-transactions.ts';
+import type { BackupTransaction } from '../../backup/backup-transactions.ts';
 import { visibleLine } from '../../base/visible-text.ts';
 import { renderTable } from '../text/table.ts';
 import { timeText } from '../text/time-text.ts';
@@ -7,7 +7,7 @@ const statementLengthMax = 120;
 const changesMax = 4;
 
 /** What a transaction did, on one line. */
-export function effectText({ statement, changes }: ArchivedTransaction): string {
+export function effectText({ statement, changes }: BackupTransaction): string {
   const parts = changes.slice(0, changesMax).map(({ operation, schema, table, rows }) => {
     const count = rows === null ? '' : ` (${counted(rows, 'row')})`;
     return `${operation.toUpperCase()} ${schema}.${table}${count}`;
@@ -21,7 +21,7 @@ export function effectText({ statement, changes }: ArchivedTransaction): string 
   return visibleLine(parts.join(', ')) || 'no changes';
 }
 
-export function transactionTable(transactions: readonly ArchivedTransaction[]): string {
+export function transactionTable(transactions: readonly BackupTransaction[]): string {
   const rows = transactions.map((one) => [timeText(one.commitMs), one.gtid, effectText(one)]);
   return renderTable(['committed', 'GTID', 'what'], rows, { colours: false });
 }

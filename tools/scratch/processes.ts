@@ -49,7 +49,7 @@ export function kill(pid: number, signal: NodeJS.Signals): void {
 }
 
 /** Whether the process is paused or has exited. */
-export function standsStill(pid: number): boolean {
+export function isPausedOrDead(pid: number): boolean {
   return threadStates(pid).every((state) => 'TtZX'.includes(state));
 }
 

@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { makeFolder } from '../../base/make-folder.ts';
+import { makeDirectory } from '../../base/make-directory.ts';
 import { programPath } from '../../base/program-path.ts';
 import { socketPathFor } from '../../mysql-bridge/replication/server/socket-path.ts';
 import { eventually } from './eventually.ts';
@@ -23,7 +23,7 @@ export function makeScratchDirectory(parent: string): {
 } {
   let directory: string;
   try {
-    makeFolder(parent);
+    makeDirectory(parent);
     directory = mkdtempSync(join(realpathSync(parent), prefix));
   } catch (cause) {
     const message = `cannot create a directory in ${parent}: ${messageOf(cause)}; give another --data-dir`;

@@ -8,7 +8,7 @@ import {
   type LocalClusterOptions,
   type LocalNode,
   localPorts,
-  makeClusterFolder,
+  makeClusterDirectory,
   planLocalCluster,
   writeClusterAuthority,
   writeLocalCluster,
@@ -45,7 +45,7 @@ export interface ScratchFiles<Node extends ScratchNode = ScratchNode> {
 export async function writeScratchFiles(layout: ScratchLayout): Promise<ScratchFiles> {
   const local: LocalClusterOptions = { ...layout, appPassword: null, reads: 'read-index' };
   const cluster = planLocalCluster(local);
-  makeClusterFolder(layout.directory);
+  makeClusterDirectory(layout.directory);
   writeLocalCluster(cluster, local);
   for (const node of cluster.nodes) adjustConfig(node, layout);
   await writeClusterAuthority(cluster);

@@ -5,7 +5,7 @@ import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { transferText } from '../../cluster/status/transfer-text.ts';
 import { joinReaders } from '../../mysql-bridge/replication/snapshot/core/log-holds.ts';
-import type { ReaderPlace } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { ReaderPosition } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import { duration } from './status-table.ts';
 import { wrap } from './status-text.ts';
 import type { Cell } from './table.ts';
@@ -92,7 +92,7 @@ function holdText(by: string): string {
     : `is retained for ${by}`;
 }
 
-function readerLine({ name, index, seenAt, provenAt }: ReaderPlace, nowMs: number): string {
+function readerLine({ name, index, seenAt, provenAt }: ReaderPosition, nowMs: number): string {
   const ago = (time: string): string => `${duration(nowMs - Date.parse(time))} ago`;
   const seen = `The ${name} was at log index ${index} ${ago(seenAt)}`;
   if (provenAt === undefined) return `${seen}.`;

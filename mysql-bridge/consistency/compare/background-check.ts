@@ -126,7 +126,7 @@ export class BackgroundCheck {
         nodes: () => nodes(signal),
         pacer: new Pacer({
           clock,
-          pieceMs: burstMs,
+          burstMs,
           rest: (workedMs) => this.#rest(workedMs, signal),
         }),
         wait: (ms) => this.#wait(ms, signal),

@@ -57,7 +57,7 @@ export interface CheckReport {
   readonly differences: readonly CheckDifference[];
   readonly notCompared: readonly NotCompared[];
   /** The nodes that were asked to rebuild their server, and their replies. */
-  readonly rebuilds: readonly OrderedRebuild[];
+  readonly rebuilds: readonly RequestedRebuild[];
   /** Replicas whose differing rows were replaced, and which were equal afterwards. */
   readonly repairs?: readonly RepairedNode[];
 }
@@ -68,7 +68,7 @@ export interface RepairedNode {
   readonly rows: number;
 }
 
-export interface OrderedRebuild {
+export interface RequestedRebuild {
   readonly node: string;
   /** Why the node refused; null if it accepted. */
   readonly refusal: string | null;

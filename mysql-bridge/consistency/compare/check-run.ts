@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
-import { repairOutvoted } from '../row-repair/repair-orders.ts';
+import { repairOutvoted } from '../row-repair/replica-repairs.ts';
 import {
   type CheckDifference,
   type CheckedTable,
@@ -167,7 +167,7 @@ class CheckRun {
     const columns = this.#options.computedColumns?.(nameOf(table)) ?? [];
     await this.#pause(nameOf(table), 0);
     const answers = await this.#views
-      .persist(() => this.#views.askAll('sample', { table, columns }), 3)
+      .withRetries(() => this.#views.askAll('sample', { table, columns }), 3)
       .catch((thrown: unknown) => {
         if (thrown instanceof CompareError) return [];
         throw thrown;
@@ -181,7 +181,7 @@ class CheckRun {
     const ignoredColumns = table && this.#options.computedColumns?.(difference.name);
     if (table === undefined || !ignoredColumns) return;
     const { schema, name } = table;
-    const { objects } = await this.#views.persist(() =>
+    const { objects } = await this.#views.withRetries(() =>
       this.#views.askPrimary('objects', { wanted: [{ schema, name }] }),
     );
     if (objects.every(({ kind }) => kind !== 'table')) return;

@@ -1,6 +1,6 @@
 import type { Key, RowRange, TableName } from '../../formats/sql/table-sql.ts';
 import { CompareError, type CompareFaultKind } from '../../replication/repair/compare-error.ts';
-import type { ReseedOrder } from '../../replication/repair/core/repair-types.ts';
+import type { ReseedRequest } from '../../replication/repair/core/repair-types.ts';
 import type { ObjectKind } from './core/definition-text.ts';
 import type { DefinitionDigests } from './core/match-definitions.ts';
 import type { Mentions } from './core/mentions.ts';
@@ -182,7 +182,7 @@ interface CompareArguments {
     /** The primary has taken over the disputes that the replica found as an earlier primary. */
     readonly hasDisputes?: boolean;
   };
-  readonly reseed: ReseedOrder;
+  readonly reseed: ReseedRequest;
   readonly flush: Record<string, never>;
   /** See `CheckRecord`. The receiver validates it. */
   readonly record: { readonly record: unknown };

@@ -11,7 +11,12 @@ import {
   compareRevision,
   type LogPoint,
 } from './compare-protocol.ts';
-import { type Answer, type CheckVerdict, judge, judgeByPrimary } from './core/judge.ts';
+import {
+  type Answer,
+  type CheckVerdict,
+  classifyByMajority,
+  classifyByPrimary,
+} from './core/divergence.ts';
 import type { Pacer } from './pacer.ts';
 
 /** Views are renewed after this long, because an open view prevents InnoDB's purge. */
@@ -98,10 +103,10 @@ export class ComparedViews {
   }
 
   /** Determines from these answers which nodes have diverged. */
-  judge(answers: readonly Answer[]): CheckVerdict {
+  classify(answers: readonly Answer[]): CheckVerdict {
     const { primary } = this;
-    if (this.#isPrimaryRight) return judgeByPrimary(answers, primary);
-    return judge(answers, { primary, memberCount: this.#nodes.length });
+    if (this.#isPrimaryRight) return classifyByPrimary(answers, primary);
+    return classifyByMajority(answers, { primary, memberCount: this.#nodes.length });
   }
 
   /** Opens new views unless recent ones are open. */
@@ -140,7 +145,7 @@ export class ComparedViews {
   }
 
   /** Runs `work` on open views, and retries it on new ones after a transient fault. */
-  async persist<Result>(work: () => Promise<Result>, triesMax = 8): Promise<Result> {
+  async withRetries<Result>(work: () => Promise<Result>, triesMax = 8): Promise<Result> {
     await this.ensure();
     for (let tries = 1; ; tries += 1) {
       try {

@@ -15,7 +15,7 @@ import {
   type LogPoint,
 } from './compare-protocol.ts';
 import { CompareSession } from './compare-session.ts';
-import type { FeedValve } from './feed-valve.ts';
+import type { PausableFeed } from './pausable-feed.ts';
 import { readPage } from './row-pages.ts';
 import type { TablespaceAges } from './tablespace-ages.ts';
 
@@ -30,7 +30,7 @@ export interface AckHold {
 export interface ComparerParts {
   readonly node: string;
   readonly clock: Clock;
-  readonly valve: FeedValve;
+  readonly feed: PausableFeed;
   readonly ages: TablespaceAges;
   readonly raft: { readonly status: { readonly commitIndex: LogIndex } };
   readonly ledger: {
@@ -135,7 +135,7 @@ export class Comparer {
       case 'progress':
         return { work: session.progress + this.#catchUpSteps + this.#parts.repairProgress() };
       case 'hold':
-        return { gtids: this.#parts.valve.hold().toString() };
+        return { gtids: this.#parts.feed.hold().toString() };
       case 'lead':
         return await this.#lead(session, request.with.behind);
       case 'view':
@@ -178,14 +178,14 @@ export class Comparer {
       throw new CompareError('busy', `${this.#parts.node} is being compared by somebody else`);
     }
     this.#end();
-    const { clock, connect, valve } = this.#parts;
+    const { clock, connect, feed } = this.#parts;
     const session = new CompareSession(connect, clock);
     this.#current = { id, isBackground, isPolling, session };
     try {
       await session.open(isPolling);
       // Catch up first, so that no replica is paused while another one lags far behind.
       if (role === 'replica')
-        await this.#catchUp(session, valve.committed, isPolling && !isBackground);
+        await this.#catchUp(session, feed.committed, isPolling && !isBackground);
       return { role, method, revision: compareRevision };
     } catch (thrown) {
       // Another comparison may have taken its place meanwhile.
@@ -266,9 +266,9 @@ export class Comparer {
   }
 
   async #view(session: CompareSession): Promise<LogPoint> {
-    const { valve, ledger } = this.#parts;
-    const fed = valve.hold().clone();
-    await this.#join(session, { gtids: fed.toString(), index: valve.ledgerIndex });
+    const { feed, ledger } = this.#parts;
+    const fed = feed.hold().clone();
+    await this.#join(session, { gtids: fed.toString(), index: feed.ledgerIndex });
     return { gtids: fed.toString(), index: await ledger.indexOfApplied(fed) };
   }
 
@@ -276,19 +276,19 @@ export class Comparer {
     session: CompareSession,
     { gtids, index, isPinned }: CompareRequest<'join'>['with'],
   ): Promise<Record<string, never>> {
-    const { valve, node } = this.#parts;
+    const { feed, node } = this.#parts;
     const wanted = GtidSet.parse(gtids);
     try {
-      valve.advanceTo(index);
+      feed.advanceTo(index);
       await this.#apply(session, wanted);
       const before = await session.executed();
       await session.openView();
       const isThere = before.equals(wanted) && (await session.executed()).equals(wanted);
       if (!isThere) throw new CompareError('moment', `${node} went on before its view was open`);
-      if (isPinned && this.#current?.session === session) valve.pin();
+      if (isPinned && this.#current?.session === session) feed.pin();
       return {};
     } finally {
-      if (!valve.isPinned) valve.release();
+      if (!feed.isPinned) feed.release();
     }
   }
 
@@ -329,7 +329,7 @@ export class Comparer {
   #end(): void {
     this.#stopIdleTimer();
     this.#parts.onEnd();
-    this.#parts.valve.release();
+    this.#parts.feed.release();
     this.#current?.session.close();
     this.#current = null;
   }

@@ -2,7 +2,7 @@ import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
 import type { CheckDifference, NotCompared } from './check-report.ts';
 import { type ObjectDigest, objectKey, type Rewritten } from './compare-protocol.ts';
 import type { ComparedViews, NodeAnswer } from './compared-views.ts';
-import type { CheckVerdict } from './core/judge.ts';
+import type { CheckVerdict } from './core/divergence.ts';
 import { matchDefinitions } from './core/match-definitions.ts';
 import { noMentions } from './core/mentions.ts';
 
@@ -49,7 +49,7 @@ export async function compareDefinitions(options: {
   let earlier: ReadonlyMap<string, DivergedDefinition> = new Map();
   for (let attempt = 1; ; attempt += 1) {
     signal.throwIfAborted();
-    const answers = await views.persist(() => readAll(views, options));
+    const answers = await views.withRetries(() => readAll(views, options));
     const objects = allObjects(answers);
     const diverged = divergedDefinitions(answers, objects, views);
     const confirmed = new Map(
@@ -60,7 +60,7 @@ export async function compareDefinitions(options: {
       }),
     );
     if (confirmed.size === diverged.size || attempt === attemptsMax) {
-      return findings({ answers, objects, odd: diverged, confirmed });
+      return findings({ answers, objects, diverged, confirmed });
     }
     earlier = diverged;
     await views.renew();
@@ -105,7 +105,7 @@ function divergedDefinitions(
   for (const [id, object] of objects) {
     const { texts, doubt } = matchDefinitions(known.map(({ digests }) => digests.get(id)));
     const each = known.map(({ node }, at) => ({ node, text: texts[at] ?? '' }));
-    const verdict = views.judge(each);
+    const verdict = views.classify(each);
     if (verdict.kind === 'equal' && each[0]?.text !== 'unread') continue;
     diverged.set(id, {
       object,
@@ -121,13 +121,13 @@ function divergedDefinitions(
 function findings(facts: {
   readonly answers: Answers;
   readonly objects: ReadonlyMap<string, ObjectDigest>;
-  readonly odd: ReadonlyMap<string, DivergedDefinition>;
+  readonly diverged: ReadonlyMap<string, DivergedDefinition>;
   readonly confirmed: ReadonlyMap<string, DivergedDefinition>;
 }): DefinitionFindings {
-  const { answers, objects, odd, confirmed } = facts;
+  const { answers, objects, diverged, confirmed } = facts;
   const differences: CheckDifference[] = [];
   const notCompared: NotCompared[] = [];
-  for (const [id, { object, verdict, texts, doubt, seenAt }] of odd) {
+  for (const [id, { object, verdict, texts, doubt, seenAt }] of diverged) {
     const name = nameOf(object);
     if (texts.includes('"unread"')) {
       const reason = reasonOf(answers, id) ?? 'its definition could not be read';
@@ -157,7 +157,7 @@ function findings(facts: {
     objectKey,
   );
   const tables = [...objects]
-    .filter(([id, { kind }]) => kind === 'table' && !odd.has(id))
+    .filter(([id, { kind }]) => kind === 'table' && !diverged.has(id))
     .map(([id, { schema, name, rows = 0 }]) => {
       return { schema, name, rows, rewritten: rewrittenOnAny(each.get(id) ?? []) };
     });

@@ -1,11 +1,11 @@
 import { OperationalError } from '../../../base/errors.ts';
 import type { CopySource } from '../../replication/repair/copy-source.ts';
-import { RepairOrders } from '../row-repair/repair-orders.ts';
+import { ReplicaRepairs } from '../row-repair/replica-repairs.ts';
 import { type CheckReport, isBrokenOff } from './check-report.ts';
 import { type CheckRunOptions, runCheck } from './check-run.ts';
 import { wholeScope } from './core/statement-scope.ts';
 
-export interface KeepOrder
+export interface KeepPrimaryRequest
   extends Pick<CheckRunOptions, 'clock' | 'nodes' | 'onProgress' | 'signal'> {
   /** The node whose data an operator has chosen. */
   readonly primary: string;
@@ -17,7 +17,7 @@ export interface KeepOrder
 }
 
 /** `binraft repair --keep`: repairs every replica that differs from the primary, or is stuck. */
-export async function keepPrimary(request: KeepOrder): Promise<CheckReport> {
+export async function keepPrimary(request: KeepPrimaryRequest): Promise<CheckReport> {
   const { primary, stuck } = request;
   const nodes = request.nodes.filter(({ id }) => !stuck.includes(id));
   const report = await runCheck({
@@ -35,7 +35,7 @@ export async function keepPrimary(request: KeepOrder): Promise<CheckReport> {
   const reason = `an operator chose to keep the data of ${primary}`;
   const reseed = { primary, reason, after: 0, fromIndex, isChosen: true };
   const serverCount = request.nodes.length;
-  const repairs = new RepairOrders({ ...request, nodes, serverCount, isBackground: false });
+  const repairs = new ReplicaRepairs({ ...request, nodes, serverCount, isBackground: false });
   // The log may not reproduce the chosen data.
   if (report.differences.length > 0)
     await request.copies?.forbidReplay({ first: fromIndex, last: fromIndex });

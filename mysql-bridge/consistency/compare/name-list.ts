@@ -11,7 +11,7 @@ export async function listNames(
   wanted: readonly WantedName[],
   mentions?: Mentions,
 ): Promise<{ readonly names: readonly ComparedName[]; readonly unknown: readonly NotCompared[] }> {
-  const answers = await views.persist(() =>
+  const answers = await views.withRetries(() =>
     views.askAll('objects', { wanted, mentions, isListOnly: true }),
   );
   const found = new Map<string, ComparedName>();

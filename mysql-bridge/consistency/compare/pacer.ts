@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts';
 export interface PacerOptions {
   readonly clock: Clock;
   /** The length of a burst of work. Each pause costs new read views. */
-  readonly pieceMs: number;
+  readonly burstMs: number;
   /** Resolves when the next burst may begin. */
   readonly rest: (workedMs: number) => Promise<void>;
 }
@@ -26,7 +26,7 @@ export class Pacer {
     const rest = (workedMs: number): Promise<void> =>
       clock.delay(workedMs * (1 / share - 1), { signal });
     // After a migration, hundreds of small tables may be waiting.
-    return new Pacer({ clock, pieceMs: 3000, rest });
+    return new Pacer({ clock, burstMs: 3000, rest });
   }
 
   /** Excludes time spent waiting from the length of the burst. */
@@ -36,9 +36,9 @@ export class Pacer {
 
   /** Pauses if the burst is over. The views are closed first. */
   async pause(views: { close(): Promise<void> }): Promise<void> {
-    const { clock, pieceMs, rest } = this.#options;
+    const { clock, burstMs, rest } = this.#options;
     const workedMs = clock.monotonicMs() - this.#begunMs;
-    if (workedMs < pieceMs) return;
+    if (workedMs < burstMs) return;
     await views.close();
     await rest(workedMs);
     this.#begunMs = clock.monotonicMs();

@@ -4,7 +4,7 @@ import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { CheckDifference } from './check-report.ts';
 import type { ComparedTable } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
-import { type CheckVerdict, isSameVerdict } from './core/judge.ts';
+import { type CheckVerdict, isSameVerdict } from './core/divergence.ts';
 import { RangeSize } from './core/range-size.ts';
 import { keyText, namedRowsMax, nameRows } from './row-names.ts';
 
@@ -140,7 +140,7 @@ export class RowCheck {
     const texts = answers.map(({ node, answer }) => ({ node, text: answer.text }));
     const { primary } = this.#views;
     return {
-      verdict: this.#views.judge(texts),
+      verdict: this.#views.classify(texts),
       rows: answers.find(({ node }) => node === primary)?.answer.rows ?? 0,
     };
   }

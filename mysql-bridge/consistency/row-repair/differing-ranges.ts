@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { type Key, nameOf, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { ComparedViews } from '../compare/compared-views.ts';
-import { judge, judgeByPrimary } from '../compare/core/judge.ts';
+import { classifyByMajority, classifyByPrimary } from '../compare/core/divergence.ts';
 import { RangeSize } from '../compare/core/range-size.ts';
 
 /** The most rows that one repair replaces. A failover to the replica waits for their rollback. */
@@ -77,7 +77,9 @@ export class RangeFinder {
     for (;;) {
       onRange(table);
       const begunMs = clock.monotonicMs();
-      const { found, keyTypes } = await views.persist(() => this.#next(table, position, wanted));
+      const { found, keyTypes } = await views.withRetries(() =>
+        this.#next(table, position, wanted),
+      );
       const isEqual = found.odd.length === 0;
       // Larger ranges replace some equal rows too, and take fewer requests when many differ.
       const least = Math.max(runRows, Math.ceil((this.#found.length + 1) / rangesPerRow));
@@ -110,7 +112,7 @@ export class RangeFinder {
 
   async #add(found: DifferingRange): Promise<void> {
     const { table, range, rows } = found;
-    await this.#options.views.persist(() => this.confirm(table, range));
+    await this.#options.views.withRetries(() => this.confirm(table, range));
     this.#found.push(found);
     this.#foundRows += rows;
     if (this.#foundRows <= repairedRowsMax) return;
@@ -129,9 +131,9 @@ export class RangeFinder {
     const unfit = replicas.find((id) => id === primary || views.missing.has(id));
     if (unfit !== undefined)
       throw new DisputedError(views.missing.get(unfit) ?? `${unfit} has become the primary`);
-    const verdict = judgeByPrimary(answers, primary);
+    const verdict = classifyByPrimary(answers, primary);
     const odd = verdict.kind === 'equal' ? [] : verdict.odd.filter((id) => replicas.includes(id));
-    const majority = judge(answers, { primary, memberCount: serverCount });
+    const majority = classifyByMajority(answers, { primary, memberCount: serverCount });
     const checksum = answers.find(({ node }) => node === primary)?.text ?? '';
     const rows = Math.max(...answers.map((answer) => answer.rows));
     return {

@@ -8,7 +8,7 @@ import type { RaftStatus } from '../../../raft/raft-api.ts';
 import { nameOf } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { CopySource } from '../../replication/repair/copy-source.ts';
-import type { RebuildNote } from '../../replication/repair/rebuild-note.ts';
+import type { RebuildHistory } from '../../replication/repair/rebuild-history.ts';
 import type { ServerAdmin } from '../../replication/role/bridge-parts.ts';
 import type { CompareAnswers, CompareRequest, RowRepairStep } from '../compare/compare-protocol.ts';
 import type { RowTransaction } from './row-transaction.ts';
@@ -22,7 +22,7 @@ export interface RepairTargetParts {
   admin(): Admin | null;
   isReplica(): boolean;
   readonly copies: Pick<CopySource, 'distrust'> | undefined;
-  readonly note: Pick<RebuildNote, 'add' | 'earlierOf'> | undefined;
+  readonly history: Pick<RebuildHistory, 'add' | 'earlierOf'> | undefined;
   openTransaction(): RowTransaction;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -169,7 +169,7 @@ class OpenRepair {
   }
 
   async #commit(): Promise<void> {
-    const { clock, copies, logger, note } = this.#parts;
+    const { clock, copies, logger, history } = this.#parts;
     const { primary, tables, unexplained } = this.#begin;
     if (this.#counts.unverifiedRanges !== 0)
       throw new CompareError('moment', 'a range of the repair was not verified');
@@ -181,14 +181,14 @@ class OpenRepair {
     logger.warn('rows-repaired', { primary, tables: tables.map(nameOf), rows: this.rows });
     await this.#admin.syncToDisk();
     await copies?.distrust(clock.wallMs());
-    if (unexplained.length > 0) await note?.add(unexplained.map(historyName), clock.wallMs());
+    if (unexplained.length > 0) await history?.add(unexplained.map(historyName), clock.wallMs());
   }
 
   /** If the same table differs again without a cause, the fault is not only in its rows. */
   async #refuseRepetition(): Promise<void> {
-    const { clock, note, raft } = this.#parts;
+    const { clock, history, raft } = this.#parts;
     const names = this.#begin.unexplained.flatMap((name) => [name, historyName(name)]);
-    const earlier = names.length === 0 ? null : await note?.earlierOf(names, clock.wallMs());
+    const earlier = names.length === 0 ? null : await history?.earlierOf(names, clock.wallMs());
     if (!earlier) return;
     throw new CompareError('never', `${raft.status.id} was repaired for ${earlier} before`);
   }

@@ -1,6 +1,6 @@
 import { appendFile, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncFolder } from '../../../base/durable-files.ts';
+import { syncDirectory } from '../../../base/durable-files.ts';
 
 const head = `-- The rows that the last repair has deleted from this node's MySQL. Times are in UTC.
 `;
@@ -26,7 +26,7 @@ export class SavedRows {
     return this.#write(async () => {
       await appendFile(this.#unfinished, '-- End.\n', { flush: true });
       await rename(this.#unfinished, this.#path);
-      await syncFolder(dirname(this.#path));
+      await syncDirectory(dirname(this.#path));
     });
   }
 

@@ -20,8 +20,8 @@ export function gatherDisputes(
   peers: readonly VerifiedPeer[],
 ): readonly Dispute[] {
   const all = new Map(own.map((dispute) => [dispute.name, dispute]));
-  for (const { id, told } of peers) {
-    const theirs = told?.verification?.disputes ?? [];
+  for (const { id, reported } of peers) {
+    const theirs = reported?.verification?.disputes ?? [];
     // A statement that explains a difference is still unverified, and is verified again. But
     // verification has moved on if another dispute forbade the reseed.
     const isStillUnverified = mayReseed(theirs);
@@ -30,7 +30,9 @@ export function gatherDisputes(
       all.set(name, { name, detail, odd: odd.includes(self) ? [id] : odd, ruling: 'tied' });
     }
   }
-  const staying = peers.filter(({ told }) => !told?.verification?.reseed).map(({ id }) => id);
+  const staying = peers
+    .filter(({ reported }) => !reported?.verification?.reseed)
+    .map(({ id }) => id);
   return [...all.values()]
     .map((dispute) => ({ ...dispute, odd: dispute.odd.filter((id) => staying.includes(id)) }))
     .filter(({ odd }) => odd.length > 0);

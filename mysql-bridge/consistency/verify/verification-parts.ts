@@ -7,7 +7,7 @@ import type { CopySource } from '../../replication/repair/copy-source.ts';
 import type { Bridge } from '../../replication/role/bridge.ts';
 import type { SqlConnection } from '../../replication/server/sql-connection.ts';
 import type { ComparedNode } from '../compare/compare-protocol.ts';
-import type { VerificationNote } from './verification-note.ts';
+import type { VerificationState } from './verification-state.ts';
 import type { VerifiedPeer } from './verification-status.ts';
 
 /** The dependencies of verification on the rest of the node. */
@@ -22,7 +22,7 @@ export interface VerificationParts {
   /** A new connection to this node's server. */
   readonly connect: () => SqlConnection;
   readonly mysqlVersion: string;
-  readonly note: VerificationNote;
+  readonly saved: VerificationState;
   /** Polls all other members that have a server. */
   readonly peers: () => Promise<readonly VerifiedPeer[]>;
   /** All members that have a server, this one included, for one comparison. */

@@ -1,4 +1,4 @@
-import type { ReseedWish } from '../../replication/repair/core/repair-types.ts';
+import type { PendingReseed } from '../../replication/repair/core/repair-types.ts';
 import type { Ruling } from '../../replication/repair/core/verdict.ts';
 import type { CheckProgress } from '../compare/check-report.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
@@ -22,7 +22,7 @@ export interface VerificationStatus {
   /** For how long the oldest of them has been waiting. */
   readonly unverifiedSeconds: number;
   /** Null unless this node waits to be reseeded. */
-  readonly reseed: ReseedWish | null;
+  readonly reseed: PendingReseed | null;
   /** On the primary, why nothing can be verified now; otherwise null. */
   readonly pausedBecause: string | null;
   /** On the primary, the progress of a long comparison. Version 0.2.0 and earlier omit it. */
@@ -43,7 +43,7 @@ export interface VerificationFinding {
 export interface VerifiedPeer {
   readonly id: string;
   /** Null when it does not answer. */
-  readonly told: {
+  readonly reported: {
     /** See `RoleState`. */
     readonly role: string;
     readonly mysqlVersion: string;

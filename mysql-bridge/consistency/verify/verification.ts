@@ -8,8 +8,8 @@ import type { CompareRequest } from '../compare/compare-protocol.ts';
 import { joinRetriedRows, retriedRowsOf } from './core/retried-rows.ts';
 import { RedoFlusher } from './redo-flusher.ts';
 import { StatementLog } from './statement-log.ts';
-import type { VerificationNote } from './verification-note.ts';
 import type { VerificationParts } from './verification-parts.ts';
+import type { VerificationState } from './verification-state.ts';
 import type { VerificationStatus } from './verification-status.ts';
 import { Verifier } from './verifier.ts';
 
@@ -27,7 +27,7 @@ const primaryStates: readonly RoleState['kind'][] = [
 /** Runs this node's side of verifying DDL and account statements, as a primary or as a replica. */
 export class Verification {
   readonly #parts: VerificationParts;
-  readonly #saved: VerificationNote;
+  readonly #saved: VerificationState;
   readonly #statements: StatementLog;
   readonly #flusher: RedoFlusher;
   /** Callers of `verifyNow` that still wait. */
@@ -43,7 +43,7 @@ export class Verification {
 
   constructor(parts: VerificationParts) {
     this.#parts = parts;
-    this.#saved = parts.note;
+    this.#saved = parts.saved;
     this.#statements = new StatementLog({ log: parts.raft, clock: parts.clock }, 0);
     this.#flusher = new RedoFlusher(parts);
   }
@@ -214,7 +214,7 @@ export class Verification {
     if (primary === null || this.#state !== 'primary') return;
     primary.verifier ??= new Verifier(this.#parts, this.#statements);
     const urgent = [...this.#urgent];
-    const isMoreToDo = await primary.verifier.look(urgent.length > 0, primary.stop.signal);
+    const isMoreToDo = await primary.verifier.poll(urgent.length > 0, primary.stop.signal);
     if (!isMoreToDo) for (const resolve of urgent) resolve();
   }
 

@@ -16,11 +16,11 @@ import {
   recheckFindings,
   recheckScope,
 } from './recheck-schedule.ts';
-import { ReseedOrders } from './reseed-orders.ts';
+import { ReseedRequests } from './reseed-requests.ts';
 import { computedColumns, isTouched } from './statement-causes.ts';
 import { mergeRuns, StatementLog, type StatementRun } from './statement-log.ts';
-import type { VerificationNote } from './verification-note.ts';
 import type { VerificationParts } from './verification-parts.ts';
+import type { VerificationState } from './verification-state.ts';
 import type { VerificationFinding, VerifiedPeer } from './verification-status.ts';
 
 /** Statements are verified once none has come for this long, or the oldest has waited too long. */
@@ -57,7 +57,7 @@ interface Round {
  */
 export class Verifier {
   readonly #parts: VerificationParts;
-  readonly #saved: VerificationNote;
+  readonly #saved: VerificationState;
   readonly #statements: StatementLog;
   /**
    * Replicas that must be compared after this log index, however far they say they are verified.
@@ -65,7 +65,7 @@ export class Verifier {
   readonly #owed = new Map<string, number>();
   readonly #postponed = new PostponedObjects();
   readonly #rechecks = new RecheckSchedule();
-  readonly #reseeds: ReseedOrders;
+  readonly #reseeds: ReseedRequests;
   #polledMs = Number.NEGATIVE_INFINITY;
   #restUntilMs = 0;
   /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
@@ -75,15 +75,15 @@ export class Verifier {
   #findings: readonly VerificationFinding[] = [];
 
   constructor(parts: VerificationParts, statements: StatementLog) {
-    const { note } = parts;
-    this.#reseeds = new ReseedOrders(parts);
+    const { saved } = parts;
+    this.#reseeds = new ReseedRequests(parts);
     this.#parts = parts;
-    this.#saved = note;
+    this.#saved = saved;
     this.#statements = statements;
     // Others may have been verified against the former primary further than this node was.
     if (statements.runs.length > 0)
       for (const { id, kind } of parts.raft.status.peers)
-        if (kind !== 'witness') this.#owed.set(id, note.verifiedIndex);
+        if (kind !== 'witness') this.#owed.set(id, saved.verifiedIndex);
   }
 
   get pausedBecause(): string | null {
@@ -113,7 +113,7 @@ export class Verifier {
    * verify more of the statements known so far. The signal aborts when this node stops being the
    * primary.
    */
-  async look(isUrgent: boolean, signal: AbortSignal): Promise<boolean> {
+  async poll(isUrgent: boolean, signal: AbortSignal): Promise<boolean> {
     const { clock, mysqlVersion, raft } = this.#parts;
     if (!isUrgent && !this.#isDue()) return true;
     const begunMs = clock.monotonicMs();
@@ -161,14 +161,14 @@ export class Verifier {
         own,
       );
     const firstOwn = this.#statements.runs[0]?.first;
-    const ready = peers.filter(mayBeCompared).flatMap(({ id, told }) => {
-      const verification = told?.verification;
-      if (told === null || verification === undefined) return [];
+    const ready = peers.filter(mayBeCompared).flatMap(({ id, reported }) => {
+      const verification = reported?.verification;
+      if (reported === null || verification === undefined) return [];
       const hasOwn = verification.unverifiedStatements > 0;
       const first = firstOwn ?? (hasOwn ? verification.verifiedIndex + 1 : this.#owed.get(id));
       const after = Math.min(own, verification.verifiedIndex, this.#owed.get(id) ?? own);
       // A replica that is still busy with a long ALTER TABLE must not hold up the others.
-      return first !== undefined && told.appliedIndex >= first ? [{ id, after }] : [];
+      return first !== undefined && reported.appliedIndex >= first ? [{ id, after }] : [];
     });
     if (ready.length === 0) return null;
     const after = Math.min(...ready.map((replica) => replica.after));
@@ -203,7 +203,9 @@ export class Verifier {
   }
 
   #retriedOf(peers: readonly VerifiedPeer[]): ReadonlyMap<string, RetriedRows | null> {
-    const others = peers.map(({ id, told }) => [id, told?.verification?.retried ?? null] as const);
+    const others = peers.map(
+      ({ id, reported }) => [id, reported?.verification?.retried ?? null] as const,
+    );
     return new Map([[this.#parts.raft.status.id, this.#saved.retried], ...others]);
   }
 
@@ -409,14 +411,14 @@ export class Verifier {
 
 /** Other versions may run a statement differently, and no reseed between them could cure that. */
 function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string): string | null {
-  for (const { id, told } of peers) {
-    if (told === null) continue;
-    if (told.verification === undefined) return `${id} runs an older version of binraft`;
-    if (told.mysqlVersion !== mysqlVersion) return `${id} runs MySQL ${told.mysqlVersion}`;
+  for (const { id, reported } of peers) {
+    if (reported === null) continue;
+    if (reported.verification === undefined) return `${id} runs an older version of binraft`;
+    if (reported.mysqlVersion !== mysqlVersion) return `${id} runs MySQL ${reported.mysqlVersion}`;
   }
   return null;
 }
 
-function mayBeCompared({ told }: VerifiedPeer): boolean {
-  return told?.isCurrent === true && told.verification?.reseed === null;
+function mayBeCompared({ reported }: VerifiedPeer): boolean {
+  return reported?.isCurrent === true && reported.verification?.reseed === null;
 }

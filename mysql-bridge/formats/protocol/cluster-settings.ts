@@ -1,4 +1,4 @@
-import type { RevokeOrder } from './node-requests.ts';
+import type { RevokeRequest } from './node-requests.ts';
 
 /**
  * The role whose attribute stores the cluster-wide settings. An attribute is changed by an ordinary
@@ -12,7 +12,7 @@ export interface SettingsAttribute {
   readonly settings: Readonly<Record<string, string | null>>;
   readonly revisions: Readonly<Record<string, string>>;
   /** The REVOKE requests that wait for the primary's node, by ticket. */
-  readonly revokes: Readonly<Record<string, RevokeOrder | null>>;
+  readonly revokes: Readonly<Record<string, RevokeRequest | null>>;
 }
 
 export interface SettingType {

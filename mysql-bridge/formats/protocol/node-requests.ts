@@ -26,7 +26,7 @@ export function receiptLock(outcome: ReceiptOutcome, ticket: string): string {
 }
 
 /** A `REVOKE … ON *.*`. Anybody can take a lock, so this is stored where only a DBA can write. */
-export interface RevokeOrder {
+export interface RevokeRequest {
   /** Such as `ALL`, or `INSERT, CREATE VIEW`. */
   readonly privileges: string;
   /** The names are in UTF-8, written in hexadecimal. */

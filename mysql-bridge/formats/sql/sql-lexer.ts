@@ -176,7 +176,7 @@ export class SqlLexer {
       case 'comment':
         return this.#comment(bytes, at);
       case 'line-comment':
-        return this.#goBehind(bytes, at, { mark: '\n', place: 'code' });
+        return this.#goBehind(bytes, at, { mark: '\n', state: 'code' });
       default:
         return this.#lookAhead(bytes[at] ?? 0, at);
     }
@@ -237,7 +237,7 @@ export class SqlLexer {
   }
 
   #comment(bytes: Uint8Array, from: number): number {
-    const to = this.#goBehind(bytes, from, { mark: '*', place: 'comment-star' });
+    const to = this.#goBehind(bytes, from, { mark: '*', state: 'comment-star' });
     if (this.#hint !== null && this.#hint.length < tokenBytesMax)
       this.#hint += fromLatin1(bytes.subarray(from, to));
     return to;
@@ -253,9 +253,9 @@ export class SqlLexer {
   #lookAhead(code: number, at: number): number {
     switch (this.#state) {
       case 'slash':
-        return this.#decide(code === byte('*'), { place: 'opened', mark: '/', at });
+        return this.#decide(code === byte('*'), { state: 'opened', mark: '/', at });
       case 'dash':
-        return this.#decide(code === byte('-'), { place: 'dashes', mark: '-', at });
+        return this.#decide(code === byte('-'), { state: 'dashes', mark: '-', at });
       case 'dashes':
         return this.#afterDashes(code, at);
       case 'star':
@@ -301,9 +301,9 @@ export class SqlLexer {
 
   #decide(
     isFound: boolean,
-    then: { readonly place: State; readonly mark: string; readonly at: number },
+    then: { readonly state: State; readonly mark: string; readonly at: number },
   ): number {
-    this.#state = isFound ? then.place : 'code';
+    this.#state = isFound ? then.state : 'code';
     if (!isFound) this.#mark(then.mark);
     return isFound ? then.at + 1 : then.at;
   }
@@ -323,11 +323,11 @@ export class SqlLexer {
   #goBehind(
     bytes: Uint8Array,
     from: number,
-    then: { readonly mark: string; readonly place: State },
+    then: { readonly mark: string; readonly state: State },
   ): number {
     const found = bytes.indexOf(byte(then.mark), from);
     if (found === -1) return bytes.length;
-    this.#state = then.place;
+    this.#state = then.state;
     return found + 1;
   }
 

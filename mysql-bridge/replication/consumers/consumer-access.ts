@@ -66,7 +66,7 @@ const sufficientPrivileges: Readonly<Record<ConsumerPort, readonly string[]>> = 
 };
 
 /** Decides whether a consumer may read. `before` is its access so far, and is absent at a login. */
-export function judgeAccess(
+export function classifyAccess(
   consumer: {
     readonly port: ConsumerPort;
     readonly identity: ConsumerIdentity;

@@ -7,7 +7,7 @@ import {
   type ConsumerIdentity,
   type ConsumerPort,
   type ConsumerRefusal,
-  judgeAccess,
+  classifyAccess,
   type OpenAccess,
   unconfirmed,
   unconfirmedMsMax,
@@ -126,7 +126,7 @@ export class ConsumerList {
   }
 
   #apply(entry: Entry, { identity, access: before }: AdmittedAccount, now: ConsumerAccess): void {
-    const verdict = judgeAccess({ port: entry.session.port, identity, before }, now);
+    const verdict = classifyAccess({ port: entry.session.port, identity, before }, now);
     if (verdict.kind === 'admitted') {
       entry.confirmedMs = this.#clock.monotonicMs();
       entry.session.confirm?.(verdict.access);

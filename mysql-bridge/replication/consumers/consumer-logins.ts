@@ -13,7 +13,7 @@ import {
   type ConsumerPort,
   type ConsumerRefusal,
   type ConsumerVerdict,
-  judgeAccess,
+  classifyAccess,
 } from './consumer-access.ts';
 
 export interface ConsumerLoginsOptions {
@@ -75,7 +75,7 @@ export class ConsumerLogins {
     const { readAccess, reservedUsers } = this.#options;
     const identity = await this.#identify(caller);
     if (reservedUsers.includes(identity.user)) return wrongPassword;
-    return judgeAccess({ port, identity }, await readAccess(identity));
+    return classifyAccess({ port, identity }, await readAccess(identity));
   }
 
   async #identify(caller: ConsumerCaller): Promise<ConsumerIdentity> {

@@ -25,7 +25,7 @@ export interface BinlogFiles {
 }
 
 /** Where the binlog of a stopped server is. */
-export interface BinlogPlace {
+export interface BinlogLocation {
   readonly dataDirectory: string;
   /**
    * The value of `log_bin` without a directory: `binlog` for `binlog.000001` and `binlog.index`.
@@ -36,7 +36,7 @@ export interface BinlogPlace {
   readonly files?: BinlogFiles;
 }
 
-export interface CutBinlogOptions extends BinlogPlace {
+export interface CutBinlogOptions extends BinlogLocation {
   /** Whether the Raft log holds this transaction as committed; asked once the log is decided. */
   readonly isCommitted: (gtid: Gtid) => boolean;
   /** The log's content of the committed transactions, for comparison with the newest file. */
@@ -81,7 +81,7 @@ export async function cutBinlog(options: CutBinlogOptions): Promise<CutOutcome> 
  * The same cut for a server that starts without its Raft log. Nothing is compared, and the whole
  * newest file is saved if it has a transaction.
  */
-export async function cutBinlogWithoutLog(location: BinlogPlace): Promise<SavedCut | null> {
+export async function cutBinlogWithoutLog(location: BinlogLocation): Promise<SavedCut | null> {
   const files = filesOf(location);
   const file = (await files.readIndex()).at(-1);
   const saved = file === undefined ? null : await saveWhole(file, location);
@@ -109,7 +109,7 @@ async function checkAndSave(file: string, options: CutBinlogOptions): Promise<Cu
   return { kind: 'cut', file, transactions, gtids, damage, saved };
 }
 
-async function saveWhole(file: string, location: BinlogPlace): Promise<SavedCut | null> {
+async function saveWhole(file: string, location: BinlogLocation): Promise<SavedCut | null> {
   await using handle = await openFile(location, file);
   const { plan } = await scanFile(handle, { file, isCommitted: () => false, logged: null });
   return plan.transactions === 0 ? null : await save(handle, { ...location, file, from: 0n });
@@ -117,7 +117,7 @@ async function saveWhole(file: string, location: BinlogPlace): Promise<SavedCut 
 
 async function save(
   source: BinlogFile,
-  { saveDirectory, file, from }: BinlogPlace & { readonly file: string; readonly from: bigint },
+  { saveDirectory, file, from }: BinlogLocation & { readonly file: string; readonly from: bigint },
 ): Promise<SavedCut> {
   const { size } = await source.stat({ bigint: true });
   return await saveCutBytes({ directory: saveDirectory, source, file, from, to: size });
@@ -163,7 +163,7 @@ async function* chunksOf(handle: BinlogFile): AsyncGenerator<Uint8Array> {
   }
 }
 
-async function openFile(options: BinlogPlace, name: string): Promise<BinlogFile> {
+async function openFile(options: BinlogLocation, name: string): Promise<BinlogFile> {
   try {
     return await filesOf(options).open(name);
   } catch (thrown) {
@@ -175,7 +175,7 @@ async function openFile(options: BinlogPlace, name: string): Promise<BinlogFile>
   }
 }
 
-function filesOf(options: BinlogPlace): BinlogFiles {
+function filesOf(options: BinlogLocation): BinlogFiles {
   return (
     options.files ?? {
       readIndex: () => readBinlogIndex(options),

@@ -1,4 +1,4 @@
-import type { Condemnation } from '../role/core/role-types.ts';
+import type { RebuildCause } from '../role/core/role-types.ts';
 import type { ReplayBarrier } from '../snapshot/core/snapshot-trust.ts';
 import type { SnapshotOrigin } from '../snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
@@ -16,10 +16,10 @@ export interface CopySource {
   /** From now on no server is built by replaying these entries. */
   forbidReplay(barrier: ReplayBarrier): Promise<void>;
   /** Obtains a copy of the primary itself, which `inPlaceOf` then prefers. Null ends that. */
-  wantSeed(request: SeedWish | null): void;
+  wantSeed(request: SeedRequest | null): void;
   hasSeed(): boolean;
   /** Returns the data from which a rebuild would start now, or why it must wait for a copy. */
-  inPlaceOf(fault: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart>;
+  inPlaceOf(fault: Pick<RebuildCause, 'isFresh'> | null): Promise<RebuildStart>;
   /** Whether the copy was read and found intact. The first call begins to read it. */
   isVerified(copy: SnapshotCopy): boolean;
   /** Stops using a copy whose files are damaged. */
@@ -33,7 +33,7 @@ export interface CopySource {
 }
 
 /** The copy of the primary that a replica is to be reseeded from. */
-export interface SeedWish {
+export interface SeedRequest {
   readonly takenBy: string;
   readonly fromIndex: number;
 }

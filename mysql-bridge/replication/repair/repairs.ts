@@ -6,15 +6,15 @@ import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { BridgeParts } from '../role/bridge-parts.ts';
 import { isCuredByCopy } from '../role/core/applier-errors.ts';
-import type { Standstill } from '../role/core/applier-policy.ts';
+import type { ReplicationStop } from '../role/core/applier-policy.ts';
 import { writableTerm } from '../role/core/role-machine.ts';
-import type { Condemnation, RoleState } from '../role/core/role-types.ts';
-import type { CondemnedMark } from '../server/mysql-server.ts';
+import type { RebuildCause, RoleState } from '../role/core/role-types.ts';
+import type { RebuildMark } from '../server/mysql-server.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import { CompareError } from './compare-error.ts';
 import type { RebuildStart } from './copy-source.ts';
 import { RepairMachine } from './core/repair-machine.ts';
-import type { RepairEffect, RepairFacts, RepairInput, ReseedOrder } from './core/repair-types.ts';
+import type { RepairEffect, RepairFacts, RepairInput, ReseedRequest } from './core/repair-types.ts';
 import { mayReseed } from './core/verdict.ts';
 import { ReplayRecord } from './replay-record.ts';
 
@@ -31,7 +31,7 @@ export interface RepairedServer {
   state(): RoleState;
   appliedIndex(): number;
   /** The role machine then kills the server, and calls `Repairs.rebuild`. */
-  condemn(finding: Condemnation): void;
+  markForRebuild(finding: RebuildCause): void;
   transfer(target: string): Promise<unknown>;
   setMayLead(mayLead: boolean): void;
 }
@@ -51,12 +51,12 @@ export class Repairs {
     this.#replay = new ReplayRecord(parts);
   }
 
-  get current(): Pick<RepairMachine, 'stage' | 'status' | 'wish'> {
+  get current(): Pick<RepairMachine, 'stage' | 'status' | 'reseedRequest'> {
     return this.#machine;
   }
 
   async open(): Promise<void> {
-    const { reseed, damage } = this.#parts.records?.note ?? {};
+    const { reseed, damage } = this.#parts.records?.saved ?? {};
     if (await this.#replay.open()) this.#machine.step({ kind: 'replaced' });
     if (reseed) this.#machine.step({ kind: 'found', cause: { kind: 'overruled', ...reseed } });
     if (damage) this.#machine.step({ kind: 'found', cause: { kind: 'damaged', reason: damage } });
@@ -84,7 +84,7 @@ export class Repairs {
    * Reports a transaction that keeps failing, or null once it is applied or retried in another
    * form.
    */
-  stuck(standstill: Standstill | null): void {
+  stuck(standstill: ReplicationStop | null): void {
     if (standstill === null) {
       this.#step({ kind: 'gone', cause: 'stuck' });
       return;
@@ -123,7 +123,7 @@ export class Repairs {
    * Accepts the primary's request for a reseed. Rejects with CompareError if the request is
    * outdated, or a reseed has already failed.
    */
-  async overruled(request: ReseedOrder): Promise<void> {
+  async overruled(request: ReseedRequest): Promise<void> {
     const { primary, reason, fromIndex, isChosen = false } = request;
     const origin = await this.#parts.copies?.origin();
     const { id, leaderId } = this.#parts.raft.status;
@@ -133,8 +133,8 @@ export class Repairs {
       throw new CompareError('never', 'its data is already a later copy of the primary');
     await this.#reseed({
       kind: 'reseed',
-      wish: { reason, fromIndex, isStuck: false, primary },
-      soundIndex: request.after,
+      request: { reason, fromIndex, isStuck: false, primary },
+      trustedIndex: request.after,
       barrier: isChosen ? { first: fromIndex, last: fromIndex } : null,
     });
   }
@@ -145,7 +145,7 @@ export class Repairs {
    */
   async rebuild(signal: AbortSignal): Promise<void> {
     const { copies, logger, server } = this.#parts;
-    const mark = await server.condemnedMark();
+    const mark = await server.rebuildMark();
     const copy = await this.#untilReplaceable(mark, signal);
     signal.throwIfAborted();
     await this.#replay.write('');
@@ -157,13 +157,13 @@ export class Repairs {
       if (copy !== null && thrown instanceof SnapshotDamagedError) await copies?.discard(copy);
       throw thrown;
     }
-    if (copy !== null) logger.warn('server-from-snapshot', { index: copy.note.index });
+    if (copy !== null) logger.warn('server-from-snapshot', { index: copy.manifest.index });
     this.#replay.replaced({ isFromSnapshot: copy !== null });
     this.#step({ kind: 'replaced' });
   }
 
   async #untilReplaceable(
-    mark: CondemnedMark | null,
+    mark: RebuildMark | null,
     signal: AbortSignal,
   ): Promise<SnapshotCopy | null> {
     const { clock, copies } = this.#parts;
@@ -174,7 +174,7 @@ export class Repairs {
       const effects = this.#step({ kind: 'look', facts });
       signal.throwIfAborted();
       for (const effect of effects) await this.#carryOut(effect);
-      if (start.kind === 'ready' && this.#hasTurn && facts.roomFault === null) return start.copy;
+      if (start.kind === 'ready' && this.#hasTurn && facts.spaceFault === null) return start.copy;
       if (effects.length === 0) await clock.delay(pollMs, { signal });
     }
   }
@@ -184,7 +184,7 @@ export class Repairs {
   }
 
   async #factsWhenMarked(
-    mark: CondemnedMark | null,
+    mark: RebuildMark | null,
   ): Promise<{ readonly start: RebuildStart; readonly facts: RepairFacts }> {
     const { copies, otherServers } = this.#parts;
     const isOutdated = mark?.isOutdated === true;
@@ -194,7 +194,7 @@ export class Repairs {
     const start = (await copies?.inPlaceOf(mark)) ?? wholeLog;
     const facts = { ...(await this.#facts(others, start)), isOutdated };
     // Whether data may be deleted to make space always depends on the other servers.
-    if (!waitsForNone || facts.roomFault === null) return { start, facts };
+    if (!waitsForNone || facts.spaceFault === null) return { start, facts };
     return { start, facts: { ...facts, others: await otherServers() } };
   }
 
@@ -209,13 +209,13 @@ export class Repairs {
 
   #publish(): void {
     const { copies, logger, records } = this.#parts;
-    const { wish, status } = this.#machine;
-    copies?.wantSeed(wish && { takenBy: wish.primary, fromIndex: wish.fromIndex });
+    const { reseedRequest: request, status } = this.#machine;
+    copies?.wantSeed(request && { takenBy: request.primary, fromIndex: request.fromIndex });
     this.#server.setMayLead(status.mayLead);
     if (records !== undefined) {
-      records.note.reseed = wish;
-      records.note.damage = status.damage;
-      records.note
+      records.saved.reseed = request;
+      records.saved.damage = status.damage;
+      records.saved
         .save()
         .catch((thrown) => logger.warn('verification-failed', { reason: messageOf(thrown) }));
     }
@@ -259,7 +259,7 @@ export class Repairs {
     const isWanted = cause === 'overruled' ? copies.hasSeed() : state !== 'given-up';
     if (!isWanted) return { kind: 'wait', reason: null };
     if (start.kind === 'wait' || start.copy === null || copies.isVerified(start.copy)) return start;
-    return { kind: 'wait', reason: `snapshot ${start.copy.note.index} is being verified` };
+    return { kind: 'wait', reason: `snapshot ${start.copy.manifest.index} is being verified` };
   }
 
   async #facts(others: RepairFacts['others'], copy: CopyAtHand): Promise<RepairFacts> {
@@ -268,16 +268,16 @@ export class Repairs {
     return {
       others,
       copy,
-      roomFault: spaceFault,
+      spaceFault,
       canDeleteData: spaceFault !== null && (await copies?.canDeleteData()) === true,
       isOutdated: false,
       self: raft.status.id,
       nowMs: clock.monotonicMs(),
       server: serverIn(this.#server.state()),
       appliedIndex: this.#server.appliedIndex(),
-      verifiedIndex: records?.note.verifiedIndex ?? 0,
+      verifiedIndex: records?.saved.verifiedIndex ?? 0,
       firstUnverified: records?.firstUnverified() ?? null,
-      hasDisputes: !mayReseed(records?.note.disputes ?? []),
+      hasDisputes: !mayReseed(records?.saved.disputes ?? []),
       isLogWhole: copies?.isLogWhole() ?? true,
     };
   }
@@ -313,28 +313,28 @@ export class Repairs {
   }
 
   async #reseed({
-    wish,
-    soundIndex,
+    request,
+    trustedIndex,
     barrier,
   }: Extract<RepairEffect, { readonly kind: 'reseed' }>): Promise<void> {
     const { copies, logger, records } = this.#parts;
-    if (this.#machine.wish === null) {
-      logger.warn('reseed-wanted', { reason: wish.reason, fromIndex: wish.fromIndex });
-      this.#step({ kind: 'found', cause: { kind: 'overruled', ...wish } });
+    if (this.#machine.reseedRequest === null) {
+      logger.warn('reseed-wanted', { reason: request.reason, fromIndex: request.fromIndex });
+      this.#step({ kind: 'found', cause: { kind: 'overruled', ...request } });
     }
     if (barrier !== null) await copies?.forbidReplay(barrier);
-    await copies?.distrustAfter(soundIndex);
-    await records?.note.save();
+    await copies?.distrustAfter(trustedIndex);
+    await records?.saved.save();
   }
 
   /** First records what the rebuild is for, so that it is not repeated after a crash. */
-  async #markForRebuild(finding: Condemnation): Promise<void> {
+  async #markForRebuild(finding: RebuildCause): Promise<void> {
     const { clock, records } = this.#parts;
     const { cause } = this.#machine;
     await this.#replay.write(finding.gtids);
     if (cause?.kind === 'outvoted') await records?.rebuilds.add(cause.names, clock.wallMs());
     if (serverIn(this.#server.state()) === 'writable') throw new Error('it has become the primary');
-    if (this.#machine.state.kind === 'rebuilding') this.#server.condemn(finding);
+    if (this.#machine.state.kind === 'rebuilding') this.#server.markForRebuild(finding);
   }
 }
 

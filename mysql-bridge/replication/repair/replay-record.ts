@@ -46,7 +46,7 @@ export class ReplayRecord {
   async write(moreGtids: string): Promise<void> {
     const { server, ledger } = this.#parts;
     const replayed = this.#replayed.union(ledger.committed).union(GtidSet.parse(moreGtids));
-    await server.noteReplay(replayed.toString());
+    await server.recordReplay(replayed.toString());
     this.#replayed = replayed;
     this.#isLost = false;
   }

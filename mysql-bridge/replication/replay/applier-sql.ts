@@ -1,4 +1,4 @@
-import { judgeApplierError } from '../role/core/applier-errors.ts';
+import { classifyApplierError } from '../role/core/applier-errors.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import type { SqlRow } from '../server/sql-session.ts';
 
@@ -16,5 +16,5 @@ export function isRefusal(thrown: unknown): boolean {
   if (!(thrown instanceof MySqlServerError) || thrown.code !== 'MYSQL_STATEMENT_FAILED')
     return false;
   const failure = { number: thrown.serverErrorNumber ?? 0, error: thrown.message };
-  return judgeApplierError(failure).kind !== 'passing';
+  return classifyApplierError(failure).kind !== 'passing';
 }

@@ -61,14 +61,14 @@ export class ApplierWatch {
   async pollReaders(admin: ServerAdmin): Promise<void> {
     const { clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    if (this.#pace.standstillMs(nowMs) < stallMsMin) {
-      this.#holds.look([], { nowMs, holdMs: 0 });
+    if (this.#pace.stalledMs(nowMs) < stallMsMin) {
+      this.#holds.observe([], { nowMs, holdMs: 0 });
       return;
     }
     if (nowMs - this.#askedMs < askEveryMs) return;
     this.#askedMs = nowMs;
     const holdMs = this.#options.readerHoldMs;
-    const overdue = this.#holds.look(await admin.sessionsInTheWay(), { nowMs, holdMs });
+    const overdue = this.#holds.observe(await admin.blockingSessions(), { nowMs, holdMs });
     if (this.#holds.all.length > 0) this.#pace.noteBlocked(nowMs);
     if (overdue.length === 0) return;
     this.#options.logger.warn('sessions-in-the-way-ended', { why: 'readerHoldMs', overdue });
@@ -81,6 +81,6 @@ export class ApplierWatch {
   /** Resets the measurements, because the server is restarted or replaced. */
   forget(): void {
     this.#pace.forget();
-    this.#holds.look([], { nowMs: 0, holdMs: 0 });
+    this.#holds.observe([], { nowMs: 0, holdMs: 0 });
   }
 }

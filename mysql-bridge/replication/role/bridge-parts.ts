@@ -15,7 +15,7 @@ import type { AppAccount } from '../server/app-account.ts';
 import type { MySqlServer } from '../server/mysql-server.ts';
 import type { ServerHoldings } from '../server/session-holdings.ts';
 import type { ApplierFailure } from './core/applier-errors.ts';
-import type { SessionInTheWay } from './core/reader-holds.ts';
+import type { ApplierBlocker } from './core/reader-holds.ts';
 import type { Bypasses } from './core/server-trust.ts';
 
 export type { Bypasses } from './core/server-trust.ts';
@@ -77,7 +77,7 @@ export interface ServerAdmin {
   /** False when the server did not answer in time. */
   probe(timeoutMs: number): Promise<boolean>;
   /** Returns the sessions that block the applier, except for the node's own connections. */
-  sessionsInTheWay(): Promise<readonly SessionInTheWay[]>;
+  blockingSessions(): Promise<readonly ApplierBlocker[]>;
   /** Kills these connections, and ignores those that have already closed. */
   killConnections(connectionIds: readonly number[]): Promise<void>;
   /** Ends the statement that this connection runs, if any. */
@@ -223,7 +223,7 @@ export interface BridgeParts {
   connectAdmin(): Promise<ServerAdmin>;
   createIntake(): Intake;
   /** Absent: events keep the status that replication gave them. */
-  createEventKeeper?(): ScheduledEvents;
+  createEventManager?(): ScheduledEvents;
   /**
    * Polls all other members for the state of their servers. Unreachable members are included. Never
    * rejects.

@@ -1,7 +1,7 @@
 import type { LogIndex } from '../../../raft/core/types.ts';
 import type { RebuildStage } from '../repair/core/rebuild-turn.ts';
 import type { RepairStatus } from '../repair/core/repair-types.ts';
-import type { Standstill } from './core/applier-policy.ts';
+import type { ReplicationStop } from './core/applier-policy.ts';
 import type { RoleState } from './core/role-types.ts';
 
 /** How a planned transfer ended, seen from the node that was primary. */
@@ -40,7 +40,7 @@ export interface BridgeStatus {
   readonly failure: ServerFailure | null;
   readonly lastCrash: ServerCrash | null;
   /** The transaction at which replication has stopped; null if it has not. */
-  readonly standstill: Standstill | null;
+  readonly standstill: ReplicationStop | null;
   readonly rebuild: RebuildStage;
   readonly repair: RepairStatus;
   readonly gtidExecuted: string;

@@ -10,7 +10,7 @@ import { damageInErrorLog } from '../repair/core/page-damage.ts';
 import { Repairs } from '../repair/repairs.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import type { ServerHoldings } from '../server/session-holdings.ts';
-import { AppAccountKeeper, type KeptAccounts } from './app-account-keeper.ts';
+import { AppAccountManager, type ManagedAccounts } from './app-account-manager.ts';
 import type { BridgeOptions, BridgeParts, ServerAdmin } from './bridge-parts.ts';
 import type { BridgeStatus, ServerCrash, ServerFailure, TransferOutcome } from './bridge-status.ts';
 import { ConnectedServer } from './connected-server.ts';
@@ -18,14 +18,14 @@ import { leadershipView } from './core/leadership-view.ts';
 import { RoleMachine, writableTerm } from './core/role-machine.ts';
 import { isServerUp } from './core/role-servers.ts';
 import type {
-  Condemnation,
+  RebuildCause,
   RoleEffect,
   RoleInput,
   RoleState,
   RoleTask,
 } from './core/role-types.ts';
 import type { RunningReplica } from './freshness.ts';
-import { MarkKeeper } from './mark-keeper.ts';
+import { RebuildMarkWriter } from './rebuild-mark-writer.ts';
 import { RoleTasks } from './role-tasks.ts';
 import { ServerWatch } from './server-watch.ts';
 
@@ -50,7 +50,7 @@ export class Bridge {
   readonly #machine = new RoleMachine();
   readonly #server: ConnectedServer;
   readonly #tasks: RoleTasks;
-  readonly #marks: MarkKeeper;
+  readonly #marks: RebuildMarkWriter;
   readonly #watch: ServerWatch;
   readonly #inputs: RoleInput[] = [];
   readonly #cancels = new Map<number, AbortController>();
@@ -71,21 +71,21 @@ export class Bridge {
   #lastCrash: ServerCrash | null = null;
   /** The current server process has come up, and no crash of it has been counted. */
   #mayCountCrash = false;
-  readonly #appAccount: AppAccountKeeper;
+  readonly #appAccount: AppAccountManager;
 
   constructor(parts: BridgeParts, options: BridgeOptions) {
     this.#parts = parts;
     this.#options = options;
     this.#sinceMs = parts.clock.wallMs();
-    this.#appAccount = new AppAccountKeeper(options, parts);
+    this.#appAccount = new AppAccountManager(options, parts);
     this.#server = new ConnectedServer(parts, options);
     const events = { feed: (input: RoleInput): void => this.#feed(input) };
     this.#tasks = new RoleTasks(this.#server, { parts, options, events });
-    this.#marks = new MarkKeeper(parts);
+    this.#marks = new RebuildMarkWriter(parts);
     this.repairs = new Repairs(parts, {
       state: () => this.state,
       appliedIndex: () => this.#server.appliedIndex,
-      condemn: (cause) => this.#tasks.feedErrant(cause.reason, cause),
+      markForRebuild: (cause) => this.#tasks.feedErrant(cause.reason, cause),
       transfer: (target) => this.transfer(target),
       setMayLead: (mayLead) => this.#setMayLead(mayLead),
     });
@@ -95,8 +95,8 @@ export class Bridge {
       repairs: this.repairs,
       state: () => this.#machine.state,
       feed: (input) => this.#feed(input),
-      feedJudged: (trust) => this.#tasks.feedJudged(trust),
-      onStandstill: () => this.#reportServerUp(),
+      feedTrust: (trust) => this.#tasks.feedTrust(trust),
+      onReplicationStop: () => this.#reportServerUp(),
     });
   }
 
@@ -136,7 +136,7 @@ export class Bridge {
       diskFault: this.#watch.diskFault,
       failure: this.#failure,
       lastCrash: this.#lastCrash,
-      standstill: this.#watch.standstill,
+      standstill: this.#watch.replicationStop,
       rebuild: this.repairs.current.stage,
       repair: this.repairs.current.status,
       gtidExecuted: this.#server.executed.toString(),
@@ -170,8 +170,8 @@ export class Bridge {
     });
     await server.prepare();
     await this.repairs.open();
-    const mark = await server.condemnedMark();
-    if (mark !== null) this.#tasks.feedCondemned(mark);
+    const mark = await server.rebuildMark();
+    if (mark !== null) this.#tasks.feedMarkWritten(mark);
     this.#unsubscribe = raft.onChange((status) => this.#onRaft(status));
     this.#onRaft(raft.status);
     this.#stopTicks = clock.every(tickMs, () => this.#feed({ kind: 'tick' }));
@@ -186,7 +186,7 @@ export class Bridge {
   }
 
   /** A primary applies the new passwords at once. Any other server does so when it is promoted. */
-  setAccounts(accounts: KeptAccounts): void {
+  setAccounts(accounts: ManagedAccounts): void {
     this.#appAccount.replace(accounts);
     this.#ensureAccounts();
   }
@@ -323,7 +323,7 @@ export class Bridge {
   #feed(input: RoleInput): void {
     if (this.#isClosed) {
       // The machine has stopped, but the mark for a rebuild must still reach the disk.
-      if (input.kind === 'errant-found') this.#marks.condemn(input).catch(() => undefined);
+      if (input.kind === 'errant-found') this.#marks.markForRebuild(input).catch(() => undefined);
       return;
     }
     this.#inputs.push(input);
@@ -383,9 +383,9 @@ export class Bridge {
     }
   }
 
-  #markForRebuild(cause: Condemnation): void {
-    this.#marks.condemn(cause).then(
-      () => this.#tasks.feedCondemned(cause),
+  #markForRebuild(cause: RebuildCause): void {
+    this.#marks.markForRebuild(cause).then(
+      () => this.#tasks.feedMarkWritten(cause),
       (thrown) => this.#feed({ kind: 'condemn-failed', reason: messageOf(thrown) }),
     );
   }
@@ -472,7 +472,7 @@ export class Bridge {
 
   /** A server that cannot apply the log is reported as down, so that other nodes campaign first. */
   #reportServerUp(): void {
-    const isUp = !this.#isClosed && this.#isServerUp() && this.#watch.standstill === null;
+    const isUp = !this.#isClosed && this.#isServerUp() && this.#watch.replicationStop === null;
     this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
   }
 

@@ -154,7 +154,7 @@ export class ConnectedServer {
     const isSame = seen.admin === admin;
     const isCurrent = admin === this.#admin;
     const vanished = isCurrent
-      ? this.#memory.look(executed, { isSameLife: isSame })
+      ? this.#memory.observe(executed, { isSameProcess: isSame })
       : new GtidSet();
     if (isCurrent) {
       const appliedIndex = isSame && vanished.isEmpty ? seen.appliedIndex : logIndex(0);

@@ -6,13 +6,13 @@ import { formatGtid, type Gtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { BridgeOptions, BridgeParts, ScheduledEvents } from './bridge-parts.ts';
 import { type ConnectedServer, RoleTaskError, unackedPollMs } from './connected-server.ts';
-import type { Condemnation, RoleInput, RoleTask } from './core/role-types.ts';
-import { condemnationOf } from './core/role-types.ts';
+import type { RebuildCause, RoleInput, RoleTask } from './core/role-types.ts';
+import { rebuildCauseOf } from './core/role-types.ts';
 import {
-  judgeEqual,
-  judgeErrantWrite,
-  judgeExecuted,
-  judgeReused,
+  classifyErrantWrite,
+  classifyExecuted,
+  classifyGtidDifference,
+  classifyReused,
   type Trust,
   type WriteFate,
 } from './core/server-trust.ts';
@@ -165,10 +165,10 @@ export class RoleTasks {
   }
 
   /** Aborts the start if the data must be rebuilt, before anything is applied to it. */
-  #mustBeFine(executed: Omit<Parameters<typeof judgeExecuted>[0], 'unacked'>): void {
-    const trust = judgeExecuted({ unacked: '', ...executed });
+  #mustBeFine(executed: Omit<Parameters<typeof classifyExecuted>[0], 'unacked'>): void {
+    const trust = classifyExecuted({ unacked: '', ...executed });
     if (trust.kind === 'fine') return;
-    this.feedJudged(trust);
+    this.feedTrust(trust);
     throw new RoleTaskError('MYSQL_ERRANT_GTID', trust.reason);
   }
 
@@ -220,14 +220,14 @@ export class RoleTasks {
       this.#events.feed({ kind: 'server-unsafe', reason: `dump lost: ${reason}` }),
     );
     intake.onErrant((gtid) => void this.#onErrantWrite(gtid));
-    intake.onReused((gtid) => this.feedJudged(judgeReused(formatGtid(gtid))));
+    intake.onReused((gtid) => this.feedTrust(classifyReused(formatGtid(gtid))));
     await intake.attach(executed);
   }
 
   async #onErrantWrite(gtid: Gtid): Promise<void> {
     const isLogged = this.#parts.ledger.hasTransaction(gtid);
     const fate = isLogged ? 'in-the-log' : await this.#fateOf(gtid);
-    this.feedJudged(judgeErrantWrite(formatGtid(gtid), fate));
+    this.feedTrust(classifyErrantWrite(formatGtid(gtid), fate));
   }
 
   async #fateOf(gtid: Gtid): Promise<WriteFate> {
@@ -242,19 +242,19 @@ export class RoleTasks {
   }
 
   /** Passes a required restart or rebuild to the role machine. */
-  feedJudged(trust: Trust): void {
+  feedTrust(trust: Trust): void {
     if (trust.kind === 'restart')
       this.#events.feed({ kind: 'server-unsafe', reason: trust.reason });
     else if (trust.kind === 'rebuild') this.feedErrant(trust.reason, trust);
   }
 
   /** Reports that the server's data differs from the log, and must be rebuilt. */
-  feedErrant(reason: string, more: Partial<Condemnation> = {}): void {
-    this.#events.feed({ kind: 'errant-found', ...condemnationOf({ gtids: '', ...more, reason }) });
+  feedErrant(reason: string, more: Partial<RebuildCause> = {}): void {
+    this.#events.feed({ kind: 'errant-found', ...rebuildCauseOf({ gtids: '', ...more, reason }) });
   }
 
   /** Reports that the rebuild mark is on disk. */
-  feedCondemned({ reason, gtids }: Condemnation): void {
+  feedMarkWritten({ reason, gtids }: RebuildCause): void {
     this.#events.feed({ kind: 'condemned', reason, gtids });
   }
 
@@ -299,7 +299,7 @@ export class RoleTasks {
   /** Kills blocking sessions that bypassed the proxy, such as a backup on the server's socket. */
   async #killBlockingSessions(): Promise<void> {
     const admin = this.#server.running;
-    const sessions = await admin.sessionsInTheWay();
+    const sessions = await admin.blockingSessions();
     if (sessions.length === 0) return;
     this.#parts.logger.warn('sessions-in-the-way-ended', { why: 'promotion', sessions });
     await admin.killConnections(sessions.map(({ connectionId }) => connectionId));
@@ -318,7 +318,10 @@ export class RoleTasks {
       admin.setFlush('primary'),
     ]);
     const missing = this.#parts.ledger.committed.subtract(executed);
-    const trust = judgeEqual({ errant: errant.toString(), missing: missing.toString() });
+    const trust = classifyGtidDifference({
+      errant: errant.toString(),
+      missing: missing.toString(),
+    });
     if (trust.kind !== 'fine') throw new RoleTaskError('MYSQL_GTID_GAP', trust.reason);
     // Raft hands leadership to a better replica until it learns that this one has caught up.
     await this.#server.reportApplied(executed);
@@ -335,7 +338,7 @@ export class RoleTasks {
 
   #newEventManager(): ScheduledEvents | undefined {
     this.#eventManager?.stop();
-    this.#eventManager = this.#parts.createEventKeeper?.();
+    this.#eventManager = this.#parts.createEventManager?.();
     return this.#eventManager;
   }
 

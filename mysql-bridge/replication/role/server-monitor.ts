@@ -3,13 +3,13 @@ import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 import type { ServerAdmin } from './bridge-parts.ts';
-import { judgeBypasses, judgeSettings, type Trust } from './core/server-trust.ts';
+import { classifyBypasses, classifySettings, type Trust } from './core/server-trust.ts';
 
 /** The monitor's findings, which the bridge turns into inputs for the role machine. */
 export interface MonitorEvents {
   onUnresponsive(reason: string): void;
   /** The server needs a restart or a rebuild. This ends the poll. */
-  onJudged(trust: Trust): Promise<void>;
+  onUntrusted(trust: Trust): Promise<void>;
   /** Called in every poll, to check for errant transactions and to measure progress. */
   onPoll(): Promise<void>;
   onReplicaFaults(faults: readonly string[]): void;
@@ -68,8 +68,8 @@ export class ServerMonitor {
       return;
     }
     try {
-      const trust = judgeBypasses(await asked);
-      if (isCurrent() && trust.kind !== 'fine') return await this.#events.onJudged(trust);
+      const trust = classifyBypasses(await asked);
+      if (isCurrent() && trust.kind !== 'fine') return await this.#events.onUntrusted(trust);
       if (isCurrent()) await this.#events.onPoll();
       if (isCurrent() && poll % settingsPolls === 0)
         await this.#checkSettings(connected, isCurrent);
@@ -117,10 +117,10 @@ export class ServerMonitor {
       return;
     }
     // Whoever changed the settings may also have bypassed the log since this poll began.
-    const trust = judgeBypasses(await admin.bypasses());
-    if (isCurrent() && trust.kind !== 'fine') return await this.#events.onJudged(trust);
+    const trust = classifyBypasses(await admin.bypasses());
+    if (isCurrent() && trust.kind !== 'fine') return await this.#events.onUntrusted(trust);
     const semisyncAgain = semisync.length === 0 ? [] : await admin.semisyncFaults();
     if (!isCurrent()) return;
-    await this.#events.onJudged(judgeSettings({ settings, semisync, semisyncAgain }));
+    await this.#events.onUntrusted(classifySettings({ settings, semisync, semisyncAgain }));
   }
 }

@@ -2,13 +2,13 @@ import { formatGtid } from '../../formats/binlog/gtid.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
 import { isApplierError } from '../server/replica-status.ts';
-import { ApplierCare, type FollowingServer } from './applier-care.ts';
+import { ApplierManager, type FollowingServer } from './applier-manager.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import type { ConnectedServer } from './connected-server.ts';
 import { isServerUp } from './core/role-servers.ts';
 import type { RoleInput, RoleState } from './core/role-types.ts';
-import { judgeExecuted, judgeMissing, type Trust } from './core/server-trust.ts';
-import { MissingPolls, StandstillPolls } from './core/trust-polls.ts';
+import { classifyExecuted, classifyMissing, type Trust } from './core/server-trust.ts';
+import { MissingPolls, ReplicationStopPolls } from './core/trust-polls.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { ServerMonitor } from './server-monitor.ts';
 
@@ -18,9 +18,9 @@ interface WatchContext {
   readonly repairs: Repairs;
   readonly state: () => RoleState;
   readonly feed: (input: RoleInput) => void;
-  readonly feedJudged: (trust: Trust) => void;
+  readonly feedTrust: (trust: Trust) => void;
   /** Called when replication stops or resumes. */
-  readonly onStandstill: () => void;
+  readonly onReplicationStop: () => void;
 }
 
 /**
@@ -32,31 +32,31 @@ export class ServerWatch {
   readonly #context: WatchContext;
   readonly #monitor: ServerMonitor;
   readonly #diskWatch: DiskWatch;
-  readonly #applier: ApplierCare;
+  readonly #applier: ApplierManager;
   readonly #missing = new MissingPolls();
-  readonly #stopPolls = new StandstillPolls();
+  readonly #stopPolls = new ReplicationStopPolls();
   #replicaFaults: readonly string[] = [];
   #diskFault: string | null = null;
   #trustedPolls = 0;
 
   constructor(server: ConnectedServer, context: WatchContext) {
-    const { parts, options, repairs, feed, feedJudged, onStandstill } = context;
+    const { parts, options, repairs, feed, feedTrust, onReplicationStop } = context;
     this.#server = server;
     this.#context = context;
-    this.#applier = new ApplierCare({
+    this.#applier = new ApplierManager({
       parts,
       repairs,
       server: () => this.#following(),
       followAgain: (admin) => server.follow(admin, options.source),
-      onJudged: feedJudged,
-      onChange: onStandstill,
+      onUntrusted: feedTrust,
+      onChange: onReplicationStop,
     });
     this.#monitor = new ServerMonitor({
       clock: parts.clock,
       probeTimeoutMs: options.probeTimeoutMs,
       events: {
         onUnresponsive: (reason) => feed({ kind: 'server-unresponsive', reason }),
-        onJudged: (trust) => this.#onUntrusted(trust),
+        onUntrusted: (trust) => this.#onUntrusted(trust),
         onReplicaFaults: (faults) => this.#onReplicaFaults(faults),
         onPoll: () => this.#onPoll(),
       },
@@ -81,8 +81,8 @@ export class ServerWatch {
     return this.#diskFault;
   }
 
-  get standstill(): ApplierCare['standstill'] {
-    return this.#applier.standstill;
+  get replicationStop(): ApplierManager['replicationStop'] {
+    return this.#applier.replicationStop;
   }
 
   /** Runs until `stop` is called. */
@@ -134,7 +134,7 @@ export class ServerWatch {
     const { executed, errant, vanished } = await this.#server.findErrant();
     if (!this.#isServerUp()) return;
     const unacked = this.#server.passedWithoutAck(executed);
-    const trust = judgeExecuted({
+    const trust = classifyExecuted({
       unacked: unacked === null ? '' : formatGtid(unacked),
       errant: errant.toString(),
       vanished: vanished.toString(),
@@ -156,14 +156,14 @@ export class ServerWatch {
   }
 
   async #checkMissing(executed: GtidSet): Promise<void> {
-    const { parts, state, feedJudged } = this.#context;
+    const { parts, state, feedTrust } = this.#context;
     const isPrimary = state().kind === 'primary';
     const first = await parts.ledger.missingIn(executed);
     const seen = first === null ? null : { gtid: formatGtid(first.gtid), isGap: first.isGap };
-    const missing = this.#missing.look(seen, { isPrimary });
+    const missing = this.#missing.observe(seen, { isPrimary });
     if (missing === null) return;
     const wasBinlogReset = !missing.isGap && (await this.#server.wasBinlogReset());
-    if (this.#isServerUp()) feedJudged(judgeMissing({ ...missing, wasBinlogReset }));
+    if (this.#isServerUp()) feedTrust(classifyMissing({ ...missing, wasBinlogReset }));
   }
 
   /**
@@ -171,7 +171,7 @@ export class ServerWatch {
    * already seen commit then get a chance to reach the log before the rebuild.
    */
   async #onUntrusted(trust: Trust): Promise<void> {
-    const { parts, state, feedJudged } = this.#context;
+    const { parts, state, feedTrust } = this.#context;
     const isBypassed = trust.kind === 'rebuild' && trust.isSemisyncBypassed;
     if (isBypassed && state().kind === 'primary') {
       parts.gate.closeGate(trust.reason);
@@ -179,7 +179,7 @@ export class ServerWatch {
     }
     // Rebuild even if leadership ended meanwhile, because a cut does not remove a commit from
     // InnoDB.
-    feedJudged(trust);
+    feedTrust(trust);
   }
 
   #onReplicaFaults(faults: readonly string[]): void {
@@ -187,8 +187,8 @@ export class ServerWatch {
     // A full disk stops a replica in several ways, and a restart fixes none of them.
     const mayHelp = this.#following() !== null && this.#diskFault === null;
     const isApplierStuck = mayHelp && faults.some(isApplierError);
-    if (isApplierStuck) void this.#applier.look();
+    if (isApplierStuck) void this.#applier.poll();
     const isCurable = mayHelp && !isApplierStuck;
-    this.#context.feedJudged(this.#stopPolls.judge(faults, { isCurable }));
+    this.#context.feedTrust(this.#stopPolls.classify(faults, { isCurable }));
   }
 }

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
-import { writeSecret } from './data-folder.ts';
+import { writeSecret } from './data-directory.ts';
 import type { InternalAccount } from './mysql-server.ts';
 
 /** This file is inside the data directory that it describes. mysqld ignores it. */
@@ -47,7 +47,7 @@ export async function readAccountMark(
  * Like `readAccountMark`, but returns `former` if the account still has a password from before the
  * cluster secret was changed. It may then be given the current one.
  */
-export async function judgeAccount(
+export async function classifyAccount(
   dataDirectory: string,
   {
     account,

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { escape as quote } from 'mysql2';
 import type { Clock } from '../../../base/clock.ts';
-import { writeSecret } from './data-folder.ts';
+import { writeSecret } from './data-directory.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
 import { failureOf, runProgram } from './run-program.ts';

@@ -31,7 +31,7 @@ export function initialArguments(extraOptions: Options): readonly string[] {
 }
 
 /** Records the options that a data directory was initialized with, or has started with. */
-export async function noteInitialOptions(
+export async function recordInitialOptions(
   dataDirectory: string,
   extraOptions: Options,
 ): Promise<void> {

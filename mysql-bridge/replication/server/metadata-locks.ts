@@ -37,7 +37,7 @@ const conflicts: Readonly<Record<string, readonly string[]>> = {
  * Returns the connections that block a server's appliers. That includes those with a pending
  * request ahead of the applier's, because a pending table lock is granted first.
  */
-export function connectionsInTheWay(locks: readonly MetadataLock[]): ReadonlySet<number> {
+export function blockingConnections(locks: readonly MetadataLock[]): ReadonlySet<number> {
   const waiting = locks.filter(({ isApplier, isGranted }) => isApplier && !isGranted);
   const blocking = locks.flatMap((lock) => {
     const isBlocking = waiting.some(

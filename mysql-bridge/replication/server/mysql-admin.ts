@@ -6,7 +6,7 @@ import type { NewFormats } from '../../../base/new-formats.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
 import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
 import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
-import type { SessionInTheWay } from '../role/core/reader-holds.ts';
+import type { ApplierBlocker } from '../role/core/reader-holds.ts';
 import {
   type AccountRow,
   type AttributeRow,
@@ -20,6 +20,7 @@ import {
   type MatchedMark,
   previewAppAccount,
 } from './app-account.ts';
+import { readBlockingSessions } from './blocking-sessions.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
@@ -36,7 +37,6 @@ import type { CheckedRole } from './required-settings.ts';
 import { roleStatement, schedulerStatement } from './role-settings.ts';
 import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
 import { readHoldings, type ServerHoldings } from './session-holdings.ts';
-import { readSessionsInTheWay } from './sessions-in-the-way.ts';
 import {
   checkBypass,
   checkSemisync,
@@ -320,7 +320,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
 
   async bypasses(): Promise<Bypasses> {
     const timeoutMs = statementTimeoutMs;
-    const { waitPoint, traces } = await this.#traces.look({ timeoutMs });
+    const { waitPoint, traces } = await this.#traces.poll({ timeoutMs });
     const status = await readSemisyncCounters(this.#facts, { timeoutMs });
     return { semisync: formatEach(checkBypass(status, waitPoint)), traces };
   }
@@ -353,11 +353,11 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     }
   }
 
-  async sessionsInTheWay(): Promise<readonly SessionInTheWay[]> {
+  async blockingSessions(): Promise<readonly ApplierBlocker[]> {
     // STOP REPLICA waits for an applier, and so for the readers that block it.
     if (!this.#isFollowing && this.#stopsPending === 0) return [];
     const ownUser = this.#options.account.user;
-    return await readSessionsInTheWay(this.#facts, { timeoutMs: statementTimeoutMs, ownUser });
+    return await readBlockingSessions(this.#facts, { timeoutMs: statementTimeoutMs, ownUser });
   }
 
   async killConnections(connectionIds: readonly number[]): Promise<void> {

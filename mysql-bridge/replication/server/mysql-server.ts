@@ -1,4 +1,4 @@
-import type { Condemnation } from '../role/core/role-types.ts';
+import type { RebuildCause } from '../role/core/role-types.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import type { ProcessActivity } from './activity-meter.ts';
 
@@ -31,7 +31,7 @@ export interface InternalAccount {
 }
 
 /** Why no mysqld may run on the data directory again, and when that was found. */
-export interface CondemnedMark extends Condemnation {
+export interface RebuildMark extends RebuildCause {
   readonly atMs: number;
 }
 
@@ -104,9 +104,9 @@ export interface MySqlServer {
    * moves with the data, so only `rebuild` removes it. May be called at any time; a later mark
    * replaces an earlier one.
    */
-  condemn(mark: CondemnedMark): Promise<void>;
+  markForRebuild(mark: RebuildMark): Promise<void>;
   /** Returns the rebuild mark, or null if there is none. A damaged mark counts too. */
-  condemnedMark(): Promise<CondemnedMark | null>;
+  rebuildMark(): Promise<RebuildMark | null>;
   /**
    * Returns a message if the disk of the data directory is full, refuses writes, or hangs for
    * `timeoutMs`, and null otherwise. Never rejects.
@@ -123,7 +123,7 @@ export interface MySqlServer {
    */
   rebuild(from?: SnapshotCopy | null): Promise<void>;
   /** Durably records the GTID set that the log holds at the start of a rebuild. */
-  noteReplay(gtids: string): Promise<void>;
+  recordReplay(gtids: string): Promise<void>;
   /**
    * Returns the recorded set, and whether the data has caught up with it; null if there is no
    * record. Rejects if the record is unreadable.

@@ -8,46 +8,46 @@ import type { Logger } from '../../../base/logger.ts';
 import { ProgressDeadline, whileProgressing } from '../../../base/progress-deadline.ts';
 import { installSnapshot } from '../snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
-import { judgeAccount, writeAccountMark } from './account-mark.ts';
+import { classifyAccount, writeAccountMark } from './account-mark.ts';
 import { repairAccounts } from './account-repair.ts';
 import { type ActivityMeter, meterOf } from './activity-meter.ts';
-import { condemnedError, readCondemnedMark, writeCondemnedMark } from './condemned-mark.ts';
-import { DataDisk } from './data-disk.ts';
 import {
-  createDataFolder,
+  createDataDirectory,
   dataDirectoryOf,
   draftDirectoryOf,
   freeBytesOf,
   isComplete,
   markComplete,
-  moveDataFolderAside,
+  moveDataDirectoryAside,
   rebuildFaultOf,
   removeDiscarded,
-} from './data-folder.ts';
+} from './data-directory.ts';
+import { DataDisk } from './data-disk.ts';
 import { copyErrorLog, lastErrorsOf, rotateErrorLog, trimErrorLog } from './error-log.ts';
 import { MySqlServerError } from './errors.ts';
 import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
 import { writeIdentity } from './identity-file.ts';
-import { noteInitialOptions } from './initial-options.ts';
+import { recordInitialOptions } from './initial-options.ts';
 import { hasLostDirectory, isCrashing, isEnding } from './is-ending.ts';
 import { deathLauncher } from './launcher.ts';
 import { dataDirectoryArgument, killLeftBehind, removeApplierFiles } from './left-behind.ts';
 import { pathExists, runAs } from './machine.ts';
 import type {
-  CondemnedMark,
   InternalAccount,
   MySqlExit,
   MySqlInstallation,
   MySqlServer,
   MySqlServerState,
+  RebuildMark,
   ServerActivity,
 } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
-import { readReplayNote, writeReplayNote } from './replay-note.ts';
+import { markedForRebuildError, readRebuildMark, writeRebuildMark } from './rebuild-mark.ts';
+import { readRebuildTarget, writeRebuildTarget } from './rebuild-target.ts';
 import { limitRows } from './row-limit.ts';
-import { noteComponents, writeInitFile } from './server-components.ts';
+import { recordComponents, writeInitFile } from './server-components.ts';
 import { extrasOf, type ServerTuning, serverConfig } from './server-config.ts';
-import { makeSocketFolder, removeSocketFiles, socketPathFor } from './socket-path.ts';
+import { makeSocketDirectory, removeSocketFiles, socketPathFor } from './socket-path.ts';
 import { SqlConnection } from './sql-connection.ts';
 import { AccountsLostError, StartProbe } from './start-probe.ts';
 
@@ -142,7 +142,7 @@ export class MysqldProcess implements MySqlServer {
     await mkdir(directory, { recursive: true, mode: 0o700 });
     await mkdir(this.#temporaryDirectory, { recursive: true, mode: 0o700 });
     await mkdir(join(directory, 'log'), { recursive: true, mode: 0o700 });
-    await makeSocketFolder(this.socketPath);
+    await makeSocketDirectory(this.socketPath);
     await removeDiscarded(directory);
     // An unsafe option is refused here, when the node opens: a start comes later, and only once
     // there is a leader.
@@ -154,9 +154,9 @@ export class MysqldProcess implements MySqlServer {
   async start(): Promise<void> {
     assert(this.#run === null, 'a server is started while it is stopped');
     const endsAsked = this.#endsAsked;
-    const mark = await this.condemnedMark();
-    if (mark !== null) throw condemnedError(mark);
-    if ((await judgeAccount(this.dataDirectory, this.#options)) === 'another')
+    const mark = await this.rebuildMark();
+    if (mark !== null) throw markedForRebuildError(mark);
+    if ((await classifyAccount(this.dataDirectory, this.#options)) === 'another')
       throw this.#probe.otherSecretError;
     await this.#writeConfig();
     await rotateErrorLog(this.errorLogPath);
@@ -175,7 +175,7 @@ export class MysqldProcess implements MySqlServer {
     const { password } = this.#options.account;
     await writeAccountMark(this.dataDirectory, password).catch(() => undefined);
     const { extraOptions } = this.#options.tuning;
-    await noteInitialOptions(this.dataDirectory, extraOptions).catch(() => undefined);
+    await recordInitialOptions(this.dataDirectory, extraOptions).catch(() => undefined);
   }
 
   async #startOnce(endsAsked: number): Promise<void> {
@@ -227,12 +227,12 @@ export class MysqldProcess implements MySqlServer {
     return this.#disk.fault(timeoutMs);
   }
 
-  async condemn(mark: CondemnedMark): Promise<void> {
-    await writeCondemnedMark(this.dataDirectory, mark);
+  async markForRebuild(mark: RebuildMark): Promise<void> {
+    await writeRebuildMark(this.dataDirectory, mark);
   }
 
-  async condemnedMark(): Promise<CondemnedMark | null> {
-    return await readCondemnedMark(this.dataDirectory);
+  async rebuildMark(): Promise<RebuildMark | null> {
+    return await readRebuildMark(this.dataDirectory);
   }
 
   async freeBytes(): Promise<number> {
@@ -245,17 +245,20 @@ export class MysqldProcess implements MySqlServer {
 
   async rebuild(from: SnapshotCopy | null = null): Promise<void> {
     assert(this.#run === null, 'a server is rebuilt while it is stopped');
-    await moveDataFolderAside(this.#options.directory);
+    await moveDataDirectoryAside(this.#options.directory);
     if (from !== null) await installSnapshot(from, this.#options);
     await this.#createDataDirectory();
   }
 
-  async noteReplay(gtids: string): Promise<void> {
-    await writeReplayNote(this.#options.directory, { gtids, atMs: this.#options.clock.wallMs() });
+  async recordReplay(gtids: string): Promise<void> {
+    await writeRebuildTarget(this.#options.directory, {
+      gtids,
+      atMs: this.#options.clock.wallMs(),
+    });
   }
 
   async replay(): Promise<{ readonly gtids: string; readonly isComplete: boolean } | null> {
-    const note = await readReplayNote(this.#options.directory);
+    const note = await readRebuildTarget(this.#options.directory);
     return note && { gtids: note.gtids, isComplete: await isComplete(this.dataDirectory) };
   }
 
@@ -292,7 +295,7 @@ export class MysqldProcess implements MySqlServer {
   }
 
   async #createDataDirectory(): Promise<void> {
-    await createDataFolder({
+    await createDataDirectory({
       ...this.#options,
       launcher: this.#launcher,
       temporaryDirectory: this.#temporaryDirectory,
@@ -462,7 +465,7 @@ export class MysqldProcess implements MySqlServer {
   async #recordComponents(connection: SqlConnection): Promise<void> {
     const { dataDirectory } = this;
     const components = this.#components;
-    const missing = await noteComponents(connection, { dataDirectory, components });
+    const missing = await recordComponents(connection, { dataDirectory, components });
     if (missing.length > 0) this.#options.logger.warn('mysqld-components-missing', { missing });
   }
 }

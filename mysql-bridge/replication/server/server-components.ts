@@ -43,7 +43,7 @@ export async function writeInitFile(options: {
 }
 
 /** Records the components of a started server for its next start, and returns the missing ones. */
-export async function noteComponents(
+export async function recordComponents(
   connection: SqlConnection,
   options: { readonly dataDirectory: string; readonly components: readonly string[] },
 ): Promise<readonly string[]> {

@@ -21,7 +21,7 @@ export function socketPathFor(directory: string): string {
 /**
  * Creates the socket's directory, private to this user. Refuses one that another user has created.
  */
-export async function makeSocketFolder(socketPath: string): Promise<void> {
+export async function makeSocketDirectory(socketPath: string): Promise<void> {
   const directory = dirname(socketPath);
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const status = await lstat(directory);

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { FatalError } from '../../../base/fatal.ts';
-import { judgeAccount } from './account-mark.ts';
+import { classifyAccount } from './account-mark.ts';
 import { areAccountsWhole, isAccountRefused } from './account-repair.ts';
 import { MySqlServerError } from './errors.ts';
 import type { InternalAccount } from './mysql-server.ts';
@@ -81,7 +81,7 @@ export class StartProbe {
   /** Whether the refused account exists, but was created with another cluster secret. */
   async #isOtherSecret(): Promise<boolean> {
     const { account, directory } = this.#options;
-    const mark = await judgeAccount(this.#options.dataDirectory, this.#options);
+    const mark = await classifyAccount(this.#options.dataDirectory, this.#options);
     if (mark !== 'unknown') return mark === 'another';
     // An earlier version recorded no digest. If root is refused too, all accounts were replaced.
     const password = await readFile(join(directory, 'root.password'), 'utf8').catch(() => '');

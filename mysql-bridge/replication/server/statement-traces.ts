@@ -163,7 +163,7 @@ export class StatementTraces {
     this.#connection = connection;
   }
 
-  async look(options: { readonly timeoutMs: number }): Promise<{
+  async poll(options: { readonly timeoutMs: number }): Promise<{
     readonly waitPoint: string;
     readonly traces: readonly StatementTrace[];
   }> {

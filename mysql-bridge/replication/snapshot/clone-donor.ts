@@ -22,7 +22,7 @@ interface Donation {
   readonly copied: PromiseWithResolvers<void>;
   /** The page damage that was known when the donation began. */
   readonly damage: string | null;
-  heardMs: number;
+  lastRequestMs: number;
   reply: CloneReply;
 }
 
@@ -56,7 +56,7 @@ export class CloneDonor {
       return request.step === 'begin'
         ? this.#begin(request)
         : { kind: 'refused', reason: 'it has restarted, or has begun another clone' };
-    donation.heardMs = this.#parts.clock.monotonicMs();
+    donation.lastRequestMs = this.#parts.clock.monotonicMs();
     if (request.step === 'confirm') donation.copied.resolve();
     if (request.step === 'cancel') this.stop('the clone was cancelled');
     return donation.reply;
@@ -70,9 +70,10 @@ export class CloneDonor {
   /** Ends a donation whose server or recipient is gone. A switchover does not end it. */
   poll(): void {
     const { bridge, clock, limits } = this.#parts;
-    const silentMs = clock.monotonicMs() - (this.#current?.heardMs ?? Number.POSITIVE_INFINITY);
+    const silentMs =
+      clock.monotonicMs() - (this.#current?.lastRequestMs ?? Number.POSITIVE_INFINITY);
     if (!isServerUp(bridge.state.kind)) this.stop(`its MySQL is ${bridge.state.kind} now`);
-    else if (silentMs > silentPollsMax * limits.lookMs) this.stop('the recipient was silent');
+    else if (silentMs > silentPollsMax * limits.pollMs) this.stop('the recipient was silent');
   }
 
   stop(reason: string): void {
@@ -89,17 +90,17 @@ export class CloneDonor {
 
   #begin({ id, recipient, fromIndex }: CloneRequest & { readonly step: 'begin' }): CloneReply {
     const { bridge, clock, limits } = this.#parts;
-    const heardMs = clock.monotonicMs();
+    const lastRequestMs = clock.monotonicMs();
     if (this.recipient === recipient) this.stop('the recipient has begun again');
     const { damage } = bridge.status.repair;
-    const idleMs = heardMs - (this.#latest?.heardMs ?? Number.NEGATIVE_INFINITY);
-    const reason = this.#obstacle() ?? (idleMs < damagedPolls * limits.lookMs ? damage : null);
+    const idleMs = lastRequestMs - (this.#latest?.lastRequestMs ?? Number.NEGATIVE_INFINITY);
+    const reason = this.#obstacle() ?? (idleMs < damagedPolls * limits.pollMs ? damage : null);
     if (reason !== null) return { kind: 'refused', reason };
     const donation: Donation = {
       id,
       recipient,
       damage,
-      heardMs,
+      lastRequestMs,
       stop: new AbortController(),
       copied: Promise.withResolvers(),
       reply: { kind: 'wait' },
@@ -113,7 +114,7 @@ export class CloneDonor {
   }
 
   async #donate(donation: Donation, fromIndex: number): Promise<void> {
-    const { account, ledger, limits, logger, shelf } = this.#parts;
+    const { account, ledger, limits, logger, storage } = this.#parts;
     const { signal } = donation.stop;
     await ledger.caughtUpTo(logIndex(fromIndex), { signal });
     const head = await describeCopy(this.#parts, this.#memory, signal);
@@ -121,8 +122,8 @@ export class CloneDonor {
     const offer = {
       head,
       account: { user: account.user, password: account.password },
-      tableBytes: await shelf.server.tableBytes(),
-      rootPassword: await shelf.server.rootPassword(),
+      tableBytes: await storage.server.tableBytes(),
+      rootPassword: await storage.server.rootPassword(),
       mebibytesPerSecond: limits.bytesPerSecond / 1024 / 1024,
     };
     signal.throwIfAborted();
@@ -137,9 +138,9 @@ export class CloneDonor {
 
   /** The recipient's own disk may have damaged the page, so it is read here again. */
   async #receiveReport(id: string, page: DamagedPage | null): Promise<void> {
-    const { bridge, onDamage, shelf } = this.#parts;
+    const { bridge, onDamage, storage } = this.#parts;
     if (page !== null) {
-      if (await shelf.server.isPageDamaged(page)) onDamage(new PageDamagedError(page).message);
+      if (await storage.server.isPageDamaged(page)) onDamage(new PageDamagedError(page).message);
     } else if (this.#latest?.id === id && this.#latest.damage === bridge.status.repair.damage) {
       onDamage(null);
     }

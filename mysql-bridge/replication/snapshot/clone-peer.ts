@@ -8,7 +8,7 @@ import { readVariables } from '../server/server-facts.ts';
 import { SqlConnection } from '../server/sql-connection.ts';
 import { type CloneOptions, limitClone, runClone } from './clone-server.ts';
 import { startRecipientServer } from './recipient-server.ts';
-import type { PeerSource } from './snapshot-shelf.ts';
+import type { PeerSource } from './snapshot-storage.ts';
 
 const host = '127.0.0.1';
 const statementTimeoutMs = scaledDeadline(10_000);
@@ -23,7 +23,7 @@ export async function clonePeer(
   source: PeerSource,
   options: CloneOptions & { readonly workDirectory: string },
 ): Promise<void> {
-  const { clock, place, workDirectory: directory } = options;
+  const { clock, destination, workDirectory: directory } = options;
   const { offer, installation } = source;
   const { user, password } = offer.account;
   const failed = new AbortController();
@@ -48,7 +48,7 @@ export async function clonePeer(
     await connection.query(`SET GLOBAL clone_valid_donor_list = '${host}:${tunnel.port}'`, quick);
     const from = `${quote(user)}@'${host}':${tunnel.port} IDENTIFIED BY ${quote(password)}`;
     // The tunnel is encrypted already.
-    const sql = `CLONE INSTANCE FROM ${from} DATA DIRECTORY = ${quote(place)} REQUIRE NO SSL`;
+    const sql = `CLONE INSTANCE FROM ${from} DATA DIRECTORY = ${quote(destination)} REQUIRE NO SSL`;
     await runClone(connection, sql, {
       ...options,
       copiedBytes: () => tunnel.receivedBytes,

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { DamagedPage } from '../server/page-check.ts';
-import type { NoteHead } from './snapshot-note.ts';
+import type { ManifestHead } from './snapshot-manifest.ts';
 
 // The messages between the recipient of a clone and its donor. The recipient repeats its current
 // step, so a lost message does no harm, and the donor notices a recipient that is gone.
@@ -34,7 +34,7 @@ export type CloneStep =
   | { readonly step: 'report'; readonly damagedPage: DamagedPage | null };
 
 export interface CloneOffer {
-  readonly head: NoteHead;
+  readonly head: ManifestHead;
   /** The size of the donor's data directory, without binlogs. */
   readonly tableBytes: number;
   readonly mebibytesPerSecond: number;

@@ -9,37 +9,37 @@ import {
 import { PageDamagedError } from './file-sum.ts';
 import type { SnapshotJobs } from './snapshot-jobs.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
-import type { CopyOrder } from './snapshot-shelf.ts';
+import type { CopyTask } from './snapshot-storage.ts';
 
 /** While the recipient waits for an answer, it asks this many times in each poll interval. */
 const asksPerPoll = 25;
 
-export interface CloneOrder {
+export interface CloneTask {
   readonly donor: string;
   /** The clone must include the log up to this index. */
   readonly fromIndex: number;
   /** Rejects if a clone of this size does not fit. */
   readonly checkSpace: (tableBytes: number) => Promise<void>;
   /** Writes the clone to its destination. */
-  readonly write: (task: CopyOrder) => Promise<void>;
+  readonly write: (task: CopyTask) => Promise<void>;
 }
 
 /** The recipient's side of one clone of another node's MySQL. */
 export class CloneRecipient {
   readonly #parts: SnapshotParts;
-  readonly #task: CloneOrder;
+  readonly #task: CloneTask;
   readonly #id: string;
   readonly #failed = new AbortController();
   readonly #signal: AbortSignal;
   readonly #silence: ProgressDeadline;
 
-  constructor(parts: SnapshotParts, task: CloneOrder, signal: AbortSignal) {
+  constructor(parts: SnapshotParts, task: CloneTask, signal: AbortSignal) {
     const { clock, limits, raft } = parts;
     this.#parts = parts;
     this.#task = task;
     this.#id = `${raft.status.id}-${clock.wallMs()}-${Math.round(clock.monotonicMs())}`;
     this.#signal = AbortSignal.any([signal, this.#failed.signal]);
-    this.#silence = new ProgressDeadline(silentPollsMax * limits.lookMs, clock);
+    this.#silence = new ProgressDeadline(silentPollsMax * limits.pollMs, clock);
   }
 
   /** Returns the log index of the clone. */
@@ -68,10 +68,10 @@ export class CloneRecipient {
     }
   }
 
-  async #copy(offer: CloneOffer, onProgress: CopyOrder['onProgress']): Promise<void> {
+  async #copy(offer: CloneOffer, onProgress: CopyTask['onProgress']): Promise<void> {
     const { clock, donors, installation, limits } = this.#parts;
     const { donor, write } = this.#task;
-    const stopAsking = clock.every(limits.lookMs, () => {
+    const stopAsking = clock.every(limits.pollMs, () => {
       this.#ask({ step: 'copy' }).catch((thrown: unknown) => {
         endOnAssertion(thrown);
         this.#failed.abort(thrown);
@@ -102,7 +102,7 @@ export class CloneRecipient {
     for (;;) {
       const reply = await this.#ask(step);
       if (reply?.kind === kind) return reply as Extract<CloneReply, { readonly kind: Kind }>;
-      await clock.delay(limits.lookMs / asksPerPoll, { signal: this.#signal });
+      await clock.delay(limits.pollMs / asksPerPoll, { signal: this.#signal });
     }
   }
 

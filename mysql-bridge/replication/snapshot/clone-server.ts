@@ -15,7 +15,7 @@ const noTimeoutMs = 2 ** 31 - 1;
 
 export interface CloneOptions {
   /** The directory to create. It must not exist. */
-  readonly place: string;
+  readonly destination: string;
   readonly mebibytesPerSecond: number;
   readonly onProgress: (bytes: number) => void;
   readonly signal: AbortSignal;
@@ -30,7 +30,7 @@ export async function cloneServer(
   connect: () => SqlConnection,
   options: CloneOptions,
 ): Promise<void> {
-  const { place, clock } = options;
+  const { destination, clock } = options;
   options.signal.throwIfAborted();
   const stalled = new AbortController();
   const signal = AbortSignal.any([options.signal, stalled.signal]);
@@ -52,7 +52,7 @@ export async function cloneServer(
     await limitClone(copying, options);
     signal.throwIfAborted();
     signal.addEventListener('abort', kill, { once: true });
-    await runClone(copying, `CLONE LOCAL DATA DIRECTORY = ${quote(place)}`, {
+    await runClone(copying, `CLONE LOCAL DATA DIRECTORY = ${quote(destination)}`, {
       ...options,
       copiedBytes,
       onStall: (error) => stalled.abort(error),

@@ -2,14 +2,14 @@ import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { SnapshotCopy } from './snapshot-files.ts';
-import type { SnapshotNote } from './snapshot-note.ts';
+import type { SnapshotManifest } from './snapshot-manifest.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 /** A result is forgotten when no repair has asked for it for this long. */
 const unaskedMsMax = 10 * 60_000;
 
 interface Check {
-  readonly note: SnapshotNote;
+  readonly manifest: SnapshotManifest;
   readonly stop: AbortController;
   askedMs: number;
   isIntact: boolean;
@@ -20,7 +20,7 @@ interface Check {
  * have decayed on the disk, and earlier releases did not verify pages.
  */
 export class CopyCheck {
-  readonly #parts: Pick<SnapshotParts, 'clock' | 'logger' | 'shelf'>;
+  readonly #parts: Pick<SnapshotParts, 'clock' | 'logger' | 'storage'>;
   readonly #discard: (copy: SnapshotCopy) => Promise<void>;
   #current: Check | null = null;
   #reading: Promise<void> = Promise.resolve();
@@ -33,12 +33,17 @@ export class CopyCheck {
   isVerified(copy: SnapshotCopy): boolean {
     const askedMs = this.#parts.clock.monotonicMs();
     const current = this.#current;
-    if (current?.note === copy.note && askedMs - current.askedMs < unaskedMsMax) {
+    if (current?.manifest === copy.manifest && askedMs - current.askedMs < unaskedMsMax) {
       current.askedMs = askedMs;
       return current.isIntact;
     }
     current?.stop.abort();
-    this.#current = { note: copy.note, stop: new AbortController(), askedMs, isIntact: false };
+    this.#current = {
+      manifest: copy.manifest,
+      stop: new AbortController(),
+      askedMs,
+      isIntact: false,
+    };
     this.#reading = this.#read(copy, this.#current);
     return false;
   }
@@ -49,14 +54,14 @@ export class CopyCheck {
   }
 
   async #read(copy: SnapshotCopy, check: Check): Promise<void> {
-    const { logger, shelf } = this.#parts;
+    const { logger, storage } = this.#parts;
     try {
-      await shelf.verify(copy.note, check.stop.signal);
+      await storage.verify(copy.manifest, check.stop.signal);
       check.isIntact = true;
     } catch (thrown) {
       endOnAssertion(thrown);
       if (check.stop.signal.aborted) return;
-      logger.warn('snapshot-unreadable', { index: copy.note.index, reason: messageOf(thrown) });
+      logger.warn('snapshot-unreadable', { index: copy.manifest.index, reason: messageOf(thrown) });
       // A copy that is still there is read again when it is next asked for.
       if (thrown instanceof SnapshotDamagedError) await this.#discard(copy).catch(endOnAssertion);
       if (this.#current === check) this.#current = null;

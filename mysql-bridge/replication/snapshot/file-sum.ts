@@ -1,7 +1,7 @@
 import { crc32 } from '../../../base/crc32.ts';
 import { OperationalError } from '../../../base/errors.ts';
 import { type DamagedPage, PageScanner } from '../server/page-check.ts';
-import type { SnapshotFile } from './snapshot-note.ts';
+import type { SnapshotFile } from './snapshot-manifest.ts';
 
 /** A server's own files have a damaged page, so their copy is refused. */
 export class PageDamagedError extends OperationalError {

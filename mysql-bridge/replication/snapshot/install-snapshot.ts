@@ -1,7 +1,7 @@
 import { readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
-import { syncFolder } from '../../../base/durable-files.ts';
+import { syncDirectory } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { writeAccountMark } from '../server/account-mark.ts';
 import {
@@ -9,12 +9,12 @@ import {
   draftDirectoryOf,
   rootPasswordName,
   writeSecret,
-} from '../server/data-folder.ts';
+} from '../server/data-directory.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
-import type { OnPiece, SnapshotCopy } from './snapshot-files.ts';
+import type { OnChunk, SnapshotCopy } from './snapshot-files.ts';
 import { receiveFiles } from './snapshot-files.ts';
-import type { SnapshotNote } from './snapshot-note.ts';
-import { recordOf } from './snapshot-note.ts';
+import type { SnapshotManifest } from './snapshot-manifest.ts';
+import { recordOf } from './snapshot-manifest.ts';
 
 /** This file is inside the data directory that it describes. mysqld ignores it. */
 const originName = 'binraft-snapshot.json';
@@ -29,7 +29,7 @@ const originSchema = z.object({
 /** The snapshot from which a data directory was created. */
 export type SnapshotOrigin = z.infer<typeof originSchema>;
 
-export function originFrom(manifest: SnapshotNote): SnapshotOrigin {
+export function originFrom(manifest: SnapshotManifest): SnapshotOrigin {
   const { index, takenBy, takenAt } = manifest;
   return { index, gtids: recordOf(manifest).committed.toString(), takenBy, takenAt };
 }
@@ -42,23 +42,23 @@ export function originFrom(manifest: SnapshotNote): SnapshotOrigin {
 export async function installSnapshot(
   copy: SnapshotCopy,
   { directory, account }: { readonly directory: string; readonly account: InternalAccount },
-  onChunk: OnPiece = () => undefined,
+  onChunk: OnChunk = () => undefined,
 ): Promise<void> {
   const draft = copy.movableFrom ?? (await copyToDraft(copy, directory, onChunk));
-  await writeSecret(join(draft, originName), JSON.stringify(originFrom(copy.note)));
+  await writeSecret(join(draft, originName), JSON.stringify(originFrom(copy.manifest)));
   // The copy may predate the cluster secret. This state file gets the internal account recreated.
   await writeAccountMark(draft, account.password);
-  await writeSecret(join(directory, rootPasswordName), copy.note.rootPassword);
-  await syncFolder(draft);
+  await writeSecret(join(directory, rootPasswordName), copy.manifest.rootPassword);
+  await syncDirectory(draft);
   await rename(draft, dataDirectoryOf(directory));
-  await syncFolder(directory);
+  await syncDirectory(directory);
   if (copy.movableFrom !== undefined) await rm(dirname(draft), { recursive: true, force: true });
 }
 
 async function copyToDraft(
   copy: SnapshotCopy,
   directory: string,
-  onChunk: OnPiece,
+  onChunk: OnChunk,
 ): Promise<string> {
   const draft = draftDirectoryOf(directory);
   await rm(draft, { recursive: true, force: true });

@@ -3,7 +3,7 @@ import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
 import { isServerReady } from '../role/core/role-servers.ts';
 import { logBudget, retainedLogBytes } from './core/disk-space.ts';
 import type { HoldClaim } from './core/log-holds.ts';
-import { claimsOf, isHeeded, MemberHolds, oldestHold } from './core/log-holds.ts';
+import { claimsOf, isWithinLimits, MemberHolds, oldestHold } from './core/log-holds.ts';
 import { keptSnapshots, keptTemporarily } from './core/snapshot-policy.ts';
 import type { LogHold, SnapshotLabel, SnapshotPeer } from './core/snapshot-status.ts';
 import type { LogStart } from './log-start.ts';
@@ -47,10 +47,10 @@ export class LogCompactor {
   }
 
   /** `pendingIndex`: a copy at this log index is on its way, and needs the log after it. */
-  async look(peers: readonly SnapshotPeer[], pendingIndex: number | null): Promise<void> {
-    const { bridge, limits, logBytesBehind, shelf } = this.#parts;
-    const logBytes = await logBytesBehind(0);
-    const freeBytes = (await shelf.freeBytes()).log;
+  async poll(peers: readonly SnapshotPeer[], pendingIndex: number | null): Promise<void> {
+    const { bridge, limits, logBytesAfter, storage } = this.#parts;
+    const logBytes = await logBytesAfter(0);
+    const freeBytes = (await storage.freeBytes()).log;
     const size = { logBytes, budgetBytes: logBudget({ ...limits, logBytes, freeBytes }) };
     const granted = await this.#granted(this.#claims(peers, pendingIndex), size);
     // Rather than fill its disk, a node does without a standing snapshot.
@@ -63,7 +63,7 @@ export class LogCompactor {
     const isServing = isServerReady(bridge.state.kind);
     const hold = oldestHold({
       logBytes,
-      heeded: granted,
+      granted,
       everyLogBytes: own.uncompactedBytes,
       isFirstReleaseLetIn: this.#parts.isFirstReleaseLetIn(),
       own: [own.hold, { by: 'its MySQL', index: isServing ? bridge.status.appliedIndex : 0 }],
@@ -72,7 +72,7 @@ export class LogCompactor {
     // A snapshot that is removed below may be the only record of where the log begins.
     const baseIndex = this.#parts.raft.status.firstIndex - 1;
     if ((await this.#startableUpTo(baseIndex)) < baseIndex) return;
-    if (isServing && own.snapshots.length < shelf.held.length) await shelf.keep(own.snapshots);
+    if (isServing && own.snapshots.length < storage.held.length) await storage.keep(own.snapshots);
     await this.#compact(hold);
   }
 
@@ -91,12 +91,12 @@ export class LogCompactor {
 
   /** With standing snapshots, the log goes back to the oldest of them. */
   #beforeSnapshots(holds: readonly LogHold[]): Retention {
-    const { limits, shelf } = this.#parts;
+    const { limits, storage } = this.#parts;
     const { reachedIndex } = this.#memory;
-    const [held, trusted] = [indexesOf(shelf.held), indexesOf(this.#memory.sound)];
+    const [held, trusted] = [indexesOf(storage.held), indexesOf(this.#memory.trusted)];
     const snapshots = keptSnapshots({
       held,
-      sound: trusted,
+      trusted,
       holds,
       reachedIndex,
       count: limits.kept,
@@ -108,7 +108,7 @@ export class LogCompactor {
 
   /** Otherwise the node's own MySQL stands in for a snapshot, and only the newest log stays. */
   async #beforeNewest({ logBytes, budgetBytes }: LogSize): Promise<Retention> {
-    const { limits, shelf } = this.#parts;
+    const { limits, storage } = this.#parts;
     const retainedBytes = retainedLogBytes(limits.everyLogBytes, budgetBytes);
     const uncompactedBytes = 2 * retainedBytes;
     const index = logBytes > uncompactedBytes ? await this.#indexBefore(retainedBytes) : 0;
@@ -117,16 +117,16 @@ export class LogCompactor {
     const needed = [...this.#memory.readSnapshots, ...temporary];
     const isNeeded = (one: number): boolean =>
       needed.includes(one) || (this.#memory.isStanding && one >= index);
-    return { snapshots: indexesOf(shelf.held).filter(isNeeded), hold, uncompactedBytes };
+    return { snapshots: indexesOf(storage.held).filter(isNeeded), hold, uncompactedBytes };
   }
 
   /** The highest index after which the log still has at least `bytes`. */
   async #indexBefore(bytes: number): Promise<number> {
-    const { logBytesBehind, raft } = this.#parts;
+    const { logBytesAfter, raft } = this.#parts;
     let [low, high]: [number, number] = [raft.status.firstIndex - 1, raft.status.lastIndex];
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
-      if ((await logBytesBehind(middle)) >= bytes) low = middle;
+      if ((await logBytesAfter(middle)) >= bytes) low = middle;
       else high = middle - 1;
     }
     return low;
@@ -145,11 +145,11 @@ export class LogCompactor {
   /** The index of the newest log start that the log on disk has reached. */
   get #startIndex(): number {
     const { reachedIndex } = this.#memory;
-    return this.#parts.shelf.starts.findLast(({ index }) => index <= reachedIndex)?.index ?? 0;
+    return this.#parts.storage.starts.findLast(({ index }) => index <= reachedIndex)?.index ?? 0;
   }
 
   async #addStart(): Promise<void> {
-    const { clock, ledger, raft, shelf } = this.#parts;
+    const { clock, ledger, raft, storage } = this.#parts;
     const { index, term } = ledger.record.settled;
     this.#nextStart ??= { index, term, ledger: encodeCheckpoint(ledger.record) };
     const start = this.#nextStart;
@@ -162,22 +162,22 @@ export class LogCompactor {
     // Raft may have forgotten the members of that time. Then the next poll takes a newer record.
     const meta = raft.describeSnapshot(logIndex(start.index));
     if (meta !== null)
-      await shelf.addStart({ ...start, membership: meta.membership }, this.#memory.reachedIndex);
+      await storage.addStart({ ...start, membership: meta.membership }, this.#memory.reachedIndex);
   }
 
   /** The snapshot that somebody has asked for, on a node that keeps none by itself. */
   get #temporary(): readonly number[] {
     const { clock, limits } = this.#parts;
     if (this.#memory.isStanding) return [];
-    const { sound, backedUp } = this.#memory;
-    return keptTemporarily({ sound, backedUp, nowMs: clock.wallMs(), ageMsMax: limits.everyMs });
+    const { trusted, backedUp } = this.#memory;
+    return keptTemporarily({ trusted, backedUp, nowMs: clock.wallMs(), ageMsMax: limits.everyMs });
   }
 
   #claims(peers: readonly SnapshotPeer[], pendingIndex: number | null): readonly HoldClaim[] {
     const { clock, raft } = this.#parts;
     const pending = pendingIndex === null ? [] : [pendingIndex];
     return [
-      ...this.#members.look(peers, raft.status),
+      ...this.#members.observe(peers, raft.status),
       ...this.#memory.known.readers.flatMap((position) => claimsOf(position, clock.wallMs())),
       ...this.#temporary.map((index) => ({ by: 'the newest snapshot', index, isUnlimited: false })),
       ...pending.map((index) => ({ by: 'a copy that is under way', index, isUnlimited: true })),
@@ -186,12 +186,12 @@ export class LogCompactor {
 
   /** Returns the claims that are within the limits, and whose entries are still in the log. */
   async #granted(claims: readonly HoldClaim[], size: LogSize): Promise<readonly LogHold[]> {
-    const { limits, logBytesBehind, raft } = this.#parts;
+    const { limits, logBytesAfter, raft } = this.#parts;
     const granted: LogHold[] = [];
     for (const claim of claims.filter(({ index }) => index >= raft.status.firstIndex - 1)) {
       const { by, index } = claim;
-      const sizes = { ...size, bytesMax: limits.heldLogBytes, bytes: await logBytesBehind(index) };
-      if (isHeeded(claim, sizes)) granted.push({ by, index });
+      const sizes = { ...size, bytesMax: limits.heldLogBytes, bytes: await logBytesAfter(index) };
+      if (isWithinLimits(claim, sizes)) granted.push({ by, index });
     }
     return granted;
   }

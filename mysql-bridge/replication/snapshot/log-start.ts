@@ -1,14 +1,19 @@
 import { z } from 'zod';
 import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
-import { noteSchema, type SnapshotNote } from './snapshot-note.ts';
+import { manifestSchema, type SnapshotManifest } from './snapshot-manifest.ts';
 
 /**
  * A snapshot without its data: all that Raft and the ledger need to know of the entries up to
  * `index`. A node needs one that its log continues, to start and to pass it on to other nodes.
  */
-export type LogStart = Pick<SnapshotNote, 'index' | 'term' | 'ledger' | 'membership'>;
+export type LogStart = Pick<SnapshotManifest, 'index' | 'term' | 'ledger' | 'membership'>;
 
-const startSchema = noteSchema.pick({ index: true, term: true, ledger: true, membership: true });
+const startSchema = manifestSchema.pick({
+  index: true,
+  term: true,
+  ledger: true,
+  membership: true,
+});
 const fileSchema = z.object({ version: z.literal(1), starts: z.array(startSchema) });
 /** The maximum number of kept starts that the log has yet to reach. */
 const unreachedMax = 4;

@@ -1,9 +1,9 @@
-import type { CopySource, RebuildStart, SeedWish } from '../repair/copy-source.ts';
+import type { CopySource, RebuildStart, SeedRequest } from '../repair/copy-source.ts';
 import { isServerReady } from '../role/core/role-servers.ts';
-import type { Condemnation } from '../role/core/role-types.ts';
+import type { RebuildCause } from '../role/core/role-types.ts';
 import { CloneRecipient } from './clone-recipient.ts';
 import { CopyCheck } from './copy-check.ts';
-import { bytesForClone, isSetAsideInTheWay, spaceFault } from './core/disk-space.ts';
+import { bytesForClone, mustDeleteSetAside, spaceFault } from './core/disk-space.ts';
 import { chooseCloneDonor } from './core/donor-choice.ts';
 import type { SnapshotPeer } from './core/snapshot-status.ts';
 import {
@@ -15,8 +15,8 @@ import {
 import type { SnapshotOrigin } from './install-snapshot.ts';
 import type { SnapshotCopy } from './snapshot-files.ts';
 import type { SnapshotJobs } from './snapshot-jobs.ts';
+import type { SnapshotManifest } from './snapshot-manifest.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
-import type { SnapshotNote } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 /** Data that a repair has set aside is deleted only while this many servers are healthy. */
@@ -34,7 +34,7 @@ export class RebuildSource implements CopySource {
   readonly #jobs: SnapshotJobs;
   readonly #check: CopyCheck;
   readonly #failedDonors = new Set<string>();
-  #seedRequest: SeedWish | null = null;
+  #seedRequest: SeedRequest | null = null;
   /** Why no clone could begin at the last poll. */
   #obstacle: string | null = null;
 
@@ -46,7 +46,7 @@ export class RebuildSource implements CopySource {
   }
 
   /** The copy of the primary that a reseed still lacks. */
-  get missingSeed(): SeedWish | null {
+  get missingSeed(): SeedRequest | null {
     const request = this.#seedRequest;
     if (request === null || this.hasSeed()) return null;
     return { ...request, fromIndex: Math.max(request.fromIndex, this.#memory.oldestIndex) };
@@ -70,21 +70,21 @@ export class RebuildSource implements CopySource {
    * Stops or deletes a clone that no repair needs, and deletes set-aside data if space is short.
    */
   async tidy(peers: readonly SnapshotPeer[]): Promise<void> {
-    const { bridge, shelf } = this.#parts;
+    const { bridge, storage } = this.#parts;
     const { cause } = bridge.status.repair;
     const donor = this.#jobs.kind === 'clone' ? this.#jobs.progress?.donor : undefined;
     const isOfOtherNode = donor !== undefined && donor !== (this.#onlyDonor(peers) ?? donor);
     if (this.#jobs.kind === 'clone' && (cause === null || isOfOtherNode))
       await this.#jobs.stop('the clone is no longer needed');
     const isWell = cause === null && isServerReady(bridge.state.kind);
-    if (isWell && shelf.server.incoming !== null) await shelf.server.deleteIncoming();
-    await shelf.server.refresh();
+    if (isWell && storage.server.incoming !== null) await storage.server.deleteIncoming();
+    await storage.server.refresh();
     if (this.#memory.mayGoWithout && this.#jobs.kind !== 'clone') await this.#makeSpace(peers);
   }
 
   /** Begins to clone a peer, if one can be cloned now. */
   beginClone(peers: readonly SnapshotPeer[]): void {
-    const { installation, shelf } = this.#parts;
+    const { installation, storage } = this.#parts;
     const failed = this.#failedDonors;
     const onlyFrom = this.#onlyDonor(peers);
     const choice = chooseCloneDonor(peers, {
@@ -99,7 +99,7 @@ export class RebuildSource implements CopySource {
       donor,
       fromIndex: this.missingSeed?.fromIndex ?? this.#memory.oldestIndex,
       checkSpace: (tableBytes: number) => this.#checkSpace(tableBytes),
-      write: shelf.server.receive.bind(shelf.server),
+      write: storage.server.receive.bind(storage.server),
     };
     // Every donor has failed, so they all get another turn.
     if (failed.has(donor)) failed.clear();
@@ -115,7 +115,7 @@ export class RebuildSource implements CopySource {
   // The following methods are documented in `CopySource`.
 
   origin(): Promise<SnapshotOrigin | null> {
-    return this.#parts.shelf.server.origin();
+    return this.#parts.storage.server.origin();
   }
 
   async forbidReplay(barrier: ReplayBarrier): Promise<void> {
@@ -124,28 +124,28 @@ export class RebuildSource implements CopySource {
     if (known.some(({ first, last }) => first <= barrier.last && barrier.last <= last)) return;
     logger.warn('replay-forbidden', { first: barrier.first, last: barrier.last });
     const takenAt = new Date(clock.wallMs()).toISOString();
-    await this.#memory.suspect({ takenBy: barrierName(barrier), takenAt });
+    await this.#memory.distrust({ takenBy: barrierName(barrier), takenAt });
   }
 
   async distrustAfter(index: number): Promise<void> {
-    const { raft, shelf } = this.#parts;
-    const own = shelf.held.filter(({ takenBy }) => takenBy === raft.status.id);
-    await this.#memory.suspect(...own.filter(({ reachesAtMost }) => reachesAtMost > index));
+    const { raft, storage } = this.#parts;
+    const own = storage.held.filter(({ takenBy }) => takenBy === raft.status.id);
+    await this.#memory.distrust(...own.filter(({ reachesAtMost }) => reachesAtMost > index));
   }
 
   async distrust(untilMs: number): Promise<void> {
-    const { ledger, raft, shelf } = this.#parts;
+    const { ledger, raft, storage } = this.#parts;
     const takenBy = raft.status.id;
-    this.#memory.outgrow(ledger.record.settled.index);
+    this.#memory.requireIndex(ledger.record.settled.index);
     const origin = await this.origin();
-    await this.#memory.suspect(
+    await this.#memory.distrust(
       { takenBy, takenAt: new Date(untilMs).toISOString() },
-      ...shelf.held.filter((manifest) => manifest.takenBy === takenBy),
+      ...storage.held.filter((manifest) => manifest.takenBy === takenBy),
       ...(origin === null ? [] : [origin]),
     );
   }
 
-  wantSeed(request: SeedWish | null): void {
+  wantSeed(request: SeedRequest | null): void {
     this.#seedRequest = request;
   }
 
@@ -161,16 +161,16 @@ export class RebuildSource implements CopySource {
     return copy === this.#incoming || this.#check.isVerified(copy);
   }
 
-  async inPlaceOf(cause: Pick<Condemnation, 'isFresh'> | null): Promise<RebuildStart> {
-    const { shelf } = this.#parts;
+  async inPlaceOf(cause: Pick<RebuildCause, 'isFresh'> | null): Promise<RebuildStart> {
+    const { storage } = this.#parts;
     const builtFrom = (await this.origin())?.index ?? null;
-    const { isLogWhole, sound } = this.#memory;
+    const { isLogWhole, trusted } = this.#memory;
     const copy = this.#seed ?? (isLogWhole ? null : this.#incoming);
     if (copy !== null) return { kind: 'ready', copy };
     const fault = { isLogWhole, isFresh: cause?.isFresh === true, builtFrom };
-    const manifest = startingSnapshot(sound, fault);
+    const manifest = startingSnapshot(trusted, fault);
     if (manifest !== 'none-fits')
-      return { kind: 'ready', copy: manifest && shelf.copyOf(manifest) };
+      return { kind: 'ready', copy: manifest && storage.copyOf(manifest) };
     return { kind: 'wait', reason: this.#waitReason };
   }
 
@@ -183,47 +183,49 @@ export class RebuildSource implements CopySource {
   }
 
   async canDeleteData(): Promise<boolean> {
-    const { server } = this.#parts.shelf;
+    const { server } = this.#parts.storage;
     return this.#memory.mayGoWithout && server.setAside === null && (await server.tableBytes()) > 0;
   }
 
   async deleteData(): Promise<void> {
-    await this.#parts.shelf.server.deleteData();
+    await this.#parts.storage.server.deleteData();
     this.#jobs.failure = null;
   }
 
   async discard(copy: SnapshotCopy): Promise<void> {
-    const { raft, shelf } = this.#parts;
-    if (copy === shelf.server.incoming) return await shelf.server.deleteIncoming();
+    const { raft, storage } = this.#parts;
+    if (copy === storage.server.incoming) return await storage.server.deleteIncoming();
     const { firstIndex, lastIndex } = raft.status;
-    const others = shelf.held.filter((other) => other !== copy.note);
+    const others = storage.held.filter((other) => other !== copy.manifest);
     const isContinued = ({ index }: { readonly index: number }): boolean =>
       firstIndex - 1 <= index && index <= lastIndex;
-    if (firstIndex === 1 || [...others, ...shelf.starts].some(isContinued))
-      return await shelf.keep(others.map(({ index }) => index));
+    if (firstIndex === 1 || [...others, ...storage.starts].some(isContinued))
+      return await storage.keep(others.map(({ index }) => index));
     // Keep the snapshot, unused: its manifest may be the only record of what precedes the log.
-    this.#memory.judgeCopy(copy.note, 'damaged');
+    this.#memory.recordCopyState(copy.manifest, 'damaged');
   }
 
   /** Null unless a server can begin from the clone that has arrived. */
   get #incoming(): SnapshotCopy | null {
-    const { incoming } = this.#parts.shelf.server;
-    return incoming !== null && this.#memory.isUsable(incoming.note) ? incoming : null;
+    const { incoming } = this.#parts.storage.server;
+    return incoming !== null && this.#memory.isUsable(incoming.manifest) ? incoming : null;
   }
 
   get #seed(): SnapshotCopy | null {
     const request = this.#seedRequest;
-    const fits = ({ takenBy, index }: SnapshotNote): boolean =>
+    const fits = ({ takenBy, index }: SnapshotManifest): boolean =>
       takenBy === request?.takenBy && index >= request.fromIndex;
-    if (this.#incoming !== null && fits(this.#incoming.note)) return this.#incoming;
-    const manifest = this.#memory.sound.findLast(fits);
-    return manifest === undefined ? null : this.#parts.shelf.copyOf(manifest);
+    if (this.#incoming !== null && fits(this.#incoming.manifest)) return this.#incoming;
+    const manifest = this.#memory.trusted.findLast(fits);
+    return manifest === undefined ? null : this.#parts.storage.copyOf(manifest);
   }
 
   /** A reseed needs the primary's data. Once the local data is lost, any healthy server will do. */
   #onlyDonor(peers: readonly SnapshotPeer[]): string | null {
     const takenBy = this.#seedRequest?.takenBy ?? null;
-    const isPrimary = peers.some(({ id, told }) => id === takenBy && told?.isPrimary === true);
+    const isPrimary = peers.some(
+      ({ id, reported }) => id === takenBy && reported?.isPrimary === true,
+    );
     return isPrimary || this.#parts.bridge.state.kind !== 'rebuilding' ? takenBy : null;
   }
 
@@ -241,12 +243,12 @@ export class RebuildSource implements CopySource {
   }
 
   async #checkSpace(tableBytes: number): Promise<void> {
-    const { shelf } = this.#parts;
+    const { storage } = this.#parts;
     // Nothing here can be used, or no clone would be needed.
-    await shelf.server.deleteIncoming();
-    await shelf.dropBegun();
-    const freeBytes = await shelf.server.freeBytes();
-    const ownBytes = await shelf.server.tableBytes();
+    await storage.server.deleteIncoming();
+    await storage.dropPartial();
+    const freeBytes = await storage.server.freeBytes();
+    const ownBytes = await storage.server.tableBytes();
     const fault = spaceFault(
       freeBytes,
       bytesForClone(tableBytes, { isBesideOldData: ownBytes > 0 }),
@@ -258,23 +260,23 @@ export class RebuildSource implements CopySource {
   }
 
   async #makeSpace(peers: readonly SnapshotPeer[]): Promise<void> {
-    const { bridge, logger, shelf } = this.#parts;
-    const { setAside } = shelf.server;
+    const { bridge, logger, storage } = this.#parts;
+    const { setAside } = storage.server;
     if (setAside === null) return;
     const { repair, rebuild } = bridge.status;
     const isHealthy = isServerReady(bridge.state.kind) && rebuild === 'none';
-    const others = peers.filter(({ told }) => told?.isPrimary || told?.isReplica);
+    const others = peers.filter(({ reported }) => reported?.isPrimary || reported?.isReplica);
     if (others.length + Number(isHealthy) < healthyServersMin) return;
     const isPending = repair.state === 'fetching' || repair.state === 'waiting';
-    const ownBytes = isPending ? await shelf.server.tableBytes() : 0;
+    const ownBytes = isPending ? await storage.server.tableBytes() : 0;
     const cloneBytes = Math.max(ownBytes, setAside.bytes);
     const sizes = {
       setAsideBytes: setAside.bytes,
-      freeBytes: await shelf.server.freeBytes(),
+      freeBytes: await storage.server.freeBytes(),
       neededBytes: isPending ? bytesForClone(cloneBytes, { isBesideOldData: true }) : 0,
     };
-    if (!isSetAsideInTheWay(sizes)) return;
-    await shelf.server.deleteSetAside();
+    if (!mustDeleteSetAside(sizes)) return;
+    await storage.server.deleteSetAside();
     logger.warn('set-aside-deleted', { path: setAside.path, bytes: setAside.bytes });
   }
 }

@@ -10,7 +10,7 @@ import { dataDirectoryArgument, killLeftBehind } from '../server/left-behind.ts'
 import { runAs } from '../server/machine.ts';
 import type { MySqlInstallation } from '../server/mysql-server.ts';
 import { failureOf, runProgram } from '../server/run-program.ts';
-import { makeSocketFolder, socketPathFor } from '../server/socket-path.ts';
+import { makeSocketDirectory, socketPathFor } from '../server/socket-path.ts';
 import { SqlConnection } from '../server/sql-connection.ts';
 
 /** The server is empty, so its start does not depend on the size of any data. */
@@ -64,7 +64,7 @@ export async function startRecipientServer(options: RecipientOptions): Promise<R
   await using closers = new AsyncDisposableStack();
   closers.defer(() => removeRecipientServer(directory, clock));
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  await makeSocketFolder(socketPath);
+  await makeSocketDirectory(socketPath);
   const [program = '', ...args] = await commandOf(options);
   const initialized = await runProgram([program, ...args, '--initialize-insecure'], {
     timeoutMs: startTimeoutMs,

@@ -1,22 +1,22 @@
 import { existsSync } from 'node:fs';
 import { mkdir, open, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { syncFolder } from '../../../base/durable-files.ts';
+import { syncDirectory } from '../../../base/durable-files.ts';
 import {
   bytesBelow,
   bytesOfTables,
   dataDirectoryOf,
-  deleteDataFolder,
+  deleteDataDirectory,
   freeBytesOf,
   setAsideDirectoryOf,
-} from '../server/data-folder.ts';
+} from '../server/data-directory.ts';
 import { isDamagedPage, pageBytesMin, pageFormatOf } from '../server/innodb-page.ts';
 import type { DamagedPage } from '../server/page-check.ts';
 import type { SetAsideData } from './core/snapshot-status.ts';
 import { originOf, type SnapshotOrigin } from './install-snapshot.ts';
 import { type SnapshotCopy, storedCopy } from './snapshot-files.ts';
-import { decodeNote, isBelow, noteName } from './snapshot-note.ts';
-import type { CopyOrder, ServerFiles } from './snapshot-shelf.ts';
+import { decodeManifest, isBelow, manifestName } from './snapshot-manifest.ts';
+import type { CopyTask, ServerFiles } from './snapshot-storage.ts';
 import { type CopyOptions, readRootPassword, removeCopy, writeCopy } from './write-copy.ts';
 
 /** A clone arrives beside MySQL's data directory, so that a rename can put it in place. */
@@ -51,8 +51,8 @@ export class ServerDirectory implements ServerFiles {
 
   /** Finds a whole clone that an earlier process has received, and removes a partial one. */
   async open(): Promise<void> {
-    const manifest = await readFile(join(this.#incomingDirectory, noteName), 'utf8')
-      .then(decodeNote)
+    const manifest = await readFile(join(this.#incomingDirectory, manifestName), 'utf8')
+      .then(decodeManifest)
       .catch(() => null);
     this.#hold(manifest);
     if (this.incoming === null) await this.deleteIncoming();
@@ -70,11 +70,11 @@ export class ServerDirectory implements ServerFiles {
     };
   }
 
-  async receive(task: CopyOrder): Promise<void> {
+  async receive(task: CopyTask): Promise<void> {
     await this.deleteIncoming();
     try {
       await mkdir(this.#incomingDirectory, { recursive: true, mode: 0o700 });
-      await syncFolder(this.#directory);
+      await syncDirectory(this.#directory);
       this.#hold(await writeCopy(this.#incomingDirectory, task, this.#options));
     } catch (thrown) {
       await this.deleteIncoming();
@@ -88,12 +88,12 @@ export class ServerDirectory implements ServerFiles {
   }
 
   async deleteSetAside(): Promise<void> {
-    await deleteDataFolder(setAsideDirectoryOf(this.#directory));
+    await deleteDataDirectory(setAsideDirectoryOf(this.#directory));
     this.#setAside = null;
   }
 
   deleteData(): Promise<void> {
-    return deleteDataFolder(dataDirectoryOf(this.#directory));
+    return deleteDataDirectory(dataDirectoryOf(this.#directory));
   }
 
   origin(): Promise<SnapshotOrigin | null> {
@@ -123,7 +123,7 @@ export class ServerDirectory implements ServerFiles {
     return freeBytesOf(this.#directory);
   }
 
-  #hold(manifest: SnapshotCopy['note'] | null): void {
+  #hold(manifest: SnapshotCopy['manifest'] | null): void {
     const data = join(this.#incomingDirectory, 'data');
     this.#incoming = manifest && { ...storedCopy(manifest, data), movableFrom: data };
   }

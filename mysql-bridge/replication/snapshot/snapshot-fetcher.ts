@@ -1,19 +1,19 @@
 import { SnapshotDamagedError, SnapshotFetchError } from '../../../raft/errors.ts';
 import { bytesForSnapshot, spaceFault } from './core/disk-space.ts';
-import type { Donation, SnapshotWish } from './core/donor-choice.ts';
+import type { Donation, SnapshotCriteria } from './core/donor-choice.ts';
 import { chooseDonation } from './core/donor-choice.ts';
-import { transferLooks } from './core/log-holds.ts';
+import { transferPolls } from './core/log-holds.ts';
 import type { DamagedCopy, SnapshotPeer, TransferProgress } from './core/snapshot-status.ts';
 import { isSameSnapshot, labelOf } from './core/snapshot-status.ts';
+import type { SnapshotManifest } from './snapshot-manifest.ts';
+import { bytesOf } from './snapshot-manifest.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
-import type { SnapshotNote } from './snapshot-note.ts';
-import { bytesOf } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 /** A donor that restarts is expected back within this many polls. */
 const donorWaitPolls = 6;
 
-export type SnapshotRange = Pick<SnapshotWish, 'from' | 'to' | 'takenBy' | 'takesUnsound'>;
+export type SnapshotRange = Pick<SnapshotCriteria, 'from' | 'to' | 'takenBy' | 'acceptsUntrusted'>;
 
 /** Downloads snapshots from other nodes into the store, and reports its progress. */
 export class SnapshotFetcher {
@@ -32,15 +32,15 @@ export class SnapshotFetcher {
 
   /** Also reported between attempts, so that other nodes keep the snapshot and the log after it. */
   get progress(): TransferProgress | null {
-    const { begun } = this.#parts.shelf;
+    const { partial } = this.#parts.storage;
     if (this.#progress?.donor) return this.#progress;
-    if (begun === null) return null;
+    if (partial === null) return null;
     const bytes = this.#progress?.bytes ?? 0;
     return {
-      index: begun.index,
+      index: partial.index,
       donor: null,
       bytes,
-      totalBytes: bytesOf(begun),
+      totalBytes: bytesOf(partial),
       bytesPerSecond: 0,
     };
   }
@@ -50,11 +50,12 @@ export class SnapshotFetcher {
   }
 
   /** Handles reports of damaged copies: the recipient reports one until its donor withdraws it. */
-  hear(peers: readonly SnapshotPeer[]): void {
-    for (const { id, told } of peers) {
-      if (told === null) continue;
-      const { damaged, held } = told.snapshots;
-      if (damaged?.donor === this.#parts.raft.status.id) this.#memory.judgeCopy(damaged, 'damaged');
+  observe(peers: readonly SnapshotPeer[]): void {
+    for (const { id, reported } of peers) {
+      if (reported === null) continue;
+      const { damaged, held } = reported.snapshots;
+      if (damaged?.donor === this.#parts.raft.status.id)
+        this.#memory.recordCopyState(damaged, 'damaged');
       const own = this.#damaged;
       if (own?.donor === id && !held.some((one) => isSameSnapshot(one, own))) this.#damaged = null;
     }
@@ -65,9 +66,9 @@ export class SnapshotFetcher {
     const donors = peers.filter(({ id }) => id !== this.#damaged?.donor);
     return chooseDonation(donors, {
       ...range,
-      isSound: (snapshot) => this.#memory.isSound(snapshot),
-      begun: this.#parts.shelf.begun,
-      isPatient: this.#waitsForDonor,
+      isTrusted: (snapshot) => this.#memory.isTrusted(snapshot),
+      partial: this.#parts.storage.partial,
+      waitsForDonor: this.#waitsForDonor,
     });
   }
 
@@ -83,24 +84,24 @@ export class SnapshotFetcher {
 
   /** Whether an unreachable member may have the rest of the partly downloaded snapshot. */
   awaitsDonor(peers: readonly SnapshotPeer[]): boolean {
-    const isBegun = this.#parts.shelf.begun !== null;
-    return isBegun && this.#waitsForDonor && peers.some(({ told }) => told === null);
+    const isBegun = this.#parts.storage.partial !== null;
+    return isBegun && this.#waitsForDonor && peers.some(({ reported }) => reported === null);
   }
 
   get #waitsForDonor(): boolean {
     const { clock, limits } = this.#parts;
     const spentMs = (1000 * (this.#progress?.bytes ?? 0)) / limits.bytesPerSecond;
-    return clock.monotonicMs() - this.#receivedMs < donorWaitPolls * limits.lookMs + spentMs;
+    return clock.monotonicMs() - this.#receivedMs < donorWaitPolls * limits.pollMs + spentMs;
   }
 
   #isResumed({ snapshot }: Donation): boolean {
-    const { begun } = this.#parts.shelf;
-    return begun !== null && isSameSnapshot(begun, snapshot);
+    const { partial } = this.#parts.storage;
+    return partial !== null && isSameSnapshot(partial, snapshot);
   }
 
   async #spaceFault(donation: Donation): Promise<string | null> {
     const needed = bytesForSnapshot(this.#isResumed(donation) ? 0 : donation.snapshot.bytes);
-    return spaceFault((await this.#parts.shelf.freeBytes()).snapshots, needed);
+    return spaceFault((await this.#parts.storage.freeBytes()).snapshots, needed);
   }
 
   /** `check` is called for each chunk, and may throw. */
@@ -108,8 +109,8 @@ export class SnapshotFetcher {
     donation: Donation,
     signal: AbortSignal,
     check = (): void => undefined,
-  ): Promise<SnapshotNote> {
-    const { clock, logger, shelf, donors } = this.#parts;
+  ): Promise<SnapshotManifest> {
+    const { clock, logger, storage, donors } = this.#parts;
     const { donor, snapshot } = donation;
     const { index, bytes: totalBytes } = snapshot;
     const isResumed = this.#isResumed(donation);
@@ -130,14 +131,14 @@ export class SnapshotFetcher {
       );
     };
     try {
-      await shelf.fetch(copy, { signal, onPiece: onChunk });
-      this.#memory.judgeCopy(snapshot, 'intact');
+      await storage.fetch(copy, { signal, onChunk });
+      this.#memory.recordCopyState(snapshot, 'intact');
       logger.info('snapshot-fetched', { index, donor, newBytes: fresh.bytes });
-      return copy.note;
+      return copy.manifest;
     } catch (thrown) {
       if (thrown instanceof SnapshotDamagedError) {
         this.#damaged = { ...labelOf(snapshot), donor };
-        await shelf.dropBegun();
+        await storage.dropPartial();
       }
       throw thrown;
     } finally {
@@ -148,10 +149,10 @@ export class SnapshotFetcher {
   /**
    * Whether the partial download is useless: there is a newer snapshot, or its hold has expired.
    */
-  get isBegunStale(): boolean {
-    const { clock, limits, shelf } = this.#parts;
-    if (shelf.begun === null) return false;
-    const isOld = clock.monotonicMs() - this.#receivedMs > transferLooks * limits.lookMs;
-    return isOld || shelf.begun.index <= (this.#memory.sound.at(-1)?.index ?? 0);
+  get isPartialStale(): boolean {
+    const { clock, limits, storage } = this.#parts;
+    if (storage.partial === null) return false;
+    const isOld = clock.monotonicMs() - this.#receivedMs > transferPolls * limits.pollMs;
+    return isOld || storage.partial.index <= (this.#memory.trusted.at(-1)?.index ?? 0);
   }
 }

@@ -1,13 +1,13 @@
 import { createReadStream, existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncFolder } from '../../../base/durable-files.ts';
+import { syncDirectory } from '../../../base/durable-files.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { TaskWindow } from '../../../base/task-window.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { DamagedPage } from '../server/page-check.ts';
 import { FileSum, PageDamagedError } from './file-sum.ts';
-import type { SnapshotFile, SnapshotNote } from './snapshot-note.ts';
+import type { SnapshotFile, SnapshotManifest } from './snapshot-manifest.ts';
 
 /** Small enough that computing a checksum does not delay Raft's heartbeats (H29). */
 const readBytes = 256 * 1024;
@@ -21,7 +21,7 @@ const filesAtOnce = 3;
 
 /** A readable snapshot: on this disk, on another node, or in a backup. */
 export interface SnapshotCopy {
-  readonly note: SnapshotNote;
+  readonly manifest: SnapshotManifest;
   /** Reads `manifest.files[file]`, starting at byte `from`. */
   read(file: number, from: number): AsyncIterable<Uint8Array>;
   /** With this, the first damaged page of each file is reported, and the copy is not refused. */
@@ -31,16 +31,16 @@ export interface SnapshotCopy {
 }
 
 /** Called for each chunk. `isNew` is false for data that was already on disk. */
-export type OnPiece = (bytes: number, isNew: boolean) => Promise<void> | void;
+export type OnChunk = (bytes: number, isNew: boolean) => Promise<void> | void;
 
 export function readFrom(path: string, start: number): AsyncIterable<Uint8Array> {
   return createReadStream(path, { start, highWaterMark: readBytes });
 }
 
 /** A snapshot on this disk. A file that is gone reads as empty, so the reader finds damage. */
-export function storedCopy(manifest: SnapshotNote, directory: string): SnapshotCopy {
+export function storedCopy(manifest: SnapshotManifest, directory: string): SnapshotCopy {
   return {
-    note: manifest,
+    manifest,
     async *read(file, from) {
       try {
         yield* readFrom(join(directory, manifest.files[file]?.path ?? ''), from);
@@ -55,7 +55,10 @@ export function storedCopy(manifest: SnapshotNote, directory: string): SnapshotC
  * Syncs every file and directory below `directory`, and returns their sizes and checksums. Rejects
  * with MYSQL_PAGE_DAMAGED at the first damaged page.
  */
-export async function settleFiles(directory: string, onChunk: OnPiece): Promise<SnapshotFile[]> {
+export async function syncAndVerifyFiles(
+  directory: string,
+  onChunk: OnChunk,
+): Promise<SnapshotFile[]> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const paths = entries.map((entry) => {
     const path = join(entry.parentPath, entry.name).slice(directory.length + 1);
@@ -68,13 +71,13 @@ export async function settleFiles(directory: string, onChunk: OnPiece): Promise<
     await using opened = new AsyncDisposableStack();
     const file = opened.use(await open(join(directory, path), 'r'));
     const sum = new FileSum(path);
-    if (!isFolder({ path })) await readInto(sum, file, buffer, onChunk);
+    if (!isDirectory({ path })) await readInto(sum, file, buffer, onChunk);
     if (sum.damagedPage !== undefined) throw new PageDamagedError(sum.damagedPage);
     files.push({ path, bytes: sum.bytes, crc32: sum.crc32 });
     await syncs.add(syncAndClose(file, opened.move()));
   }
   await syncs.finish();
-  await syncFolder(directory);
+  await syncDirectory(directory);
   return files;
 }
 
@@ -85,10 +88,10 @@ export async function settleFiles(directory: string, onChunk: OnPiece): Promise<
 export async function receiveFiles(
   directory: string,
   copy: SnapshotCopy,
-  onChunk: OnPiece,
+  onChunk: OnChunk,
 ): Promise<void> {
-  const { files, index } = copy.note;
-  const directories = ['', ...files.filter(isFolder).map(({ path }) => path)];
+  const { files, index } = copy.manifest;
+  const directories = ['', ...files.filter(isDirectory).map(({ path }) => path)];
   for (const path of directories)
     await mkdir(join(directory, path), { recursive: true, mode: 0o750 });
   const buffer = new Uint8Array(readBytes);
@@ -103,7 +106,7 @@ export async function receiveFiles(
       await append(file, copy.read(at, sum.bytes), {
         sum,
         bytesMax: wanted.bytes,
-        onPiece: onChunk,
+        onChunk,
       });
     const isRight = sum.matches(wanted);
     if (isRight) expectIntactPages(sum, copy);
@@ -111,20 +114,20 @@ export async function receiveFiles(
     return isRight;
   };
   for (const [at, wanted] of files.entries()) {
-    if (isFolder(wanted)) continue;
+    if (isDirectory(wanted)) continue;
     // Try twice, because a power loss may have corrupted the partial file.
     if (!((await receive(at, wanted)) || (await receive(at, wanted))))
       throw new SnapshotDamagedError(index, wanted.path);
   }
   await syncs.finish();
-  for (const path of directories) await syncFolder(join(directory, path));
+  for (const path of directories) await syncDirectory(join(directory, path));
 }
 
 /** Reads a whole snapshot. Rejects as `receiveFiles` does. */
 export async function verifyFiles(copy: SnapshotCopy, signal: AbortSignal): Promise<void> {
-  const { files, index } = copy.note;
+  const { files, index } = copy.manifest;
   for (const [at, wanted] of files.entries()) {
-    if (isFolder(wanted)) continue;
+    if (isDirectory(wanted)) continue;
     const sum = new FileSum(wanted.path);
     for await (const chunk of copy.read(at, 0)) {
       signal.throwIfAborted();
@@ -135,7 +138,7 @@ export async function verifyFiles(copy: SnapshotCopy, signal: AbortSignal): Prom
   }
 }
 
-export function isFolder({ path }: Pick<SnapshotFile, 'path'>): boolean {
+export function isDirectory({ path }: Pick<SnapshotFile, 'path'>): boolean {
   return path.endsWith('/');
 }
 
@@ -143,7 +146,7 @@ function expectIntactPages({ damagedPage }: FileSum, copy: SnapshotCopy): void {
   if (damagedPage === undefined) return;
   const { page, file } = damagedPage;
   if (copy.onDamagedPage === undefined)
-    throw new SnapshotDamagedError(copy.note.index, `page ${page} of ${file}`);
+    throw new SnapshotDamagedError(copy.manifest.index, `page ${page} of ${file}`);
   copy.onDamagedPage(damagedPage);
 }
 
@@ -154,15 +157,15 @@ async function append(
   {
     sum,
     bytesMax,
-    onPiece,
-  }: { readonly sum: FileSum; readonly bytesMax: number; readonly onPiece: OnPiece },
+    onChunk,
+  }: { readonly sum: FileSum; readonly bytesMax: number; readonly onChunk: OnChunk },
 ): Promise<void> {
   let syncedBytes = sum.bytes;
   for await (const chunk of chunks) {
     await file.appendFile(chunk);
     sum.take(chunk);
     if (sum.bytes > bytesMax) break;
-    await onPiece(chunk.length, true);
+    await onChunk(chunk.length, true);
     if (sum.bytes - syncedBytes < unsyncedBytesMax) continue;
     await file.datasync();
     syncedBytes = sum.bytes;
@@ -178,7 +181,7 @@ async function readInto(
   sum: FileSum,
   file: FileHandle,
   buffer: Uint8Array,
-  onChunk: OnPiece,
+  onChunk: OnChunk,
 ): Promise<void> {
   for (;;) {
     const { bytesRead } = await file.read(buffer, 0, buffer.length, sum.bytes);

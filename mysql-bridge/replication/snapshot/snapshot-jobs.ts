@@ -2,7 +2,7 @@ import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import type { CopyProgress } from './core/snapshot-status.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
-import type { CopyOrder } from './snapshot-shelf.ts';
+import type { CopyTask } from './snapshot-storage.ts';
 
 /** `take` and `fetch` end with a snapshot, and `clone` with the data for a rebuild. */
 export type JobKind = 'take' | 'fetch' | 'clone';
@@ -82,7 +82,7 @@ export class SnapshotJobs {
   }
 
   /** Begins to show the progress of the job's copy, which the returned function receives. */
-  track(copy: Pick<CopyProgress, 'donor' | 'index' | 'totalBytes'>): CopyOrder['onProgress'] {
+  track(copy: Pick<CopyProgress, 'donor' | 'index' | 'totalBytes'>): CopyTask['onProgress'] {
     const { clock } = this.#parts;
     let sinceMs = clock.monotonicMs();
     this.#progress = { ...copy, stage: 'copying', bytes: 0, bytesPerSecond: 0 };

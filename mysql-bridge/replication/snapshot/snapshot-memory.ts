@@ -5,8 +5,8 @@ import { copiedBy, joinReaders } from './core/log-holds.ts';
 import { keepsStandingSnapshots } from './core/snapshot-policy.ts';
 import type { SnapshotLabel, SnapshotStatus } from './core/snapshot-status.ts';
 import { isSameSnapshot } from './core/snapshot-status.ts';
-import { canRunOn, isSuspect, joinSuspicions, oldestStartFor } from './core/snapshot-trust.ts';
-import type { SnapshotNote } from './snapshot-note.ts';
+import { canRunOn, isUntrusted, joinSuspicions, oldestStartFor } from './core/snapshot-trust.ts';
+import type { SnapshotManifest } from './snapshot-manifest.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 /** How often reader positions are saved. A stale position only retains the log a little longer. */
@@ -51,7 +51,7 @@ export class SnapshotMemory {
 
   constructor(parts: SnapshotParts) {
     this.#parts = parts;
-    this.#known = decodeMemory(parts.shelf.memory);
+    this.#known = decodeMemory(parts.storage.memory);
     this.#saved = { known: this.#known, atMs: parts.clock.monotonicMs() };
   }
 
@@ -59,28 +59,28 @@ export class SnapshotMemory {
     return this.#known;
   }
 
-  get intact(): readonly SnapshotNote[] {
-    return this.#parts.shelf.held.filter(
+  get intact(): readonly SnapshotManifest[] {
+    return this.#parts.storage.held.filter(
       (manifest) => !this.#damaged.some((one) => isSameSnapshot(one, manifest)),
     );
   }
 
   /** Records whether this node's copy of a snapshot is damaged. */
-  judgeCopy(snapshot: SnapshotLabel, found: 'damaged' | 'intact'): void {
+  recordCopyState(snapshot: SnapshotLabel, found: 'damaged' | 'intact'): void {
     const { intact } = this;
-    this.#damaged = this.#parts.shelf.held.filter((manifest) =>
+    this.#damaged = this.#parts.storage.held.filter((manifest) =>
       isSameSnapshot(manifest, snapshot) ? found === 'damaged' : !intact.includes(manifest),
     );
   }
 
   /** The snapshots here that a server can begin from and that the log continues, oldest first. */
-  get sound(): readonly SnapshotNote[] {
+  get trusted(): readonly SnapshotManifest[] {
     return this.intact.filter((manifest) => this.isUsable(manifest));
   }
 
   /** No server could be built from this node's log and snapshots. */
   get isMissing(): boolean {
-    return !this.isLogWhole && this.sound.length === 0;
+    return !this.isLogWhole && this.trusted.length === 0;
   }
 
   /** Whether the formats allow a compacted log without a snapshot. */
@@ -118,7 +118,7 @@ export class SnapshotMemory {
 
   /** Whether a server can begin from this copy, and go on with this node's log. */
   isUsable(copy: SnapshotLabel): boolean {
-    return this.isSound(copy) && copy.index >= this.oldestIndex;
+    return this.isTrusted(copy) && copy.index >= this.oldestIndex;
   }
 
   /** The lowest index of a snapshot that this node can use. */
@@ -137,18 +137,18 @@ export class SnapshotMemory {
   }
 
   /** Excludes snapshots before `index`, so that a rebuild does not replay the entry that failed. */
-  outgrow(index: number): void {
+  requireIndex(index: number): void {
     this.#requiredIndex = index;
   }
 
-  isSound(snapshot: SnapshotLabel): boolean {
+  isTrusted(snapshot: SnapshotLabel): boolean {
     return (
-      !isSuspect(snapshot, this.#known.suspicions) &&
+      !isUntrusted(snapshot, this.#known.suspicions) &&
       canRunOn(snapshot, this.#parts.installation.version)
     );
   }
 
-  hear(...reports: readonly (Partial<Memory> | undefined)[]): void {
+  merge(...reports: readonly (Partial<Memory> | undefined)[]): void {
     const all = [...reports, this.#known];
     this.#known = {
       suspicions: joinSuspicions(all.map((one) => one?.suspicions ?? {})),
@@ -158,20 +158,22 @@ export class SnapshotMemory {
       ),
     };
     const read = [...this.#everRead, ...this.readSnapshots];
-    const held = this.#parts.shelf.held.map(({ index }) => index);
+    const held = this.#parts.storage.held.map(({ index }) => index);
     this.#everRead = held.filter((index) => read.includes(index));
   }
 
   /** Durably marks these snapshots as untrusted, and all earlier ones of the same nodes. */
-  async suspect(
+  async distrust(
     ...snapshots: readonly Pick<SnapshotLabel, 'takenBy' | 'takenAt'>[]
   ): Promise<void> {
-    this.hear(...snapshots.map(({ takenBy, takenAt }) => ({ suspicions: { [takenBy]: takenAt } })));
+    this.merge(
+      ...snapshots.map(({ takenBy, takenAt }) => ({ suspicions: { [takenBy]: takenAt } })),
+    );
     await this.save();
   }
 
   async save(): Promise<void> {
-    const { clock, shelf } = this.#parts;
+    const { clock, storage } = this.#parts;
     const [known, atMs] = [this.#known, clock.monotonicMs()];
     const isDue = atMs - this.#saved.atMs >= saveMs;
     const gist = ({ suspicions, readers }: Memory): unknown => [
@@ -179,7 +181,7 @@ export class SnapshotMemory {
       isDue ? readers : readers.length,
     ];
     if (isDeepStrictEqual(gist(known), gist(this.#saved.known))) return;
-    await shelf.remember(JSON.stringify(known));
+    await storage.remember(JSON.stringify(known));
     this.#saved = { known, atMs };
   }
 }

@@ -8,10 +8,10 @@ import type { Bridge } from '../role/bridge.ts';
 import type { InternalAccount, MySqlInstallation } from '../server/mysql-server.ts';
 import type { CloneReply, CloneRequest } from './clone-protocol.ts';
 import type { Donation } from './core/donor-choice.ts';
-import type { ReaderPlace, SnapshotPeer } from './core/snapshot-status.ts';
+import type { ReaderPosition, SnapshotPeer } from './core/snapshot-status.ts';
 import type { LogStart } from './log-start.ts';
 import type { SnapshotCopy } from './snapshot-files.ts';
-import type { OwnSource, SnapshotShelf } from './snapshot-shelf.ts';
+import type { OwnSource, SnapshotStorage } from './snapshot-storage.ts';
 
 export interface SnapshotLimits {
   /** The log is compacted when it has grown by this much. 0 disables compaction. */
@@ -26,11 +26,11 @@ export interface SnapshotLimits {
   readonly heldLogBytes: number;
   readonly bytesPerSecond: number;
   /** The poll interval. */
-  readonly lookMs: number;
+  readonly pollMs: number;
 }
 
 /** One connection of a clone, on its way to the donor's MySQL. */
-export interface TunnelOrder {
+export interface TunnelRequest {
   /** The clone that it belongs to. */
   readonly id: string;
   readonly client: Duplex;
@@ -45,12 +45,12 @@ export interface Donors {
   /** Null if the member does not answer. */
   ask(member: string, request: CloneRequest): Promise<CloneReply | null>;
   /** Returns the stream from the member's MySQL. */
-  openTunnel(member: string, request: TunnelOrder): Promise<Readable>;
+  openTunnel(member: string, request: TunnelRequest): Promise<Readable>;
 }
 
 /** The dependencies of the snapshot code on the rest of the node. */
 export interface SnapshotParts {
-  readonly shelf: SnapshotShelf;
+  readonly storage: SnapshotStorage;
   readonly limits: SnapshotLimits;
   readonly raft: Pick<Raft, 'status' | 'describeSnapshot' | 'compact'>;
   readonly ledger: Pick<TransactionLedger, 'record' | 'ledgerIndex' | 'purge' | 'caughtUpTo'>;
@@ -63,14 +63,14 @@ export interface SnapshotParts {
   readonly account: InternalAccount;
   readonly connect: OwnSource['connect'];
   /** The approximate size on disk of the entries after this index. */
-  readonly logBytesBehind: (index: number) => Promise<number>;
+  readonly logBytesAfter: (index: number) => Promise<number>;
   /** Polls all other members now. */
   readonly peers: () => Promise<readonly SnapshotPeer[]>;
   /** Waits for the node's next periodic poll of the other members. */
   readonly nextPoll: (signal: AbortSignal) => Promise<readonly SnapshotPeer[]>;
   readonly donors: Donors;
   /** Replicas outside of the cluster that read this node's log now. */
-  readonly replicas: () => readonly Omit<ReaderPlace, 'seenAt'>[];
+  readonly replicas: () => readonly Omit<ReaderPosition, 'seenAt'>[];
   readonly isFirstReleaseLetIn: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;

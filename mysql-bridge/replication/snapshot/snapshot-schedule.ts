@@ -12,7 +12,7 @@ import { checkSnapshotSpace, takeSnapshot } from './snapshot-taker.ts';
 /**
  * The reply to a snapshot request. The snapshot has ended when `SnapshotStatus.isTaking` is false.
  */
-export interface SnapshotOrderReport {
+export interface SnapshotRequestResult {
   readonly outcome: 'begun' | 'refused';
   readonly reason: string;
 }
@@ -56,16 +56,16 @@ export class SnapshotSchedule {
     const { bridge, raft } = this.#parts;
     const fromIndex = seedIndexOf(this.#peers ?? []);
     if (fromIndex === 0 || bridge.state.kind !== 'primary') return false;
-    const { sound } = this.#own.memory;
-    return !sound.some(({ takenBy, index }) => takenBy === raft.status.id && index >= fromIndex);
+    const { trusted } = this.#own.memory;
+    return !trusted.some(({ takenBy, index }) => takenBy === raft.status.id && index >= fromIndex);
   }
 
-  hear(peers: readonly SnapshotPeer[]): void {
+  observe(peers: readonly SnapshotPeer[]): void {
     this.#peers = peers;
   }
 
   /** Starts a snapshot that an operator or a backup has requested. */
-  order(): SnapshotOrderReport {
+  request(): SnapshotRequestResult {
     const { jobs } = this.#own;
     if (jobs.kind === 'take') return { outcome: 'begun', reason: 'one is being taken already' };
     if (jobs.kind !== null) return { outcome: 'refused', reason: 'it fetches one of another node' };
@@ -79,25 +79,25 @@ export class SnapshotSchedule {
 
   /** Whether a standing snapshot is due. */
   async isDue(): Promise<boolean> {
-    const { clock, ledger, limits, logBytesBehind, shelf } = this.#parts;
+    const { clock, ledger, limits, logBytesAfter, storage } = this.#parts;
     const { jobs, memory } = this.#own;
     const peers = this.#peers ?? [];
     if (!memory.isStanding || (this.#ownFault !== null && this.#standingReplica === null))
       return false;
-    if (peers.some(({ told }) => told?.snapshots.isTaking)) return false;
-    const { index = 0, takenAt = this.#openedAt } = memory.sound.at(-1) ?? {};
+    if (peers.some(({ reported }) => reported?.snapshots.isTaking)) return false;
+    const { index = 0, takenAt = this.#openedAt } = memory.trusted.at(-1) ?? {};
     if (memory.isMissing || this.isSeedDue || isAwaited(peers, index)) return true;
     const since = {
       ...limits,
       // The store counts bytes only once they have left its memory.
-      grownBytes: Math.max(await logBytesBehind(index), ledger.record.settled.index - index),
-      restedLooks: (clock.monotonicMs() - jobs.takenMs) / limits.lookMs,
+      grownBytes: Math.max(await logBytesAfter(index), ledger.record.settled.index - index),
+      idlePolls: (clock.monotonicMs() - jobs.takenMs) / limits.pollMs,
       ageMs: clock.wallMs() - Date.parse(takenAt),
     };
     // Measure the tables only if their size can change the result.
     return (
       isSnapshotDue({ ...since, tableBytes: 0 }) &&
-      isSnapshotDue({ ...since, tableBytes: await shelf.server.tableBytes() })
+      isSnapshotDue({ ...since, tableBytes: await storage.server.tableBytes() })
     );
   }
 
@@ -111,20 +111,20 @@ export class SnapshotSchedule {
     if (this.#replica === null && this.#ownFault !== null) return;
     this.#own.jobs.begin('take', async (signal) => {
       const peers = await this.#own.askPeers();
-      if (!peers.some(({ id, told }) => id < self && told?.snapshots.isTaking))
+      if (!peers.some(({ id, reported }) => id < self && reported?.snapshots.isTaking))
         await this.#take(signal);
     });
   }
 
   async #take(signal: AbortSignal): Promise<void> {
-    const { logger, shelf } = this.#parts;
+    const { logger, storage } = this.#parts;
     const { jobs, memory } = this.#own;
     if (this.#replica === null) return await takeSnapshot(this.#parts, this.#own, signal);
     const task = {
       donor: this.#replica,
       fromIndex: this.#parts.ledger.record.settled.index,
       checkSpace: (tableBytes: number) => checkSnapshotSpace(this.#parts, tableBytes, memory),
-      write: shelf.copyServer.bind(shelf),
+      write: storage.copyServer.bind(storage),
     };
     const index = await new CloneRecipient(this.#parts, task, signal).run(jobs);
     logger.info('snapshot-taken', { index });
@@ -136,12 +136,12 @@ export class SnapshotSchedule {
 
   /** A primary clones a replica for its snapshot, unless some replica can do the job itself. */
   #replicaToClone(
-    canDoIt: (reported: NonNullable<SnapshotPeer['told']>) => boolean,
+    canDoIt: (reported: NonNullable<SnapshotPeer['reported']>) => boolean,
   ): string | null {
     const { bridge, installation } = this.#parts;
-    const replicas = (this.#peers ?? []).filter(({ told }) => told?.isReplica === true);
+    const replicas = (this.#peers ?? []).filter(({ reported }) => reported?.isReplica === true);
     if (!this.#own.memory.mayGoWithout || bridge.state.kind !== 'primary') return null;
-    if (replicas.some(({ told }) => told !== null && canDoIt(told))) return null;
+    if (replicas.some(({ reported }) => reported !== null && canDoIt(reported))) return null;
     const criteria = {
       mysqlVersion: installation.version,
       onlyFrom: null,
@@ -154,7 +154,7 @@ export class SnapshotSchedule {
   get #ownFault(): string | null {
     const { installation, raft } = this.#parts;
     const hasReplica = this.#peers?.some(
-      ({ told }) => told?.isReplica === true && canRunOn(told, installation.version),
+      ({ reported }) => reported?.isReplica === true && canRunOn(reported, installation.version),
     );
     const isAlone = this.isSeedDue || !(hasReplica ?? raft.status.peers.length > 0);
     return this.#copyFault({ isAlone });

@@ -3,8 +3,8 @@ import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
 import { bytesForSnapshot, spaceFault } from './core/disk-space.ts';
 import { PageDamagedError } from './file-sum.ts';
 import type { SnapshotJobs } from './snapshot-jobs.ts';
+import type { ManifestHead } from './snapshot-manifest.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
-import type { NoteHead } from './snapshot-note.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 const pollMs = 100;
@@ -17,18 +17,18 @@ export async function takeSnapshot(
   { memory, jobs }: { readonly memory: SnapshotMemory; readonly jobs: SnapshotJobs },
   signal: AbortSignal,
 ): Promise<void> {
-  const { bridge, clock, connect, logger, raft, shelf } = parts;
+  const { bridge, clock, connect, logger, raft, storage } = parts;
   const begunMs = clock.monotonicMs();
   // A reseed needs a snapshot of the primary itself, so a replica's snapshot does not count.
   const isPrimary = bridge.state.kind === 'primary';
-  const existing = memory.sound.find(({ index }) => index === parts.ledger.record.settled.index);
+  const existing = memory.trusted.find(({ index }) => index === parts.ledger.record.settled.index);
   if (existing !== undefined && (!isPrimary || existing.takenBy === raft.status.id)) return;
   const head = await describeCopy(parts, memory, signal);
-  const totalBytes = await shelf.server.tableBytes();
+  const totalBytes = await storage.server.tableBytes();
   await checkSnapshotSpace(parts, totalBytes, memory);
   const onProgress = jobs.track({ index: head.index, donor: raft.status.id, totalBytes });
   try {
-    await shelf.copyServer({
+    await storage.copyServer({
       head,
       signal,
       onProgress,
@@ -46,13 +46,13 @@ export async function takeSnapshot(
 
 /** Throws if a snapshot of this size does not fit. It may delete an older one to free space. */
 export async function checkSnapshotSpace(
-  { shelf }: Pick<SnapshotParts, 'shelf'>,
+  { storage }: Pick<SnapshotParts, 'storage'>,
   tableBytes: number,
   { isStanding, readSnapshots }: SnapshotMemory,
 ): Promise<void> {
   const fault = async (): Promise<string | null> =>
-    spaceFault((await shelf.freeBytes()).snapshots, bytesForSnapshot(tableBytes, { isStanding }));
-  if (!isStanding && (await fault()) !== null) await shelf.keep(readSnapshots);
+    spaceFault((await storage.freeBytes()).snapshots, bytesForSnapshot(tableBytes, { isStanding }));
+  if (!isStanding && (await fault()) !== null) await storage.keep(readSnapshots);
   const shortage = await fault();
   if (shortage !== null)
     throw new Error(`${shortage}; snapshots.directory in node.yaml can name a larger disk`);
@@ -63,7 +63,7 @@ export async function describeCopy(
   parts: SnapshotParts,
   memory: SnapshotMemory,
   signal: AbortSignal,
-): Promise<NoteHead> {
+): Promise<ManifestHead> {
   const { bridge, clock, installation, raft } = parts;
   const { record } = parts.ledger;
   const { index, term } = record.settled;

@@ -3,13 +3,13 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { replaceFile } from '../../../base/durable-files.ts';
-import { rootPasswordName } from '../server/data-folder.ts';
+import { rootPasswordName } from '../server/data-directory.ts';
 import { clonePeer } from './clone-peer.ts';
 import { cloneServer } from './clone-server.ts';
 import { removeRecipientServer } from './recipient-server.ts';
-import { settleFiles } from './snapshot-files.ts';
-import { encodeNote, noteName, type SnapshotNote } from './snapshot-note.ts';
-import type { CopyOrder } from './snapshot-shelf.ts';
+import { syncAndVerifyFiles } from './snapshot-files.ts';
+import { encodeManifest, manifestName, type SnapshotManifest } from './snapshot-manifest.ts';
+import type { CopyTask } from './snapshot-storage.ts';
 import { Throttle } from './throttle.ts';
 
 const recipientName = 'recipient';
@@ -29,15 +29,15 @@ export interface CopyOptions {
  */
 export async function writeCopy(
   directory: string,
-  task: CopyOrder,
+  task: CopyTask,
   { serverDirectory, mebibytesPerSecond, clock }: CopyOptions,
-): Promise<SnapshotNote> {
+): Promise<SnapshotManifest> {
   const { head, source, confirm } = task;
   const failed = new AbortController();
   const signal = AbortSignal.any([task.signal, failed.signal]);
   const destination = join(directory, 'data');
   const onProgress = (bytes: number): void => task.onProgress('copying', bytes);
-  const clone = { place: destination, mebibytesPerSecond, onProgress, signal, clock };
+  const clone = { destination, mebibytesPerSecond, onProgress, signal, clock };
   await (source.kind === 'own'
     ? cloneServer(source.connect, clone)
     : clonePeer(source, { ...clone, workDirectory: join(directory, recipientName) }));
@@ -49,7 +49,7 @@ export async function writeCopy(
     task.onProgress('verifying', verifiedBytes);
     return throttle.took(bytes);
   };
-  const tasks = [confirm(), settleFiles(destination, onChunk)] as const;
+  const tasks = [confirm(), syncAndVerifyFiles(destination, onChunk)] as const;
   const [reachesAtMost, files] = await Promise.all(tasks).catch(async (thrown: unknown) => {
     failed.abort(thrown);
     await Promise.allSettled(tasks);
@@ -58,7 +58,7 @@ export async function writeCopy(
   const rootPassword =
     source.kind === 'own' ? await readRootPassword(serverDirectory) : source.offer.rootPassword;
   const manifest = { ...head, reachesAtMost, rootPassword, files };
-  await replaceFile(join(directory, noteName), encodeNote(manifest));
+  await replaceFile(join(directory, manifestName), encodeManifest(manifest));
   return manifest;
 }
 
@@ -67,7 +67,7 @@ export async function removeCopy(directory: string, clock: Clock): Promise<void>
   const recipient = join(directory, recipientName);
   if (existsSync(recipient)) await removeRecipientServer(recipient, clock);
   // Without its manifest, the rest is never mistaken for a copy.
-  await rm(join(directory, noteName), { force: true });
+  await rm(join(directory, manifestName), { force: true });
   await rm(directory, { recursive: true, force: true });
 }
 

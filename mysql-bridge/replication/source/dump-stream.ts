@@ -15,12 +15,12 @@ import { PacketWriter } from '../../formats/protocol/packet-writer.ts';
 import type { WayBack } from '../consumers/way-back.ts';
 import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
 import { TransactionScan } from '../ledger/transaction-scan.ts';
-import { ConsumerPlace } from './consumer-place.ts';
+import { ConsumerPosition } from './consumer-position.ts';
 import { type DumpTimeline, readLogicalClock } from './dump-timeline.ts';
 import type { EventFeed, FeedOutput, OpenFeed } from './event-feed.ts';
 import { EventPackets } from './event-packets.ts';
-import { indexBehind } from './find-place.ts';
-import { fileAt, type LogPlace, startOfLog } from './log-place.ts';
+import { indexAfter } from './find-position.ts';
+import { fileAt, type LogFilePosition, startOfLog } from './log-file-position.ts';
 import { fatalDumpError, retryableDumpError } from './source-error.ts';
 import type { DumpRequest } from './source-session.ts';
 
@@ -96,7 +96,7 @@ export class DumpStream {
   /** The final fragment of the transaction that is being sent. */
   #sendingUntil: LogIndex | null = null;
   #ending: ErrPacket | null = null;
-  #position: ConsumerPlace | null = null;
+  #position: ConsumerPosition | null = null;
   #feed: EventFeed | null = null;
   #leaderSeenMs: number;
 
@@ -152,13 +152,13 @@ export class DumpStream {
     if (executed === null) {
       return this.#refused(fatalDumpError('The GTID set of the replica is malformed'));
     }
-    const { place } = this.#options.request;
+    const { position } = this.#options.request;
     const refusal =
-      place === null
+      position === null
         ? ((await this.#refusalOf(executed)) ?? (await this.#seek(executed)))
-        : await this.#seekPosition(place);
+        : await this.#seekPosition(position);
     if (refusal !== null) return this.#refused(refusal);
-    if (this.#isConsumer) this.#position = new ConsumerPlace(this.#nextIndex);
+    if (this.#isConsumer) this.#position = new ConsumerPosition(this.#nextIndex);
     this.#feed = this.#options.openFeed?.(this.#feedOutput, executed, this.#options.signal) ?? null;
     for (;;) {
       await this.#sendCommitted(executed);
@@ -251,14 +251,14 @@ export class DumpStream {
   }
 
   /** Like `#seek`, for a client that uses file and position instead of GTIDs. */
-  async #seekPosition(asked: LogPlace): Promise<ErrPacket | null> {
+  async #seekPosition(asked: LogFilePosition): Promise<ErrPacket | null> {
     const { ledger, log, signal } = this.#options;
     if (this.#isOneShot) await ledger.caughtUpTo(log.status.commitIndex, { signal });
     const { firstIndex } = log.status;
     const position = asked === startOfLog ? { ...asked, index: firstIndex } : asked;
     if (position.index < firstIndex) return purged(firstIndex);
     const known = ledger.ledgerIndex;
-    const index = position.index > known + 1 ? null : await indexBehind(position, log, known);
+    const index = position.index > known + 1 ? null : await indexAfter(position, log, known);
     if (index !== null) {
       this.#nextIndex = index;
       return null;

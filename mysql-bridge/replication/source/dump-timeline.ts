@@ -15,7 +15,7 @@ import {
 } from '../../formats/binlog/event-header.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
 import { firstBinlogOffset } from '../../formats/protocol/commands.ts';
-import { fileAt } from './log-place.ts';
+import { fileAt } from './log-file-position.ts';
 
 /**
  * The fields of a GTID event that decide whether a transaction may follow another in one file, and
@@ -75,7 +75,7 @@ export interface DumpTimelineOptions {
    * The client resumes by the positions in the events (see `LogFilePosition`), and counts none
    * itself.
    */
-  readonly isByPlace?: boolean;
+  readonly isByPosition?: boolean;
 }
 
 const eventSizeOffset = 9;
@@ -115,7 +115,7 @@ export class DumpTimeline {
     this.#formatDescription = patchFormatDescription(options.formatDescription);
     this.#onlyFile = options.onlyFile ?? null;
     this.#isFirstRotateChecked = options.isFirstRotateChecked ?? true;
-    this.#isByPosition = options.isByPlace ?? false;
+    this.#isByPosition = options.isByPosition ?? false;
   }
 
   /** Whether the first file has begun. A replica waits for that, even if nothing follows. */

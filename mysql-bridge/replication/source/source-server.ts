@@ -32,7 +32,7 @@ import { type DumpLedger, DumpStream } from './dump-stream.ts';
 import { DumpTimeline } from './dump-timeline.ts';
 import type { OpenFeed } from './event-feed.ts';
 import { forOtherServers } from './for-other-servers.ts';
-import { fileAt } from './log-place.ts';
+import { fileAt } from './log-file-position.ts';
 import { PasswordReader } from './password-reader.ts';
 import { ownConnectionIds } from './query-route.ts';
 import { SourceConnection } from './source-connection.ts';
@@ -395,7 +395,7 @@ export class SourceServer implements AsyncDisposable {
     const ledger = isOwn ? ownFeed.ledger : this.#options.ledger;
     const formatDescription = this.#options.formatDescription();
     if (formatDescription === null) return null;
-    const isWhole = isOneShot(request) && request.place === null;
+    const isWhole = isOneShot(request) && request.position === null;
     return new DumpStream({
       ...parts,
       log: raft,
@@ -405,7 +405,7 @@ export class SourceServer implements AsyncDisposable {
         serverId,
         formatDescription,
         onlyFile: isWhole && request.file !== '' ? request.file : null,
-        isByPlace: request.place !== null,
+        isByPosition: request.position !== null,
         isFirstRotateChecked: request.wantsChecksums,
       }),
       adapt: (payload) =>

@@ -29,8 +29,8 @@ import { plainOk, writeOk } from '../../formats/protocol/ok-packet.ts';
 import type { Packet } from '../../formats/protocol/packet-framer.ts';
 import { writeTextResultSet } from '../../formats/protocol/result-set.ts';
 import type { SessionChoices } from '../client/log-in.ts';
-import { isConsumerName } from './consumer-place.ts';
-import { indexOfFile, type LogPlace, startOfLog } from './log-place.ts';
+import { isConsumerName } from './consumer-position.ts';
+import { indexOfFile, type LogFilePosition, startOfLog } from './log-file-position.ts';
 import { routeOf } from './query-route.ts';
 import { fatalDumpError, malformedPacket, unknownCommand } from './source-error.ts';
 import {
@@ -55,7 +55,7 @@ export interface SourceSessionOptions extends SourceLoginOptions {
 /** A replica asks for all transactions but those it has. */
 export interface DumpRequest extends BinlogDumpGtid {
   /** The start position of a client that does not use GTIDs. */
-  readonly place: LogPlace | null;
+  readonly position: LogFilePosition | null;
   /** The sequence id of the first response packet. */
   readonly sequence: number;
   /** 0 disables heartbeats. */
@@ -341,7 +341,7 @@ export class SourceSession {
 
   #startDump(
     { flags, serverId, file, offset, exclude }: BinlogDumpGtid,
-    position: LogPlace | null,
+    position: LogFilePosition | null,
     sequence: number,
   ): readonly SourceEffect[] {
     assert(this.#state.kind === 'ready', 'only a session that is logged in may dump');
@@ -353,7 +353,7 @@ export class SourceSession {
       offset,
       // Copy the bytes, which are a view on the socket's chunk.
       exclude: exclude.slice(),
-      place: position,
+      position,
       sequence,
       heartbeatPeriodNs: this.#heartbeatPeriodNs(),
       replicaUuid: this.#variable('replica_uuid', 'slave_uuid'),
@@ -393,7 +393,7 @@ function withPlainFile(command: Command): Command {
  * Returns the requested start position: null for the whole log, and undefined if it is not valid
  * here. A one-shot dump of the whole log may use any file name.
  */
-function positionOf(command: BinlogDump): LogPlace | null | undefined {
+function positionOf(command: BinlogDump): LogFilePosition | null | undefined {
   const { file, offset } = command;
   const index = isMysqlbinlog(command) ? null : indexOfFile(file);
   if (index !== null) return { index, offset };

@@ -1,4 +1,4 @@
-import type { ToldError } from '../client-error.ts';
+import type { ProxyClientError } from '../client-error.ts';
 import { type AccountSettings, defaultWaitMs } from './account-settings.ts';
 import type { CommandWeight } from './command-weight.ts';
 
@@ -9,7 +9,7 @@ export type RefusalCause = (typeof refusalCauses)[number];
 export type AdmissionStep =
   | { readonly kind: 'pass' }
   | { readonly kind: 'wait'; readonly cause: 'drill' | 'freshness' | 'place' }
-  | { readonly kind: 'refuse'; readonly reason: RefusalCause; readonly error: ToldError };
+  | { readonly kind: 'refuse'; readonly reason: RefusalCause; readonly error: ProxyClientError };
 
 /** A command outside a transaction that has not been sent to the server. */
 export interface WaitingCommand {
@@ -22,7 +22,7 @@ export interface WaitingCommand {
   /** The server has everything that was acknowledged before this moment. */
   readonly freshAsOfMs: number;
   /** The circuit breaker lets no further command through now. */
-  readonly isBreakerInTheWay: boolean;
+  readonly isBreakerBlocking: boolean;
   /**
    * Takes one of the account's `running` slots, if one is free and no other command has waited
    * longer. It is called after all other checks.
@@ -41,7 +41,7 @@ export function admissionStep(command: WaitingCommand): AdmissionStep {
   const { running, staleMs, waitMs = defaultWaitMs } = settings;
   const needsPlace = command.weight !== 'lookup';
   if (needsPlace && running === 0) return refuse('busy', switchedOffText);
-  if (needsPlace && command.isBreakerInTheWay) return refuse('breaker', breakerText);
+  if (needsPlace && command.isBreakerBlocking) return refuse('breaker', breakerText);
 
   const delayMs = needsPlace ? (settings.drill?.delayMs ?? 0) : 0;
   const waitedMs = command.nowMs - arrivedAtMs - delayMs;

@@ -1,7 +1,7 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { tokensOf, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
-import type { ToldError } from '../client-error.ts';
+import type { ProxyClientError } from '../client-error.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { staleMsMax } from './account-settings.ts';
 
@@ -11,7 +11,7 @@ type Bound = number | null;
 const variable = 'binraft_stale_ms';
 const namesVariable = new RegExp(variable, 'i');
 const atSign = 0x40;
-const unreadable: ToldError = {
+const unreadable: ProxyClientError = {
   code: 'PROXY_SETTING_REFUSED',
   detail: `@${variable} takes a literal from 0 to ${staleMsMax}, or NULL, in a SET statement that is not prepared`,
 };
@@ -36,7 +36,7 @@ export class SessionStaleness {
   }
 
   /** Takes the next command. Returns an error for a value that only the server could work out. */
-  read(run: Run, text: Uint8Array | null): ToldError | null {
+  read(run: Run, text: Uint8Array | null): ProxyClientError | null {
     const assigned = run.code === CommandCode.resetConnection ? [null] : assignedBy(text);
     const isPrepared = run.code === CommandCode.stmtPrepare && assigned?.length !== 0;
     this.#assigned = isPrepared ? [] : (assigned ?? []);

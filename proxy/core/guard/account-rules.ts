@@ -26,7 +26,7 @@ function ownLimitsRefusal(statement: Statement): Refusal | null {
   const { context, tokens } = statement;
   const user = context.ordinaryUser?.() ?? null;
   if (user === null || statement.word(0) !== 'alter') return null;
-  const at = statement.behind(2, 'if', 'exists');
+  const at = statement.after(2, 'if', 'exists');
   const isOwn =
     statement.word(at) === 'current_user' ||
     statement.name(at).toLowerCase() === user.toLowerCase();

@@ -150,7 +150,7 @@ function* largeTableOf(
 }
 
 function tableName({ sql, spans, statement, schema }: Candidate, at: number): string {
-  const name = writtenTextOf(sql, spans)(at, statement.behindName(at));
+  const name = writtenTextOf(sql, spans)(at, statement.afterName(at));
   return schema === null || statement.mark(at + 1) === '.' ? name : `${schema}.${name}`;
 }
 

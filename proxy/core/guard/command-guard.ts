@@ -2,12 +2,12 @@ import { ByteReader, BytesError, concatBytes, fromLatin1, latin1 } from '../../.
 import { Capability, CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { skipQueryAttributes } from '../../../mysql-bridge/formats/protocol/query-attributes.ts';
-import type { ToldError } from '../client-error.ts';
+import type { ProxyClientError } from '../client-error.ts';
 import type { LoginFacts } from '../login/login-machine.ts';
 import { queryPacket, type Script } from '../own-statements.ts';
 import { RunningStatement } from '../running-statement.ts';
 import type { SessionEffect, SessionMachineOptions } from '../session-types.ts';
-import { type CommandRule, judgeCommand } from '../wire/command-table.ts';
+import { type CommandRule, classifyCommand } from '../wire/command-table.ts';
 import type { StateChange } from '../wire/state-report.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { CommandPlans } from './command-plans.ts';
@@ -112,14 +112,17 @@ export class CommandGuard {
   /**
    * Checks the first part of a command. Returns its protocol rule, or the error that refuses it.
    */
-  begin(run: Run, options: { readonly hasEscapes: boolean }): CommandRule | ToldError {
+  begin(run: Run, options: { readonly hasEscapes: boolean }): CommandRule | ProxyClientError {
     const verdict = this.#check(run, options);
     if ('code' in verdict) return verdict;
     return this.#running.begin(run, { text: this.textOf(run), ...options }) ?? verdict;
   }
 
-  #check(run: Run, { hasEscapes }: { readonly hasEscapes: boolean }): CommandRule | ToldError {
-    const verdict = judgeCommand(run.code);
+  #check(
+    run: Run,
+    { hasEscapes }: { readonly hasEscapes: boolean },
+  ): CommandRule | ProxyClientError {
+    const verdict = classifyCommand(run.code);
     this.#code = run.code;
     this.#mayLeaveOut = false;
     this.#isReading = hasText(run.code) && !run.isLast;
@@ -156,7 +159,7 @@ export class CommandGuard {
   }
 
   /** Checks the next part of the command. The server lacks the rest, so it has executed nothing. */
-  goOn(run: Run): ToldError | null {
+  goOn(run: Run): ProxyClientError | null {
     if (!this.#isReading || run.isFirst) return null;
     this.#isReading = !run.isLast;
     const text = run.bytes.subarray(run.headerBytes);
@@ -225,6 +228,6 @@ function isReset({ bytes, code, headerBytes }: Run): boolean {
   return code === CommandCode.refresh && ((bytes[headerBytes + 1] ?? 0) & 0xc0) !== 0;
 }
 
-function clientErrorOf({ code, text }: Refusal): ToldError {
+function clientErrorOf({ code, text }: Refusal): ProxyClientError {
   return text === null ? { code } : { code, detail: text };
 }

@@ -18,7 +18,7 @@ const loggedCorrectlySince = 90700;
 export function emptyPasswordClauses(statement: Statement): readonly Clause[] {
   const { tokens, context } = statement;
   if (context.dialect.serverVersion >= loggedCorrectlySince) return [];
-  const starts = statement.listed({ from: statement.behind(2, 'if', 'exists'), to: tokens.length });
+  const starts = statement.listed({ from: statement.after(2, 'if', 'exists'), to: tokens.length });
   const clauses = starts.flatMap((from, index) => {
     const identifiedAt = statement.find(from + 1, 'identified');
     const at = identifiedAt + (statement.word(identifiedAt + 1) === 'with' ? 4 : 2);

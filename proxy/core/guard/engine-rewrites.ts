@@ -92,25 +92,25 @@ function convertedLiteral(literal: string, { context }: Statement): string {
 
 /** The token indexes of an option's values, for the table and its partitions. */
 function optionValues(statement: Statement, option: string): readonly number[] {
-  const { behindObject, tokens } = statement;
+  const { afterObject, tokens } = statement;
   const queryAt = tokens.findIndex(
-    (_, at) => at >= behindObject && /^(?:select|table)$/.test(statement.word(at)),
+    (_, at) => at >= afterObject && /^(?:select|table)$/.test(statement.word(at)),
   );
   const end = queryAt === -1 ? tokens.length : queryAt;
-  const partitionsAt = statement.find(behindObject, 'partition');
+  const partitionsAt = statement.find(afterObject, 'partition');
   const indexes: number[] = [];
-  for (let at = behindObject; at < end; ) {
+  for (let at = afterObject; at < end; ) {
     if (statement.word(at) === option && !beforeColumn.test(statement.word(at - 1)))
       indexes.push(at + (statement.mark(at + 1) === '=' ? 2 : 1));
-    at = statement.mark(at) === '(' && at < partitionsAt ? statement.behindBrackets(at) : at + 1;
+    at = statement.mark(at) === '(' && at < partitionsAt ? statement.afterBrackets(at) : at + 1;
   }
   return indexes.filter((at) => statement.name(at) !== '');
 }
 
 function elementsOf(statement: Statement): readonly Element[] {
-  const open = statement.behindObject;
+  const open = statement.afterObject;
   if (statement.mark(open) !== '(') return [];
-  const end = statement.behindBrackets(open);
+  const end = statement.afterBrackets(open);
   const starts = statement.listed({ from: open + 1, to: end - 1 });
   return starts.map((from, index) => ({ from, to: (starts[index + 1] ?? end) - 1 }));
 }

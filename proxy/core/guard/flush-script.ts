@@ -15,7 +15,7 @@ const logs = /^(?:logs|binary|engine|error|general|slow)$/;
 
 /** Null for a FLUSH that never needs RELOAD. */
 export function flushScriptOf(statement: Statement): (() => Script) | null {
-  const from = statement.behind(1, 'local', 'no_write_to_binlog');
+  const from = statement.after(1, 'local', 'no_write_to_binlog');
   if (/^tables?$/.test(statement.word(from))) return null;
   const options = statement
     .listed({ from, to: statement.tokens.length })

@@ -9,9 +9,9 @@ export const grantDenials: readonly (number | null)[] = [1045, accessDenied];
 
 /** The privileges of a GRANT or REVOKE on `*.*` in upper case; null for any other form. */
 export function globalPrivileges(statement: Statement): readonly string[] | null {
-  const from = statement.behind(1, 'if', 'exists');
+  const from = statement.after(1, 'if', 'exists');
   const to = statement.find(from, 'on', 'from', 'to');
-  const objectAt = statement.behind(to + 1, 'table');
+  const objectAt = statement.after(to + 1, 'table');
   const isOnAll = statement.mark(objectAt) === '*' && statement.mark(objectAt + 1) === '.';
   if (statement.word(from) === 'all' && (isOnAll || statement.word(to) === 'from')) return ['ALL'];
   if (!isOnAll) return null;

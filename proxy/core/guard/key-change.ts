@@ -28,7 +28,7 @@ export function keyChangeOf(statement: Statement): KeyChange | null {
     tokens.some((_, at) => statement.word(at) === word && statement.name(at + 1) === next);
   // Version 0.1.0 forwards the statement with this clause, which makes it always fail.
   if (has('index', 'primary')) return null;
-  const changesAt = statement.behindName(2);
+  const changesAt = statement.afterName(2);
   const clauses = statement.listed({ from: changesAt, to: tokens.length });
   const numbering = clauses.find((from, index) =>
     isNumbering(statement, from, clauses[index + 1] ?? tokens.length),
@@ -38,7 +38,7 @@ export function keyChangeOf(statement: Statement): KeyChange | null {
   return {
     nameAt: changesAt === 3 ? [2] : [2, 4],
     numbersRows: numbering !== undefined,
-    numberedColumn: isAdded ? null : statement.name(statement.behind(numbering + 1, 'column')),
+    numberedColumn: isAdded ? null : statement.name(statement.after(numbering + 1, 'column')),
     namesOldKey:
       has('drop', 'primary') || tokens.some((_, at) => statement.name(at) === invisibleKey),
     hasReferences: tokens.some((_, at) => statement.word(at) === 'references'),
@@ -48,7 +48,7 @@ export function keyChangeOf(statement: Statement): KeyChange | null {
 /** Whether the clause in this token range defines a column as AUTO_INCREMENT or SERIAL. */
 function isNumbering(statement: Statement, from: number, to: number): boolean {
   const verb = statement.word(from);
-  const columnAt = statement.behind(from + 1, 'column');
+  const columnAt = statement.after(from + 1, 'column');
   if (!/^(?:add|modify|change)$/.test(verb) || notColumns.test(statement.word(columnAt)))
     return false;
   const isList = statement.mark(columnAt) === '(';

@@ -14,13 +14,13 @@ const optionWords =
 /** Null for a statement that needs no script. A prepared statement starts its script many times. */
 export function loggingScriptOf(statement: Statement, written: WrittenText): (() => Script) | null {
   if (statement.word(0) !== 'create' || statement.word(1) !== 'table') return null;
-  const nameAt = statement.behind(2, 'if', 'not', 'exists');
-  const afterName = statement.behindName(nameAt);
+  const nameAt = statement.after(2, 'if', 'not', 'exists');
+  const afterName = statement.afterName(nameAt);
   const brackets = statement.mark(afterName) === '(' ? 1 : 0;
   if (statement.word(afterName + brackets) !== 'like')
     return mayLoseOptions(statement) ? () => withoutAnsiMode(null) : null;
   const sourceAt = afterName + brackets + 1;
-  const afterSource = statement.behindName(sourceAt);
+  const afterSource = statement.afterName(sourceAt);
   if (afterSource + brackets !== statement.tokens.length) return null;
   if (brackets === 1 && statement.mark(afterSource) !== ')') return null;
   const copy = {

@@ -32,7 +32,7 @@ export function programBodyOf(statement: Statement): number | null {
 }
 
 function bodyAt(statement: Statement): number {
-  const afterName = statement.behindObject;
+  const afterName = statement.afterObject;
   if (statement.kind === 'event') return statement.find(afterName, 'do') + 1;
   if (statement.kind === 'trigger') {
     const at = statement.find(afterName, 'each') + 2;
@@ -40,7 +40,7 @@ function bodyAt(statement: Statement): number {
   }
   if (statement.mark(afterName) !== '(') return statement.tokens.length;
   if (statement.kind === 'function') return statement.find(afterName, ...functionBodies);
-  let at = statement.behindBrackets(afterName);
+  let at = statement.afterBrackets(afterName);
   while (characteristics.includes(statement.word(at)))
     at += statement.word(at) === 'comment' ? 2 : 1;
   return at;
@@ -106,6 +106,6 @@ function afterCondition(part: Statement, from: number, keyword: 'then' | 'do'): 
 
 /** Skips the list of conditions in `DECLARE … HANDLER FOR`. */
 function afterHandlerConditions(part: Statement, from: number): number {
-  const at = part.behind(from, 'not', 'sqlstate', 'value') + 1;
+  const at = part.after(from, 'not', 'sqlstate', 'value') + 1;
   return part.mark(at) === ',' ? afterHandlerConditions(part, at + 1) : at;
 }

@@ -1,4 +1,4 @@
-import type { RevokeOrder } from '../../../mysql-bridge/formats/protocol/node-requests.ts';
+import type { RevokeRequest } from '../../../mysql-bridge/formats/protocol/node-requests.ts';
 import type { Script } from '../own-statements.ts';
 import {
   globalPrivileges,
@@ -43,11 +43,11 @@ export function* revokeScript(statement: Statement, written: WrittenText): Scrip
 }
 
 /** Null if an account is not given by its name. */
-function* requestOf(statement: Statement, written: WrittenText): ScriptSteps<RevokeOrder | null> {
+function* requestOf(statement: Statement, written: WrittenText): ScriptSteps<RevokeRequest | null> {
   const from = statement.find(1, 'from') + 1;
   const to = statement.find(from, 'ignore');
   const starts = statement.listed({ from, to });
-  const accounts: RevokeOrder['accounts'][number][] = [];
+  const accounts: RevokeRequest['accounts'][number][] = [];
   for (const [index, at] of starts.entries()) {
     if (statement.word(at) === 'current_user') return null;
     const end = (starts[index + 1] ?? to + 1) - 1;

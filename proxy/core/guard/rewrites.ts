@@ -56,7 +56,7 @@ function literalDatabase(statement: Statement): readonly Rewrite[] {
 
 /** The token index of `name` in `ON name.*`; -1 if the statement has another form. */
 function databaseAt(statement: Statement): number {
-  const at = statement.behind(statement.find(1, 'on') + 1, 'table');
+  const at = statement.after(statement.find(1, 'on') + 1, 'table');
   return statement.mark(at + 1) === '.' && statement.mark(at + 2) === '*' ? at : -1;
 }
 

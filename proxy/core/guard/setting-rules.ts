@@ -113,9 +113,7 @@ export function readingChanges(statement: Statement): Partial<SqlDialect> {
   const names = statement
     .listed({ from: 1, to: statement.tokens.length })
     .filter((at) => /^(?:names|charset|character|char)$/.test(statement.word(at)))
-    .map((at) =>
-      dialectOf('character_set_client', statement.name(statement.behind(at + 1, 'set'))),
-    );
+    .map((at) => dialectOf('character_set_client', statement.name(statement.after(at + 1, 'set'))));
   const assigned = assignmentsOf(statement).map(({ name, value }) =>
     value === null ? {} : dialectOf(name, value),
   );

@@ -14,7 +14,7 @@ import { rewritesOf } from './rewrites.ts';
 import { fitsSeries } from './series-script.ts';
 import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
 import { type GuardContext, type NotedVariable, Statement } from './statement.ts';
-import { isJudged, judgeStatement } from './statement-rules.ts';
+import { hasRules, statementRefusal } from './statement-rules.ts';
 import {
   type PlacedRewrite,
   type PlacedStatement,
@@ -306,7 +306,7 @@ export class StatementGuard {
     const bodyAt = programBodyOf(statement);
     if (bodyAt !== null) this.#program = new ProgramReader();
     this.#latest = { statement, spans: this.#spans };
-    const refusal = judgeStatement(statement);
+    const refusal = statementRefusal(statement);
     // A refused statement is rewritten too, because its script may still let it pass.
     const unrewritten = this.#rewrite(statement, 0);
     this.#refusal = refusal ?? unrewritten;
@@ -327,14 +327,14 @@ export class StatementGuard {
       end: this.#spans[valueAt.last]?.end ?? 0,
     }));
     if (this.#settings.length === 0) return false;
-    this.#unlessAlone = judgeStatement(statement);
+    this.#unlessAlone = statementRefusal(statement);
     return true;
   }
 
   #checkProgramPart(program: ProgramReader, from: number): void {
     const at = program.read(this.#statement(), from);
     const statement = this.#statement(at);
-    const refusal = judgeStatement(statement) ?? this.#rewrite(statement, at);
+    const refusal = statementRefusal(statement) ?? this.#rewrite(statement, at);
     // A program of a dump is never left out, because an application may rely on it.
     if (refusal !== null) this.#refusal = { ...refusal, isSkippedInDumps: false };
   }
@@ -364,7 +364,7 @@ export class StatementGuard {
 }
 
 function isSeen(firstWord: string): boolean {
-  return firstWord === 'use' || isJudged(firstWord);
+  return firstWord === 'use' || hasRules(firstWord);
 }
 
 /** The commonest statement is recognized without the lexer: one SELECT without a hint. */

@@ -39,12 +39,12 @@ const rules: ReadonlyMap<string, readonly Rule[]> = new Map<string, readonly Rul
 ]);
 
 /** Whether any rule applies to statements that begin with this word. Others need not be read. */
-export function isJudged(firstWord: string): boolean {
+export function hasRules(firstWord: string): boolean {
   return rules.has(firstWord);
 }
 
 /** Applies the rules to one statement. Returns null if it may run. */
-export function judgeStatement(statement: Statement): Refusal | null {
+export function statementRefusal(statement: Statement): Refusal | null {
   const found = rules.get(statement.word(0));
   if (found === undefined) return null;
   return firstOf([fixedRefusal, maintenanceRefusal, ...found], statement);
@@ -57,7 +57,7 @@ function checkText(text: string, context: GuardContext): Refusal | null {
     refusedHint ??= hintRefusal(hint, context);
   });
   const statement = new Statement(tokens, context);
-  return judgeStatement(statement) ?? refusedHint ?? refusalWithout(rewritesOf(statement));
+  return statementRefusal(statement) ?? refusedHint ?? refusalWithout(rewritesOf(statement));
 }
 
 function firstOf(list: readonly Rule[], statement: Statement): Refusal | null {
@@ -103,7 +103,7 @@ function noteVariables(statement: Statement): void {
  */
 function possibleTexts(statement: Statement, from: number, to: number): readonly string[] {
   if (statement.word(from) === 'if') {
-    const end = statement.behindBrackets(from + 1) - 1;
+    const end = statement.afterBrackets(from + 1) - 1;
     const [, ...branches] = statement.listed({ from: from + 2, to: end });
     return branches.flatMap((at, index) =>
       possibleTexts(statement, at, branches[index + 1] ?? end),
@@ -120,7 +120,7 @@ const differs = {
 
 function definitionRefusal(statement: Statement): Refusal | null {
   const { kind } = statement;
-  const next = statement.word(statement.behindObject);
+  const next = statement.word(statement.afterObject);
   if (kind === 'user' || kind === 'role') return accountRefusal(statement);
   if (kind === 'function' && next === 'returns') {
     return refuse('PROXY_NOT_REPLICATED', {
@@ -142,7 +142,7 @@ function definitionRefusal(statement: Statement): Refusal | null {
 /** `WITH … UPDATE`, `WITH … DELETE`. */
 function cteRefusal(statement: Statement): Refusal | null {
   const verb = statement.find(1, 'update', 'delete', 'select');
-  return judgeStatement(new Statement(statement.tokens.slice(verb), statement.context));
+  return statementRefusal(new Statement(statement.tokens.slice(verb), statement.context));
 }
 
 /** `PREPARE name FROM 'text'`, `PREPARE name FROM @text`. */

@@ -66,8 +66,8 @@ export class Statement {
 
   /** The index of the keyword that names the kind of object in a CREATE, ALTER or DROP. */
   get kindAt(): number {
-    let at = this.behind(1, ...modifiers);
-    while (this.mark(at) === '=') at = this.behind(this.#afterValue(at + 1), ...modifiers);
+    let at = this.after(1, ...modifiers);
+    while (this.mark(at) === '=') at = this.after(this.#afterValue(at + 1), ...modifiers);
     return at;
   }
 
@@ -77,8 +77,8 @@ export class Statement {
   }
 
   /** The index after the name of the object that is created, altered or dropped. */
-  get behindObject(): number {
-    return this.behindName(this.behind(this.kindAt + 1, 'if', 'not', 'exists'));
+  get afterObject(): number {
+    return this.afterName(this.after(this.kindAt + 1, 'if', 'not', 'exists'));
   }
 
   /** Skips the value of ALGORITHM or DEFINER: a word, `CURRENT_USER()`, or `user@host`. */
@@ -91,12 +91,12 @@ export class Statement {
   }
 
   /** The index after the name that begins at `at`, with or without a schema. */
-  behindName(at: number): number {
+  afterName(at: number): number {
     return at + (this.mark(at + 1) === '.' ? 3 : 1);
   }
 
   /** The index after the bracket that closes the one at `from`. */
-  behindBrackets(from: number): number {
+  afterBrackets(from: number): number {
     let depth = 0;
     for (let at = from; at < this.tokens.length; at += 1) {
       if (this.mark(at) === '(') depth += 1;
@@ -124,7 +124,7 @@ export class Statement {
   }
 
   /** Skips any of these words, starting at `at`, and returns the index after them. */
-  behind(at: number, ...words: readonly string[]): number {
+  after(at: number, ...words: readonly string[]): number {
     let next = at;
     while (words.includes(this.word(next))) next += 1;
     return next;

@@ -27,14 +27,14 @@ type Targets = (statement: Statement) => readonly number[];
 
 const afterModifiers =
   (...modifiers: readonly string[]): Targets =>
-  (statement) => [statement.behind(1, ...modifiers)];
+  (statement) => [statement.after(1, ...modifiers)];
 
 /** Finds the tables between the first word and one of `ends`, including joined tables. */
 const listedUpTo =
   (...ends: readonly string[]): Targets =>
   (statement) =>
     statement.listed(
-      { from: statement.behind(1, ...openingWords), to: statement.find(1, ...ends) },
+      { from: statement.after(1, ...openingWords), to: statement.find(1, ...ends) },
       ...openingWords,
     );
 
@@ -72,7 +72,7 @@ export function tableRefusal(statement: Statement): Refusal | null {
   const { isLoadingDump, schema } = statement.context;
   // A dump has CREATE DATABASE IF NOT EXISTS, which fails without write access to the schema.
   if (isSchema && (verb !== 'create' || isLoadingDump)) {
-    const at = statement.behind(2, 'if', 'not', 'exists');
+    const at = statement.after(2, 'if', 'not', 'exists');
     return statement.name(at).toLowerCase() === 'mysql' ? systemRefusal('mysql') : null;
   }
   const isAboutAccount = /^(?:user|role)$/.test(statement.word(1));
@@ -106,7 +106,7 @@ function updatedTables(statement: Statement): readonly number[] {
 
 /** `DELETE a FROM a JOIN b` and `DELETE FROM a USING a JOIN b` only read `b`. */
 function deletedTables(statement: Statement): readonly number[] {
-  const firstAt = statement.behind(1, ...openingWords);
+  const firstAt = statement.after(1, ...openingWords);
   const sourcesAt = statement.find(firstAt, 'from', 'using', 'where', 'order', 'limit');
   const targets = statement.listed({ from: firstAt, to: sourcesAt });
   const isJoin = /^(?:from|using)$/.test(statement.word(sourcesAt));
@@ -123,7 +123,7 @@ function namedBy(
   names: readonly string[],
 ): readonly number[] {
   return tables.filter((at) => {
-    const alias = statement.name(statement.behind(statement.behindName(at), 'as'));
+    const alias = statement.name(statement.after(statement.afterName(at), 'as'));
     return names.includes(statement.table(at).table) || names.includes(alias);
   });
 }
@@ -150,7 +150,7 @@ function definedTable(statement: Statement): readonly number[] {
   if (statement.word(kind) === 'index') return [statement.find(kind, 'on') + 1];
   const isTable = /^(?:table|view)$/.test(statement.word(kind));
   if (!isTable || statement.word(kind - 1) === 'temporary') return [];
-  return [statement.behind(kind + 1, 'if', 'not', 'exists')];
+  return [statement.after(kind + 1, 'if', 'not', 'exists')];
 }
 
 /** Enabling more instruments or consumers does no harm. */

@@ -64,7 +64,7 @@ function indexWork(statement: Statement): TableWork | null {
   const verb = statement.word(0);
   const tableAt = statement.find(statement.kindAt + 2, 'on') + 1;
   const optionsAt = ['algorithm', 'lock']
-    .map((word) => statement.find(statement.behindName(tableAt), word))
+    .map((word) => statement.find(statement.afterName(tableAt), word))
     .filter((at) => at < statement.tokens.length);
   const added = (clause: string): Rewrite => appended(statement.tokens.length - 1, ` ${clause}`);
   const work = rebuilding(`${verb.toUpperCase()} INDEX`, [tableAt]);
@@ -73,7 +73,7 @@ function indexWork(statement: Statement): TableWork | null {
 
 function alterWork(statement: Statement): TableWork | null {
   const end = statement.tokens.length;
-  const changesAt = statement.behindName(2);
+  const changesAt = statement.afterName(2);
   if (changesAt >= end) return null;
   const work = rebuilding('ALTER TABLE', [2]);
   const partitionAt = statement.find(changesAt, 'partition');
@@ -106,7 +106,7 @@ function partitionWork(statement: Statement, at: number, work: TableWork): Table
   // Only RANGE and LIST partitions have VALUES. A new HASH partition moves all rows.
   const addsEmpty = verb === 'add' && statement.tokens.some(({ text }) => text === 'values');
   if (addsEmpty || quickPartitionVerbs.test(verb)) return null;
-  const from = statement.behind(at + 1, 'local', 'no_write_to_binlog');
+  const from = statement.after(at + 1, 'local', 'no_write_to_binlog');
   if (!/^(?:reorganize|rebuild)$/.test(verb) || statement.word(from) === 'all') return work;
   return { ...work, partitionsAt: statement.listed({ from, to: statement.find(from, 'into') }) };
 }
@@ -159,7 +159,7 @@ interface Clause {
 function redefinedColumn(statement: Statement, { from, to }: Clause): RedefinedColumn | null {
   const verb = statement.word(from);
   if (verb !== 'modify' && verb !== 'change') return null;
-  const nameAt = statement.behind(from + 1, 'column');
+  const nameAt = statement.after(from + 1, 'column');
   const typeAt = nameAt + (verb === 'change' ? 2 : 1);
   if (statement.find(typeAt, ...rewritingWords) < to) return null;
   const notAt = statement.find(typeAt, 'not');

@@ -18,7 +18,11 @@ const preambleMarker = 0xffff_ffff;
  * Encodes a handshake response for another node. If the client has presented a certificate, a
  * preamble packet with the certificate's names comes first.
  */
-export function withNote(tls: ClientTls | null, answer: Uint8Array, sequence: number): Uint8Array {
+export function withCertificatePreamble(
+  tls: ClientTls | null,
+  answer: Uint8Array,
+  sequence: number,
+): Uint8Array {
   const { certificate = null } = tls ?? {};
   const packet = encodePacket(answer, sequence);
   if (certificate === null) return packet;
@@ -31,7 +35,7 @@ export function withNote(tls: ClientTls | null, answer: Uint8Array, sequence: nu
 }
 
 /** Returns null if the packet is not a certificate preamble. */
-export function readCertificateNote(payload: Uint8Array): CertificateNames | null {
+export function readCertificatePreamble(payload: Uint8Array): CertificateNames | null {
   try {
     const reader = new ByteReader(payload);
     if (reader.u32() !== preambleMarker) return null;

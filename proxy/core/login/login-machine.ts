@@ -6,7 +6,7 @@ import { type CloseDetection, closeDetectionOf } from '../close-detection.ts';
 import type { Script } from '../own-statements.ts';
 import type { SessionMachineOptions } from '../session-types.ts';
 import type { Run } from '../wire/wire-cutter.ts';
-import { type ClientTls, readCertificateNote, withNote } from './client-tls.ts';
+import { type ClientTls, readCertificatePreamble, withCertificatePreamble } from './client-tls.ts';
 import {
   GreetingReader,
   orMalformed,
@@ -21,7 +21,7 @@ import {
   readFirstLogin,
 } from './login-packet.ts';
 import { loginScript } from './login-script.ts';
-import { readMovedNote } from './moved-login.ts';
+import { readMovedPreamble } from './moved-login.ts';
 
 /** The parameters that client and server have negotiated in a login. */
 export interface LoginFacts {
@@ -52,7 +52,7 @@ const malformed: LoginStep = { kind: 'refuse', code: 'PROXY_PACKET_MALFORMED' };
  */
 export class LoginMachine {
   /** The TLS state that the client claims. It is trusted only if the client is another node. */
-  saysTls: ClientTls | null = null;
+  claimedTls: ClientTls | null = null;
   /** The user that the client has named, and after a local login that of its account. */
   user = '';
   /** The name as the client has sent it. */
@@ -109,18 +109,18 @@ export class LoginMachine {
     if (run.sequence === 0) return malformed;
     const payload = packet.subarray(wireHeaderBytes);
     if (this.#options.isForwarded === true && this.#takePreamble(payload)) return null;
-    const forwardedTls = this.#options.tellsTls?.() ?? null;
+    const forwardedTls = this.#options.forwardedTls?.() ?? null;
     const answer = readAnswer(
       payload,
       forwardedTls !== null,
       this.#offered & Capability.sessionTrack,
     );
     if (answer.kind === 'refused') return { kind: 'refuse', code: answer.code };
-    if (answer.saysTls) this.saysTls ??= { certificate: null };
+    if (answer.claimedTls) this.claimedTls ??= { certificate: null };
     this.attributes = answer.attributes;
     this.closeDetection = closeDetectionOf(answer.attributes);
     this.#facts = { ...this.#facts, capabilities: answer.capabilities & this.#offered };
-    const passed = withNote(forwardedTls, answer.payload, run.sequence);
+    const passed = withCertificatePreamble(forwardedTls, answer.payload, run.sequence);
     return this.#admit(readFirstLogin(payload), passed, { isChange: false });
   }
 
@@ -150,9 +150,9 @@ export class LoginMachine {
 
   /** Returns whether the packet is a preamble that another node sent before the login packet. */
   #takePreamble(payload: Uint8Array): boolean {
-    const certificate = readCertificateNote(payload);
-    if (certificate !== null) this.saysTls = { certificate };
-    const greetedId = readMovedNote(payload);
+    const certificate = readCertificatePreamble(payload);
+    if (certificate !== null) this.claimedTls = { certificate };
+    const greetedId = readMovedPreamble(payload);
     if (greetedId !== null) this.greetedId = greetedId;
     return certificate !== null || greetedId !== null;
   }

@@ -13,7 +13,7 @@ export type HostedAccount = Pick<Account, 'user' | 'host' | 'isSocketOnly'>;
 
 export interface LoginRoute {
   /** The host from which to connect to the server. Null if the proxy must refuse the login. */
-  readonly place: string | null;
+  readonly sourceHost: string | null;
   /** Why the login fails although a plain MySQL might admit it; else null. */
   readonly obstacle: string | null;
 }
@@ -39,11 +39,11 @@ export function routeLogin(
     const taken = takenAt(candidate);
     return taken.length > 0 && taken.every((account) => own.includes(account));
   });
-  if (sourceHost !== undefined) return { place: sourceHost, obstacle: null };
+  if (sourceHost !== undefined) return { sourceHost, obstacle: null };
   // The server refuses an unknown user by itself, and takes as long as for a wrong password.
   const [present] = sourceHosts;
   return {
-    place: takenAt(present).length === 0 ? present : null,
+    sourceHost: takenAt(present).length === 0 ? present : null,
     obstacle: obstacleOf(accounts, caller),
   };
 }

@@ -5,7 +5,7 @@ import type { OwnAnswer, Script } from '../own-statements.ts';
 import type { ChosenAccount } from './login-route.ts';
 
 /** Decides whether a client that the local server has admitted may stay. */
-export interface LoginJudge {
+export interface LoginVerifier {
   /**
    * Returns the user of the account, or null to refuse. `chosen` is null if the session cannot run
    * a statement yet.
@@ -18,7 +18,7 @@ export interface LoginJudge {
 export interface LoginScriptContext {
   /** Its `user` is replaced with that of the account which the server has chosen. */
   readonly login: { user: string };
-  readonly verifier: LoginJudge | null;
+  readonly verifier: LoginVerifier | null;
   /** Whether the proxy lets this user in now. */
   readonly admits: (user: string) => boolean;
   readonly administrator: string | undefined;

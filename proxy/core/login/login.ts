@@ -52,7 +52,7 @@ export type LoginAnswer =
       readonly capabilities: number;
       readonly attributes: HandshakeResponse['attributes'];
       /** The client claims to have TLS. This is trusted only if the client is another node. */
-      readonly saysTls: boolean;
+      readonly claimedTls: boolean;
     }
   | { readonly kind: 'refused'; readonly code: ClientErrorCode };
 
@@ -74,7 +74,7 @@ export function readAnswer(payload: Uint8Array, forwardsTls = false, added = 0):
         payload: passed,
         capabilities: answer.response.capabilities & passedCapabilities,
         attributes: answer.response.attributes,
-        saysTls: (answer.response.capabilities & Capability.ssl) !== 0,
+        claimedTls: (answer.response.capabilities & Capability.ssl) !== 0,
       };
     },
     () => ({ kind: 'refused', code: 'PROXY_PACKET_MALFORMED' }),

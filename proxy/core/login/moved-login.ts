@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, concatBytes } from '../../../base/bytes.ts';
 import { Capability } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
-import { type ClientTls, withNote } from './client-tls.ts';
+import { type ClientTls, withCertificatePreamble } from './client-tls.ts';
 
 /** Starts the preamble of a moved session. Like the one in `client-tls.ts`, it cannot be forged. */
 const preambleMarker = 0xffff_fffe;
@@ -19,14 +19,14 @@ export interface MovedAnswer {
 export function movedAnswer({ payload, sequence, tls, greetedId }: MovedAnswer): Uint8Array {
   const view = new DataView(payload.buffer, payload.byteOffset);
   if (tls !== null) view.setUint32(0, view.getUint32(0, true) | Capability.ssl, true);
-  const answer = withNote(tls, payload, sequence);
+  const answer = withCertificatePreamble(tls, payload, sequence);
   if (greetedId === null) return answer;
   const preamble = new ByteWriter().u32(preambleMarker).u32(greetedId).finish();
   return concatBytes([encodePacket(preamble, sequence), answer]);
 }
 
 /** Returns the original connection id of a moved session; null for any other packet. */
-export function readMovedNote(payload: Uint8Array): number | null {
+export function readMovedPreamble(payload: Uint8Array): number | null {
   const reader = new ByteReader(payload);
   return payload.length === 8 && reader.u32() === preambleMarker ? reader.u32() : null;
 }

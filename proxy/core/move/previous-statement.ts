@@ -19,7 +19,7 @@ const asksForDiagnostics = new RegExp(
 );
 
 /** Whether the text asks about the previous statement, itself or through one of `programs`. */
-export function looksBack(text: Uint8Array, programs: readonly string[]): boolean {
+export function asksAboutPreviousStatement(text: Uint8Array, programs: readonly string[]): boolean {
   const sql = fromUtf8(text).toLowerCase();
   return asksForDiagnostics.test(sql) || programs.some((name) => hasWord(sql, name.toLowerCase()));
 }

@@ -1,4 +1,4 @@
-import type { LoginSecret } from '../login/heard-password.ts';
+import type { LoginSecret } from '../login/password-capture.ts';
 import { queryThatFinds } from './previous-statement.ts';
 import {
   type Dialogue,

@@ -97,7 +97,7 @@ export function namesStatement(code: number): boolean {
 export type CommandVerdict = CommandRule | ClientErrorCode;
 
 /** `code` is the packet's first byte, or -1 if it is empty. `guard/` checks the SQL itself. */
-export function judgeCommand(code: number): CommandVerdict {
+export function classifyCommand(code: number): CommandVerdict {
   const rule = rules.get(code);
   if (rule !== undefined) return rule;
   return refusedCommands.has(code) ? 'PROXY_COMMAND_REFUSED' : 'PROXY_COMMAND_UNKNOWN';

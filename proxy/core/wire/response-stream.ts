@@ -5,7 +5,7 @@ import {
   wireHeaderBytes,
 } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
-import { asAnswer, isLastWord } from '../farewell.ts';
+import { asAnswer, isSessionEndError } from '../final-error.ts';
 import type { ResponseShape } from './command-table.ts';
 import { PacketWalker } from './packet-walker.ts';
 import { ResponseTracker } from './response-tracker.ts';
@@ -52,12 +52,12 @@ export class ResponseStream {
   }
 
   /** The server has sent an unsolicited ERR, as it does before it closes a connection. */
-  get hasFarewell(): boolean {
+  get hasUnsolicitedError(): boolean {
     return this.#hasUnsolicitedError;
   }
 
   /** The response is an error with which another node has ended the session. */
-  get hasLastWord(): boolean {
+  get hasSessionEndError(): boolean {
     return this.#hasSessionEndError;
   }
 
@@ -120,8 +120,8 @@ export class ResponseStream {
     this.#isReleased = false;
   }
 
-  expectOkBehindColumns(): void {
-    this.#tracker.expectOkBehindColumns();
+  expectOkAfterColumns(): void {
+    this.#tracker.expectOkAfterColumns();
   }
 
   fileSent(): void {
@@ -159,7 +159,7 @@ export class ResponseStream {
     }
     if (!this.#tracker.packet(walker)) return false;
     if (this.#tracker.hasFailed)
-      this.#hasSessionEndError = isLastWord(walker.head.subarray(walker.headAt));
+      this.#hasSessionEndError = isSessionEndError(walker.head.subarray(walker.headAt));
     return true;
   }
 

@@ -129,7 +129,7 @@ export class ResponseTracker {
   }
 
   /** The columns of this response may be followed by an OK and no rows: see StatementCursors. */
-  expectOkBehindColumns(): void {
+  expectOkAfterColumns(): void {
     this.#mayLackRows = true;
   }
 

@@ -182,7 +182,7 @@ test('a small cache costs steps, but does not change the result', () => {
 test('a cache answers yes only for what was added, grows to its maximum, and no further', () => {
   const cache = new VisitedCache({ bitWords: 2, bytesMax: 1 << 20 });
   const keys = Array.from({ length: 60_000 }, (_, index) => ({
-    place: index % 7,
+    position: index % 7,
     state: index % 11,
     bits: Int32Array.of(index, index * 3),
   }));

@@ -9,7 +9,7 @@ export const unlimited: CheckLimits = {
 };
 
 /** A transaction in short: `ax1` appends 1 to x, `rx1,2` reads x as [1 2], `ry` reads y as nil. */
-export interface Told {
+export interface TransactionSketch {
   readonly steps: string;
   readonly outcome?: Outcome;
   /** The call and the end. By default all transactions overlap, and an `info` never ends. */
@@ -18,14 +18,14 @@ export interface Told {
 }
 
 /** Transactions that all overlap, so that real time tells nothing. */
-export function concurrent(...sketches: readonly (string | Told)[]): Operation[] {
+export function concurrent(...sketches: readonly (string | TransactionSketch)[]): Operation[] {
   return sketches.map((one, index) =>
     operationOf(typeof one === 'string' ? { steps: one } : one, index, sketches.length),
   );
 }
 
 /** Transactions that run one at a time. */
-export function inTurn(...sketches: readonly (string | Told)[]): Operation[] {
+export function inTurn(...sketches: readonly (string | TransactionSketch)[]): Operation[] {
   return sketches.map((one, index) => {
     const { steps, outcome = 'ok' } = typeof one === 'string' ? { steps: one } : one;
     return operationOf(
@@ -36,7 +36,7 @@ export function inTurn(...sketches: readonly (string | Told)[]): Operation[] {
   });
 }
 
-function operationOf(sketches: Told, index: number, count: number): Operation {
+function operationOf(sketches: TransactionSketch, index: number, count: number): Operation {
   const { steps, outcome = 'ok', from = index } = sketches;
   const to = sketches.to ?? (outcome === 'info' ? Number.POSITIVE_INFINITY : count + index);
   const parsed = steps.split(' ').filter(Boolean).map(stepOf);

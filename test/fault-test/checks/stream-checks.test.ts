@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { HistoryValue, Operation } from '../../../checker/history.ts';
-import { isSound } from '../../../fault-test/checks/check.ts';
+import { allChecksHeld } from '../../../fault-test/checks/check.ts';
 import { checkStream } from '../../../fault-test/checks/stream-checks.ts';
 import { isWrite } from '../../../fault-test/load/is-write.ts';
 import type { RecordedStream } from '../../../fault-test/load/load.ts';
@@ -221,8 +221,8 @@ test('a history is undecided if one kind of operation never succeeded (C11)', as
   });
   expect(check?.outcome).toBe('undecided');
   expect(check?.violations).toEqual(['write was tried 1 times and never succeeded']);
-  expect(isSound(check === null ? [] : [check])).toBe(false);
-  expect(isSound([])).toBe(false);
+  expect(allChecksHeld(check === null ? [] : [check])).toBe(false);
+  expect(allChecksHeld([])).toBe(false);
 });
 
 test('a stream without a model is not checked', async () => {

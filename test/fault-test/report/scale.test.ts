@@ -19,7 +19,7 @@ test('values within the range map onto the axis in ascending order', () => {
     fc.property(amount, amount, (one, other) => {
       const [low, high] = [Math.min(one, other), Math.max(one, other)];
       for (const scale of [linearScale(high), logScale(low, high)]) {
-        const [from, to] = [scale.place(low), scale.place(high)];
+        const [from, to] = [scale.positionOf(low), scale.positionOf(high)];
         expect(from).toBeGreaterThanOrEqual(0);
         expect(to).toBeLessThanOrEqual(1);
         expect(to).toBeGreaterThanOrEqual(from);

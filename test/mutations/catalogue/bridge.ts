@@ -321,8 +321,8 @@ export const bridgeMutations: readonly Mutation[] = [
     breaks: 'A server is condemned without a mark on disk, and no binlog is held against the log.',
     edits: [
       {
-        file: 'mysql-bridge/replication/role/mark-keeper.ts',
-        find: 'await this.#server.condemn(mark);',
+        file: 'mysql-bridge/replication/role/rebuild-mark-writer.ts',
+        find: 'await this.#server.markForRebuild(mark);',
         replace: 'void this.#server;',
       },
       notCompared,
@@ -338,13 +338,13 @@ export const bridgeMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'mysql-bridge/replication/role/bridge.ts',
-        find: 'if (mark !== null) this.#tasks.feedCondemned(mark);',
+        find: 'if (mark !== null) this.#tasks.feedMarkWritten(mark);',
         replace: '',
       },
       {
         file: 'test/simulation/node/sim-server.ts',
-        find: 'const condemned = await this.condemnedMark();',
-        replace: 'const condemned: CondemnedMark | null = null as CondemnedMark | null;',
+        find: 'const condemned = await this.rebuildMark();',
+        replace: 'const condemned: RebuildMark | null = null as RebuildMark | null;',
       },
       notCompared,
     ],

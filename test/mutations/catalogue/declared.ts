@@ -12,7 +12,9 @@ export const declaredMutations: readonly Mutation[] = [
     id: 'bootstrap-without-permit',
     rule: 'C16',
     breaks: 'Declared members whose volumes are all empty create a cluster by themselves.',
-    edits: [{ file: 'raft/core/birth.ts', find: '!state.hasBootstrapPermit', replace: 'false' }],
+    edits: [
+      { file: 'raft/core/bootstrap.ts', find: '!state.hasBootstrapPermit', replace: 'false' },
+    ],
     scenario: 'declared',
   },
   {

@@ -86,7 +86,7 @@ export const peopleMutations: readonly Mutation[] = [
     breaks: 'An applier that stopped with an error is never started again.',
     edits: [
       {
-        file: 'mysql-bridge/replication/role/applier-care.ts',
+        file: 'mysql-bridge/replication/role/applier-manager.ts',
         find: 'await admin.applyAgain();\n  }',
         replace: '}',
       },
@@ -116,8 +116,8 @@ export const peopleMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'raft/core/learner-promotion.ts',
-        find: 'return disk !== undefined || !namesDisks(membership);',
-        replace: 'return disk !== undefined || namesDisks(membership) || true;',
+        find: 'return disk !== undefined || !hasDiskIds(membership);',
+        replace: 'return disk !== undefined || hasDiskIds(membership) || true;',
       },
     ],
     scenario: 'cluster',

@@ -272,7 +272,7 @@ export const raftMembershipMutations: readonly Mutation[] = [
         replace: 'return kind === null;',
       },
       {
-        file: 'raft/core/hand-on.ts',
+        file: 'raft/core/forced-transfer.ts',
         find: "return kind !== 'voter' && !isJoint(membership)",
         replace: 'return kind === undefined && !isJoint(membership)',
       },

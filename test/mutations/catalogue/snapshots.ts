@@ -140,7 +140,7 @@ export const snapshotMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'node/witness.ts',
-        find: 'this.#holds.look(peers, raft.status)',
+        find: 'this.#holds.observe(peers, raft.status)',
         replace: '[]',
       },
     ],

@@ -83,22 +83,22 @@ test('a failed renewal keeps the old certificates, and is retried', async () => 
 test('a new secret is accepted only beside the one in use, and MySQL keeps its password', async () => {
   const files: { secrets: ClusterSecrets } = { secrets: { secret: 'a', oldSecret: null } };
   const { clock, own, renewed, kept } = await start({ isTrue: false }, files);
-  const lookMs = 5000;
+  const pollMs = 5000;
 
   files.secrets = { secret: 'b', oldSecret: null };
-  await pass(clock, lookMs);
+  await pass(clock, pollMs);
   expect(own.secret).toBe('a');
   expect(own.secretStatus.secretProblem).toContain('/cluster.secret.old does not have the one in');
 
   files.secrets = { secret: 'b', oldSecret: 'a' };
-  await pass(clock, lookMs);
+  await pass(clock, pollMs);
   expect(own.secretStatus).toEqual({
     secretCheck: 'check of b',
     oldSecretCheck: 'check of a',
     secretProblem: null,
   });
   files.secrets = { secret: 'b', oldSecret: null };
-  await pass(clock, lookMs);
+  await pass(clock, pollMs);
   expect([own.secret, own.oldSecret]).toEqual(['b', null]);
   expect(renewed).toHaveLength(2);
   // MySQL was started with the first secret.

@@ -23,16 +23,16 @@ test('the refusal survives a restart, also in a directory from before TLS', () =
   opened(directory.path, true).refuse();
   const links = opened(directory.path, true);
   expect(links.rule).toBe('refused');
-  links.hear('allowed');
+  links.receive('allowed');
   expect(opened(directory.path, true).rule).toBe('refused');
 });
 
 test('an emptied node adopts and stores the rule of its first peer', () => {
   using directory = temporaryFolder();
   const links = opened(directory.path, false);
-  links.hear('unknown');
+  links.receive('unknown');
   expect(opened(directory.path, false).rule).toBe('unknown');
-  links.hear('allowed');
+  links.receive('allowed');
   expect(opened(directory.path, false).rule).toBe('allowed');
 });
 
@@ -41,7 +41,7 @@ test('the rule can be read from the data directory', () => {
   expect(arePlainLinksAllowed(directory.path)).toBe(true);
   const links = opened(directory.path, false);
   expect(arePlainLinksAllowed(directory.path)).toBe(false);
-  links.hear('allowed');
+  links.receive('allowed');
   expect(arePlainLinksAllowed(directory.path)).toBe(true);
   links.refuse();
   expect(arePlainLinksAllowed(directory.path)).toBe(false);

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
   clusterAuthority,
+  crossSignedIdentity,
   isReplaced,
   readClientAuthorities,
   tlsIdentity,
-  vouchedIdentity,
   writeAuthority,
 } from '../../../node/identity/tls-identity.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
@@ -82,7 +82,7 @@ test('the authority of clients is read with the certificate, and again when its 
   const authority = await clusterAuthority('secret', '12345678');
   const clientAuthorityFile = writeAuthority(directory.path, authority);
   const config = { ...node, clientAuthorityFile };
-  const identity = vouchedIdentity(config, { current: authority, old: null }, Date.now());
+  const identity = crossSignedIdentity(config, { current: authority, old: null }, Date.now());
   expect(identity.clientAuthorities).toBe(readFileSync(clientAuthorityFile, 'utf8'));
   expect(isReplaced(config, identity)).toBe(false);
 

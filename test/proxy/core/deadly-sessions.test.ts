@@ -15,11 +15,11 @@ test('a session reports the statement that ran when its server was lost, if ther
   const busy = session();
   busy.client(command(CommandCode.query, sql));
   busy.step({ kind: 'server-lost' });
-  expect(busy.orders).toContainEqual({ kind: 'statement-cut', digest });
+  expect(busy.controlEffects).toContainEqual({ kind: 'statement-cut', digest });
 
   const idle = session();
   idle.step({ kind: 'server-lost' });
-  expect(idle.orders.map(({ kind }) => kind)).not.toContain('statement-cut');
+  expect(idle.controlEffects.map(({ kind }) => kind)).not.toContain('statement-cut');
 });
 
 test('a refused statement gets an error that names it, never reaches the server, and the session goes on', () => {
@@ -27,7 +27,7 @@ test('a refused statement gets an error that names it, never reaches the server,
   suspects.replace([{ digest, isRefused: true }]);
   const node = session(suspects);
   node.client(command(CommandCode.query, sql));
-  expect(node.orders).toContainEqual(
+  expect(node.controlEffects).toContainEqual(
     expect.objectContaining({ kind: 'error', code: 'PROXY_STATEMENT_DEADLY' }),
   );
   expect(node.machine.phase).toBe('idle');
@@ -39,5 +39,5 @@ test('a suspected statement is reported when the server survives it', () => {
   const node = session(suspects);
   node.client(command(CommandCode.query, sql));
   node.server(new Response(modern).ok().bytes);
-  expect(node.orders).toContainEqual({ kind: 'suspect-ended', digest });
+  expect(node.controlEffects).toContainEqual({ kind: 'suspect-ended', digest });
 });

@@ -148,12 +148,12 @@ test('once the gate is closed, nothing that says OK follows; a whole error or si
       const mayBeSilent = isCheck(atStake ?? -1) && !inTransaction;
 
       session.step({ kind: 'end', cause: 'moved' });
-      const ordersAtEnd = session.orders.length;
+      const ordersAtEnd = session.controlEffects.length;
       for (const step of steps.slice(end)) step();
       session.confirm();
 
       expect(session.toClient).toEqual(before);
-      expect(session.orders).toHaveLength(ordersAtEnd);
+      expect(session.controlEffects).toHaveLength(ordersAtEnd);
       expect(bytesEqual(before, written.subarray(0, before.length))).toBe(true);
       if (!mayLeave) {
         expect(before).toHaveLength(0);

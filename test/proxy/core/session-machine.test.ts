@@ -149,9 +149,9 @@ test('a held response does not fill the memory: the server is not read any more'
   session.gate.mayLeave = false;
   session.client(query('SELECT a FROM t'));
   session.server(new Response(modern).columns(1).rows(['x'.repeat(2000)]).bytes);
-  expect(session.orders.at(-1)).toEqual({ kind: 'read-server', on: false });
+  expect(session.controlEffects.at(-1)).toEqual({ kind: 'read-server', on: false });
   session.confirm();
-  expect(session.orders.at(-1)).toEqual({ kind: 'read-server', on: true });
+  expect(session.controlEffects.at(-1)).toEqual({ kind: 'read-server', on: true });
 });
 
 test('the server gets one command at a time, and pipelined commands wait', () => {
@@ -172,9 +172,9 @@ test('reading from a client pauses while too many of its commands are queued', (
   const session = SessionUnderTest.loggedIn();
   session.client(insert);
   session.client(query('x'.repeat(2000)));
-  expect(session.orders.at(-1)).toEqual({ kind: 'read-client', on: false });
+  expect(session.controlEffects.at(-1)).toEqual({ kind: 'read-client', on: false });
   session.server(ok);
-  expect(session.orders.at(-1)).toEqual({ kind: 'read-client', on: true });
+  expect(session.controlEffects.at(-1)).toEqual({ kind: 'read-client', on: true });
 });
 
 test('commands without a response do not wait for one', () => {
@@ -378,7 +378,7 @@ test('a session that ends reports the outcome of its last statement (C9, H16)', 
   for (const [name, prepare, code, sequence] of cases) {
     const session = SessionUnderTest.loggedIn();
     prepare(session);
-    session.orders.length = 0;
+    session.controlEffects.length = 0;
     session.step({ kind: 'end', cause: 'moved' });
     expect(session.error, name).toEqual({ code, sequence });
     expect(session.kinds.at(-1), name).toBe('close');
@@ -401,7 +401,7 @@ test('an end in the middle of a packet that the client has begun to read destroy
       .rows(['abc'.repeat(10)])
       .bytes.subarray(0, -1),
   );
-  session.orders.length = 0;
+  session.controlEffects.length = 0;
   session.step({ kind: 'server-lost' });
   expect(session.kinds).toEqual(['abort']);
 });
@@ -452,7 +452,7 @@ test("a pool's check is never answered by an error: the session ends as if it we
   const forwarded = SessionUnderTest.loggedIn();
   for (const session of [held, inFlight, forwarded]) {
     session.client(command(CommandCode.ping));
-    session.orders.length = 0;
+    session.controlEffects.length = 0;
   }
   held.step({ kind: 'end', cause: 'moved' });
   inFlight.step({ kind: 'end', cause: 'moved' });

@@ -25,7 +25,7 @@ export class SessionUnderTest {
   readonly #toServer: Uint8Array[] = [];
   readonly #toClient: Uint8Array[] = [];
   /** All effects that carry no bytes, in order. */
-  readonly orders: SessionEffect[] = [];
+  readonly controlEffects: SessionEffect[] = [];
 
   constructor(options: Partial<SessionMachineOptions> = {}) {
     this.machine = new SessionMachine({ ...machineOptions, ...options });
@@ -47,7 +47,7 @@ export class SessionUnderTest {
     for (const effect of this.machine.step(input, this.gate)) {
       if (effect.kind === 'to-server') this.#toServer.push(effect.bytes);
       else if (effect.kind === 'to-client') this.#toClient.push(effect.bytes);
-      else this.orders.push(effect);
+      else this.controlEffects.push(effect);
     }
   }
 
@@ -73,18 +73,18 @@ export class SessionUnderTest {
   }
 
   get kinds(): string[] {
-    return this.orders.map((order) => order.kind);
+    return this.controlEffects.map((order) => order.kind);
   }
 
   /** The error that the client got, with its sequence number. */
   get error(): { readonly code: string; readonly sequence: number } | undefined {
-    const error = this.orders.find((order) => order.kind === 'error');
+    const error = this.controlEffects.find((order) => order.kind === 'error');
     return error?.kind === 'error' ? { code: error.code, sequence: error.sequence } : undefined;
   }
 
   forget(): void {
     this.#toServer.length = 0;
     this.#toClient.length = 0;
-    this.orders.length = 0;
+    this.controlEffects.length = 0;
   }
 }

@@ -48,7 +48,7 @@ test.each([
 ])('inside a transaction the answer to "%s" leaves at once', (sql, before, answered) => {
   const session = sessionIn(before);
   expect(isHeld(session, query(sql), answered)).toBe(false);
-  const [started] = session.orders;
+  const [started] = session.controlEffects;
   expect(started).toMatchObject({ kind: 'turn-started', isStep: true });
 });
 

@@ -40,8 +40,8 @@ function introduction(digit: string, more: Partial<Introduction> = {}): Introduc
     incarnation: 1,
     persistedIndex: logIndex(0),
     stage: 'ready',
-    hasStanding: false,
-    birth: null,
+    mayVote: false,
+    firstMembership: null,
     ...more,
   };
 }
@@ -81,7 +81,10 @@ test('a cluster is bootstrapped only when every member has reported an empty dis
 
 test('a node with an empty disk in a cluster that has data waits, and does not vote', () => {
   const n1 = node();
-  n1.receive('n2', introduction('2', { stage: 'born', hasStanding: true, birth: bootstrapped }));
+  n1.receive(
+    'n2',
+    introduction('2', { stage: 'born', mayVote: true, firstMembership: bootstrapped }),
+  );
   n1.receive('n3', introduction('3'));
   n1.tick(200);
 
@@ -90,7 +93,10 @@ test('a node with an empty disk in a cluster that has data waits, and does not v
 
   const replaced = node();
   const other = membership({ n1: '7', n2: '2', n3: '3' });
-  replaced.receive('n2', introduction('2', { stage: 'born', hasStanding: true, birth: other }));
+  replaced.receive(
+    'n2',
+    introduction('2', { stage: 'born', mayVote: true, firstMembership: other }),
+  );
   replaced.receive('n3', introduction('3'));
   replaced.tick(200);
   expect(replaced.status.lastIndex).toBe(0);
@@ -129,11 +135,11 @@ test('without disk ids, members are identified only by their node ids', () => {
 });
 
 test('an emptied node whose settings omit the other members does not bootstrap a second cluster', () => {
-  const n1 = node({ voters: ['n1'], config: { birthTicks: 10 } });
+  const n1 = node({ voters: ['n1'], config: { bootstrapTicks: 10 } });
   n1.tick(9);
   expect(n1.status.lastIndex).toBe(0);
 
-  n1.receive('n2', introduction('2', { stage: 'born', hasStanding: true, birth: null }));
+  n1.receive('n2', introduction('2', { stage: 'born', mayVote: true, firstMembership: null }));
   n1.tick(200);
 
   expect(n1.status.lastIndex).toBe(0);
@@ -141,7 +147,7 @@ test('an emptied node whose settings omit the other members does not bootstrap a
 });
 
 test('a single node that no cluster contacts bootstraps itself', () => {
-  const n1 = node({ voters: ['n1'], config: { birthTicks: 10 } });
+  const n1 = node({ voters: ['n1'], config: { bootstrapTicks: 10 } });
   n1.tick(10);
   n1.persist();
   n1.tick(100);
@@ -160,7 +166,7 @@ test('a member that was added and then emptied knows nobody, and introduces itse
 
   expect(n1.takeSent()).toContainEqual({
     to: 'n2',
-    message: expect.objectContaining({ kind: 'introduction', hasStanding: false }),
+    message: expect.objectContaining({ kind: 'introduction', mayVote: false }),
   });
 });
 

@@ -27,7 +27,7 @@ test('the bytes counted are those of the proposals that are not wholly committed
         }
 
         const sum = naive.reduce((total, proposal) => total + proposal.bytes, 0);
-        expect(uncommitted.hasRoomFor(10)).toBe(sum === 0 || sum + 10 <= bytesMax);
+        expect(uncommitted.fits(10)).toBe(sum === 0 || sum + 10 <= bytesMax);
       }
     }),
   );

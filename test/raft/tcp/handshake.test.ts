@@ -8,7 +8,7 @@ import {
   encodeHello,
   type Hello,
   type HelloVerdict,
-  judgeHello,
+  validateHello,
 } from '../../../raft/tcp/handshake.ts';
 import type { Channel } from '../../../raft/tcp/link-security.ts';
 import { plainWireVersion, wireVersion } from '../../../raft/tcp/wire-codec.ts';
@@ -32,8 +32,8 @@ const hello: Hello = {
 const plain: Channel = { kind: 'plain', isAllowed: true };
 
 /** Validates a plaintext hello at a node that still allows plaintext. */
-function validated(called: Hello, at: Parameters<typeof judgeHello>[1] = here): HelloVerdict {
-  return judgeHello(encodeHello(called, 'plain'), at, plain);
+function validated(called: Hello, at: Parameters<typeof validateHello>[1] = here): HelloVerdict {
+  return validateHello(encodeHello(called, 'plain'), at, plain);
 }
 
 test('a node of the same cluster and settings is accepted, and says where it is', () => {
@@ -78,7 +78,7 @@ test.each([
 
 test('over TLS the node id must match the certificate', () => {
   const overTls = (caller: NodeId): HelloVerdict =>
-    judgeHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller });
+    validateHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller });
 
   expect(overTls(n2)).toEqual({
     kind: 'accepted',
@@ -98,11 +98,11 @@ test('a plaintext hello is refused once TLS is required', () => {
   const bytes = encodeHello(hello, 'plain');
   const strict: Channel = { kind: 'plain', isAllowed: false };
 
-  expect(judgeHello(bytes, here, strict)).toMatchObject({ kind: 'refused', reason: 'no-tls' });
+  expect(validateHello(bytes, here, strict)).toMatchObject({ kind: 'refused', reason: 'no-tls' });
 });
 
 test('a hello of a later version is refused for the version, whatever else it holds', () => {
-  expect(judgeHello(pack(['binraft', plainWireVersion + 1, null]), here, plain)).toMatchObject({
+  expect(validateHello(pack(['binraft', plainWireVersion + 1, null]), here, plain)).toMatchObject({
     reason: 'wire-version',
   });
 });
@@ -118,7 +118,7 @@ test('a damaged hello or answer is accepted or refused, never a throw (S1)', () 
   const reach = mustReach({ accepted: 20, refused: 100 });
   fc.assert(
     fc.property(hellos, answers, (said, answered) => {
-      const { kind } = judgeHello(said, here, plain);
+      const { kind } = validateHello(said, here, plain);
       expect(kind).toMatch(/accepted|refused/);
       expect(decodeAnswer(answered).kind).toMatch(/accepted|refused/);
       reach(kind);
@@ -130,7 +130,7 @@ test('a damaged hello or answer is accepted or refused, never a throw (S1)', () 
 test('no input makes the validation of a hello throw (S1)', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5000 }), (bytes) => {
-      expect(judgeHello(bytes, here, plain)).toMatchObject({
+      expect(validateHello(bytes, here, plain)).toMatchObject({
         kind: 'refused',
         reason: 'malformed',
       });

@@ -41,7 +41,7 @@ class KeptInMemory implements PlainLinkPolicy {
     this.rule = rule;
   }
 
-  hear(other: PlainLinkRule): void {
+  receive(other: PlainLinkRule): void {
     this.rule = ruleAfter(this.rule, other);
   }
 

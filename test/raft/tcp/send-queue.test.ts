@@ -68,8 +68,8 @@ test('a message that is too new for the peer is not sent', async () => {
     incarnation: 1,
     persistedIndex: logIndex(0),
     stage: 'ready',
-    hasStanding: false,
-    birth: null,
+    mayVote: false,
+    firstMembership: null,
   };
   const toOld = bench({ wireVersion: plainWireVersion });
   const toNew = bench();

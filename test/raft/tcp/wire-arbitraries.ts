@@ -2,7 +2,11 @@ import fc from 'fast-check';
 import type { DiskId } from '../../../raft/core/disk.ts';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { type Membership, membershipOfVoters, voterMember } from '../../../raft/core/membership.ts';
-import { birthStages, type InstallSnapshot, type Message } from '../../../raft/core/messages.ts';
+import {
+  bootstrapStages,
+  type InstallSnapshot,
+  type Message,
+} from '../../../raft/core/messages.ts';
 import { type EntryId, type LogIndex, logIndex, nodeId, term } from '../../../raft/core/types.ts';
 
 /** Small numbers, and such that need more than 32 bits. */
@@ -144,9 +148,9 @@ export const message: fc.Arbitrary<Message> = natural.chain((sent) => {
       disk: fc.record({ id: diskId, isNew: fc.boolean() }),
       incarnation: natural,
       persistedIndex: index,
-      stage: fc.constantFrom(...birthStages),
-      hasStanding: fc.boolean(),
-      birth: fc.option<Membership>(diskId.map(membershipWithDisk)),
+      stage: fc.constantFrom(...bootstrapStages),
+      mayVote: fc.boolean(),
+      firstMembership: fc.option<Membership>(diskId.map(membershipWithDisk)),
     }),
   };
   return fc.oneof(...Object.values(all));

@@ -9,7 +9,7 @@ import {
   encodeFrame as encodePieces,
   wireBytes,
 } from '../../../raft/tcp/wire-codec.ts';
-import { packPieces, packValues, unpackValues, WireFault } from '../../../raft/tcp/wire-values.ts';
+import { packBuffers, packValues, unpackValues, WireFault } from '../../../raft/tcp/wire-values.ts';
 import { anyBytes } from '../../support/any-bytes.ts';
 import { mustReach } from '../../support/must-reach.ts';
 import { message } from './wire-arbitraries.ts';
@@ -23,7 +23,7 @@ test('packing into several buffers gives the same bytes, and does not copy large
   const tuple = fc.array(fc.oneof(fc.nat(), fc.boolean(), bytes), { maxLength: 20, size: 'max' });
   fc.assert(
     fc.property(fc.array(tuple, { maxLength: 3 }), (values) => {
-      const pieces = packPieces(values);
+      const pieces = packBuffers(values);
 
       expect(Buffer.concat(pieces).equals(packValues(values))).toBe(true);
       const large = values

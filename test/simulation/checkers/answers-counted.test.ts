@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
 import { AnswersCounted } from './answers-counted.ts';
-import { membershipOf, recordingJudge } from './judging.ts';
 import type { RaftView } from './raft-checker.ts';
+import { membershipOf, recordingSink } from './support.ts';
 
 const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
 
@@ -41,7 +41,7 @@ function answer(inTerm: number, matchIndex: number, readRound = 0): Message {
 const follower = { id: n2 } as unknown as RaftView;
 
 test('a leader may count the responses of its term, late and in any order', () => {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new AnswersCounted(judge);
   checker.sent(follower, n1, answer(3, 7));
   checker.sent(follower, n1, answer(3, 5));
@@ -52,7 +52,7 @@ test('a leader may count the responses of its term, late and in any order', () =
 });
 
 test('responses from an earlier term, or to another leader, must not count (I12)', () => {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new AnswersCounted(judge);
   checker.sent(follower, n1, answer(1, 7));
   checker.sent(follower, n3, answer(3, 7));
@@ -63,7 +63,7 @@ test('responses from an earlier term, or to another leader, must not count (I12)
 });
 
 test('a round is confirmed by a quorum that echoed it in this term, or it is not (C8)', () => {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new AnswersCounted(judge);
   const leader = new Leader();
   checker.stepped(leader.knows(0), { kind: 'tick' }, []);

@@ -3,7 +3,7 @@ import type { Input } from '../../../raft/core/inputs.ts';
 import type { AppendResponse, Message } from '../../../raft/core/messages.ts';
 import type { NodeId, Term } from '../../../raft/core/types.ts';
 import { isQuorumOf } from '../../raft/quorums.ts';
-import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
+import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
 
 /** The highest values that one node has reported to another in one term. */
 interface Reported {
@@ -27,12 +27,12 @@ const nothing: Reported = { matchIndex: 0, readRound: 0 };
  * They often happen to be true, so only a record of all responses reveals the fault.
  */
 export class AnswersCounted implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   /** By term, then by follower and leader. */
   readonly #reported = new Map<Term, Map<string, Reported>>();
   readonly #before = new WeakMap<RaftView, Before>();
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 

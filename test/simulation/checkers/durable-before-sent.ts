@@ -1,7 +1,7 @@
 import type { Message } from '../../../raft/core/messages.ts';
 import type { NodeId, Term } from '../../../raft/core/types.ts';
 import { entryOnDisk } from '../kernel/index.ts';
-import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
+import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
 
 /**
  * I8: no message reports a term, a vote or an entry that a crash could undo. I7: a node votes once
@@ -9,11 +9,11 @@ import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
  * so the I/O code is under test too.
  */
 export class DurableBeforeSent implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   /** The votes by log directory and term, across restarts. */
   readonly #votes = new Map<string, NodeId>();
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 

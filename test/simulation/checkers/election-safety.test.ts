@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import type { Message } from '../../../raft/core/messages.ts';
 import { nodeId, term } from '../../../raft/core/types.ts';
 import { ElectionSafety } from './election-safety.ts';
-import { membershipOf, recordingJudge } from './judging.ts';
 import type { RaftView } from './raft-checker.ts';
+import { membershipOf, recordingSink } from './support.ts';
 
 /** Only what the checker looks at. */
 function member(id: string, role: 'leader' | 'follower', ownVoteIn: number): RaftView {
@@ -17,7 +17,7 @@ function vote(inTerm: number, granted = true): Message {
 }
 
 test('a leader with its own durable vote and one more of three satisfies Election Safety (I1)', () => {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new ElectionSafety(judge);
   checker.sent(member('n2', 'follower', 1), nodeId('n1'), vote(2));
   checker.stepped(member('n1', 'leader', 2), { kind: 'tick' }, []);
@@ -30,7 +30,7 @@ test.each([
   ['a denial', vote(2, false), 2],
   ['an own vote that is not durable', vote(2), 1],
 ] as const)('%s elects nobody (R1, R3)', (_what, message, ownVoteIn) => {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new ElectionSafety(judge);
   checker.sent(member('n2', 'follower', 1), nodeId('n1'), message);
   checker.stepped(member('n1', 'leader', ownVoteIn), { kind: 'tick' }, []);
@@ -38,7 +38,7 @@ test.each([
 });
 
 test('a duplicated vote counts once, and a vote for another candidate does not count', () => {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new ElectionSafety(judge);
   const voter = member('n2', 'follower', 1);
   for (let times = 0; times < 3; times += 1) checker.sent(voter, nodeId('n3'), vote(2));
@@ -47,7 +47,7 @@ test('a duplicated vote counts once, and a vote for another candidate does not c
 });
 
 test('two leaders in one term break Election Safety (I1)', () => {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new ElectionSafety(judge);
   for (const candidate of ['n1', 'n3']) {
     checker.sent(member('n2', 'follower', 1), nodeId(candidate), vote(2));

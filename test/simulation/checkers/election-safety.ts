@@ -3,7 +3,7 @@ import type { Input } from '../../../raft/core/inputs.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import type { NodeId, Term } from '../../../raft/core/types.ts';
 import { isQuorumOf } from '../../raft/quorums.ts';
-import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
+import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
 
 /** The leader of one term, and the votes that were sent in it. */
 interface Election {
@@ -18,11 +18,11 @@ interface Election {
  * is durable. Counting a wrong vote would seldom produce two leaders (R3).
  */
 export class ElectionSafety implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #terms = new Map<Term, Election>();
   #elections = 0;
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 

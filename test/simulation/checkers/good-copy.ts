@@ -1,4 +1,4 @@
-import { isSuspect } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import { isUntrusted } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { decodeMemory } from '../../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
 import type { Machine } from '../node/machine.ts';
 import type { SimCluster } from '../node/sim-cluster.ts';
@@ -14,7 +14,7 @@ export function checkGoodCopyRemains(cluster: SimCluster, victim: Machine): void
     cluster.simulation.check(holds, 'G11', () => `${id} discards its server, ${what}`);
   const { suspicions } = decodeMemory(shelf.memory);
   const copies = shelf.copies.filter(
-    (note) => !shelf.damaged.includes(note) && !isSuspect(note, suspicions),
+    (note) => !shelf.damaged.includes(note) && !isUntrusted(note, suspicions),
   );
   const { firstIndex } = disk.content;
   const others = cluster.machines.flatMap(({ mysqld: { flaws, mark, name, program } }) =>

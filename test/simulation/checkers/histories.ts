@@ -18,7 +18,7 @@ interface Judged {
 }
 
 /** Checks each history against its model. Returns the names of those that are undecided. */
-export function judgeHistories(simulation: Simulation, histories: Histories): readonly string[] {
+export function checkHistories(simulation: Simulation, histories: Histories): readonly string[] {
   const bank = createBank({ total: accounts.length * accountBalance });
   const judged: readonly Judged[] = [
     { rule: 'C1', history: histories.registers.history, model: createCasRegister() },

@@ -4,8 +4,8 @@ import { term } from '../../../raft/core/types.ts';
 import type { LogBatch } from '../../../raft/log-store.ts';
 import { batch } from '../../log-store/support.ts';
 import { HungLog } from './hung-log.ts';
-import { recordingJudge } from './judging.ts';
 import type { RaftView } from './raft-checker.ts';
+import { recordingSink } from './support.ts';
 
 const manyTicks = 10 * defaultRaftTimings.electionTicksMax;
 
@@ -14,7 +14,7 @@ function rulesBrokenBy(
   role: 'leader' | 'follower',
   writeAt: (tick: number) => LogBatch | null,
 ): readonly string[] {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new HungLog(judge);
   const disk: { writeUnderWay: LogBatch | null } = { writeUnderWay: null };
   const node = { id: 'n1', status: { role, term: term(1) }, disk } as unknown as RaftView;

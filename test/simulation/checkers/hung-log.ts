@@ -2,7 +2,7 @@ import { defaultRaftTimings } from '../../../raft/core/config.ts';
 import type { Effect } from '../../../raft/core/effects.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
 import type { LogBatch } from '../../../raft/log-store.ts';
-import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
+import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
 
 const { electionTicksMin, electionTicksMax, transferTicksMax } = defaultRaftTimings;
 
@@ -22,10 +22,10 @@ interface Hanging {
  * anything.
  */
 export class HungLog implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #hanging = new WeakMap<RaftView, Hanging>();
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 

@@ -6,9 +6,9 @@ import type { Ledger } from './ledger.ts';
 import {
   entryName,
   isSameEntry,
-  type Judge,
   type RaftChecker,
   type RaftView,
+  type ViolationSink,
 } from './raft-checker.ts';
 
 interface Before {
@@ -26,14 +26,14 @@ interface Before {
  * - I10: it commits only entries of its own term by counting (R10).
  */
 export class LeaderLog implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #ledger: Ledger;
   /** Each node's state after its previous step. */
   readonly #before = new WeakMap<RaftView, Before>();
   /** By index: the term of the node that first knew that the entry is committed. */
   readonly #commitTerms = new Map<number, Term>();
 
-  constructor(judge: Judge, ledger: Ledger) {
+  constructor(judge: ViolationSink, ledger: Ledger) {
     this.#judge = judge;
     this.#ledger = ledger;
   }

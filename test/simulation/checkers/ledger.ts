@@ -5,9 +5,9 @@ import type { SnapshotMeta } from '../../../raft/core/snapshot.ts';
 import {
   entryName,
   isSameEntry,
-  type Judge,
   type RaftChecker,
   type RaftView,
+  type ViolationSink,
 } from './raft-checker.ts';
 
 /**
@@ -16,13 +16,13 @@ import {
  * that all other checkers measure by.
  */
 export class Ledger implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #entries: Entry[] = [];
   readonly #onCommitted: (entry: Entry, node: RaftView) => void;
   /** For each process, the index up to which its log was compared. */
   readonly #comparedTo = new WeakMap<RaftView, number>();
 
-  constructor(judge: Judge, onCommitted: (entry: Entry, node: RaftView) => void) {
+  constructor(judge: ViolationSink, onCommitted: (entry: Entry, node: RaftView) => void) {
     this.#judge = judge;
     this.#onCommitted = onCommitted;
   }

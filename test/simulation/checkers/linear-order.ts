@@ -1,4 +1,4 @@
-import type { Judge } from './raft-checker.ts';
+import type { ViolationSink } from './raft-checker.ts';
 
 /** A call of a client, as it begins. */
 export interface Invocation {
@@ -14,12 +14,12 @@ export interface Invocation {
  * one comparison per call instead of a search (Herlihy and Wing 1990, §3).
  */
 export class LinearOrder {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   #completedUpTo = 0;
   #reads = 0;
   #writes = 0;
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 

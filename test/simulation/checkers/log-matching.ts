@@ -1,15 +1,15 @@
 import type { Effect } from '../../../raft/core/effects.ts';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
-import { birthIndex } from '../../../raft/core/membership-history.ts';
+import { bootstrapIndex } from '../../../raft/core/membership-history.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
 import {
   entryName,
   isSameEntry,
-  type Judge,
   type RaftChecker,
   type RaftView,
+  type ViolationSink,
 } from './raft-checker.ts';
 
 interface Appended {
@@ -22,11 +22,11 @@ interface Appended {
  * it is enough that entries with the same id are equal, and follow the same term.
  */
 export class LogMatching implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   /** By term, then by index. */
   readonly #appended = new Map<number, Map<number, Appended>>();
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 
@@ -45,8 +45,8 @@ export class LogMatching implements RaftChecker {
    * its node has sent it.
    */
   sent(node: RaftView, _to: NodeId, message: Message): void {
-    if (message.kind !== 'introduction' || message.birth === null) return;
-    const first = node.log.at(birthIndex);
+    if (message.kind !== 'introduction' || message.firstMembership === null) return;
+    const first = node.log.at(bootstrapIndex);
     if (first !== undefined && isBirth(first)) this.#compare(node, first);
   }
 
@@ -73,5 +73,5 @@ export class LogMatching implements RaftChecker {
 }
 
 function isBirth({ index, kind }: Entry): boolean {
-  return index === birthIndex && kind === EntryKind.membership;
+  return index === bootstrapIndex && kind === EntryKind.membership;
 }

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { encodeMembership } from '../../../raft/core/membership-codec.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
-import { membershipOf, recordingJudge } from './judging.ts';
 import { Ledger } from './ledger.ts';
 import { MemberChanges } from './member-changes.ts';
 import type { RaftView } from './raft-checker.ts';
+import { membershipOf, recordingSink } from './support.ts';
 
 function configuration(index: number, ...ids: readonly string[]): Entry {
   const payload = encodeMembership(membershipOf(...ids));
@@ -18,7 +18,7 @@ function rulesBrokenBy(
   isRemoved: boolean,
   { membershipIndex = 0, committed = [] as readonly Entry[] } = {},
 ): readonly string[] {
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const ledger = new Ledger(judge, () => undefined);
   const checker = new MemberChanges(judge, ledger, membershipOf('n1', 'n2', 'n3'));
   for (const entry of committed) checker.committed(entry);

@@ -3,11 +3,11 @@ import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
 import { type Membership, memberOf } from '../../../raft/core/membership.ts';
 import { decodeMembership } from '../../../raft/core/membership-codec.ts';
-import { birthIndex } from '../../../raft/core/membership-history.ts';
+import { bootstrapIndex } from '../../../raft/core/membership-history.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
 import { doQuorumsMeet } from '../../raft/quorums.ts';
 import type { Ledger } from './ledger.ts';
-import { entryName, type Judge, type RaftChecker, type RaftView } from './raft-checker.ts';
+import { entryName, type RaftChecker, type RaftView, type ViolationSink } from './raft-checker.ts';
 
 /**
  * I11 (Raft thesis §4): a leader begins a membership change only when an entry of its own term (R4)
@@ -17,14 +17,14 @@ import { entryName, type Judge, type RaftChecker, type RaftView } from './raft-c
  * never reuse a node id.
  */
 export class MemberChanges implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #ledger: Ledger;
   /** For each process, the index of its configuration before the step. */
   readonly #before = new WeakMap<RaftView, number>();
   #committed: Membership | null;
   readonly #history: { readonly index: number; readonly membership: Membership }[] = [];
 
-  constructor(judge: Judge, ledger: Ledger, initial: Membership) {
+  constructor(judge: ViolationSink, ledger: Ledger, initial: Membership) {
     this.#judge = judge;
     this.#ledger = ledger;
     this.#committed = initial;
@@ -68,7 +68,7 @@ export class MemberChanges implements RaftChecker {
     }
     const before = this.#committed;
     const { membership } = decoded;
-    if (before !== null && entry.index === birthIndex) this.#checkBootstrap(before, membership);
+    if (before !== null && entry.index === bootstrapIndex) this.#checkBootstrap(before, membership);
     this.#committed = membership;
     this.#history.push({ index: entry.index, membership });
     this.#judge.check(

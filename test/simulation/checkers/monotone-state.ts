@@ -1,7 +1,7 @@
 import type { Effect } from '../../../raft/core/effects.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
 import type { LogIndex, Term } from '../../../raft/core/types.ts';
-import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
+import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
 
 interface Seen {
   readonly term: Term;
@@ -15,12 +15,12 @@ interface Seen {
  * open (R12). A directory that was emptied or restored as a whole counts as a new one.
  */
 export class MonotoneState implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #seen = new WeakMap<RaftView, Seen>();
   /** The highest durable term of each log directory. */
   readonly #durableTerms = new Map<string, Term>();
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 

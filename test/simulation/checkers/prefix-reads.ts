@@ -35,7 +35,7 @@ export class PrefixChecker {
   }
 
   /** Checks all reads at the end of a run, when the whole log is known. */
-  judgeAll(): void {
+  checkAll(): void {
     const places = placesOf(this.#table, this.#log.transactions);
     const newest = new Map<string, number>();
     for (const read of this.#reads) {

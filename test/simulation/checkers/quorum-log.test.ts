@@ -4,9 +4,9 @@ import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
 import { SimLogDisk } from '../kernel/sim-log-disk.ts';
 import { Simulation } from '../kernel/simulation.ts';
 import { Trace } from '../kernel/trace.ts';
-import { membershipOf, recordingJudge } from './judging.ts';
 import { QuorumLog } from './quorum-log.ts';
 import type { RaftView } from './raft-checker.ts';
+import { membershipOf, recordingSink } from './support.ts';
 
 const entry: Entry = {
   term: term(1),
@@ -27,7 +27,7 @@ function rulesBroken(isLeaderTold: boolean): readonly string[] {
   for (const { disk } of [first, second]) disk.content.entries.push(entry);
   second.disk.empty();
 
-  const { judge, broken } = recordingJudge();
+  const { judge, broken } = recordingSink();
   const checker = new QuorumLog(judge, () => disks);
   const leader = { ...first, status: { membership: membershipOf('n1', 'n2', 'n3') } };
   const view = leader as unknown as RaftView;

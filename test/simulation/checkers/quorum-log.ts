@@ -4,7 +4,7 @@ import type { Entry } from '../../../raft/core/entry.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
 import { isQuorumOf } from '../../raft/quorums.ts';
 import { entryOnDisk, type SimLogDisk } from '../kernel/index.ts';
-import { entryName, type Judge, type RaftChecker, type RaftView } from './raft-checker.ts';
+import { entryName, type RaftChecker, type RaftView, type ViolationSink } from './raft-checker.ts';
 
 export interface MemberDisk {
   readonly id: RaftView['id'];
@@ -17,12 +17,12 @@ export interface MemberDisk {
  * learned of the replacement, which has no vote (H27).
  */
 export class QuorumLog implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #disks: () => readonly MemberDisk[];
   /** For each process, the disk ids that were reported to it. */
   readonly #reported = new WeakMap<RaftView, Set<DiskId>>();
 
-  constructor(judge: Judge, disks: () => readonly MemberDisk[]) {
+  constructor(judge: ViolationSink, disks: () => readonly MemberDisk[]) {
     this.#judge = judge;
     this.#disks = disks;
   }

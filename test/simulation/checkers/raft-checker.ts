@@ -8,7 +8,7 @@ import type { NodeId } from '../../../raft/core/types.ts';
 import type { SimLogDisk } from '../kernel/index.ts';
 
 /** Receives the violations. It does not throw, because the code under test could catch that. */
-export interface Judge {
+export interface ViolationSink {
   readonly nowUs: number;
   check(claim: boolean, rule: string, message: () => string): void;
 }

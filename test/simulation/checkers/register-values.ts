@@ -1,6 +1,6 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
-import type { Judge, RaftChecker } from './raft-checker.ts';
+import type { RaftChecker, ViolationSink } from './raft-checker.ts';
 
 interface Write {
   readonly index: number;
@@ -12,12 +12,12 @@ interface Write {
  * acknowledged write must stay at its reported index (C5, G3), and no write may occur twice (C9).
  */
 export class RegisterValues implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   /** By key, ascending. */
   readonly #writes = new Map<string, Write[]>();
   readonly #places = new Map<string, number>();
 
-  constructor(judge: Judge) {
+  constructor(judge: ViolationSink) {
     this.#judge = judge;
   }
 

@@ -1,12 +1,12 @@
 import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import type { RaftNode } from '../../../raft/node.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { CommittedLog } from '../node/committed-log.ts';
 import type { Machine } from '../node/machine.ts';
 import type { ServerClone } from '../node/mysqld-host.ts';
-import type { ShelfObserver } from '../node/sim-shelf.ts';
+import type { SnapshotObserver } from '../node/sim-snapshot-storage.ts';
 
 interface SnapshotRun {
   readonly simulation: Simulation;
@@ -33,19 +33,19 @@ export const snapshotCounts = [
  * is compacted only as far as its node's server has it on disk, and the node can start on the rest.
  * A member is seeded only when it had no right to the log.
  */
-export class SnapshotChecker implements ShelfObserver {
+export class SnapshotChecker implements SnapshotObserver {
   readonly #run: SnapshotRun;
 
   constructor(run: SnapshotRun) {
     this.#run = run;
   }
 
-  taken(note: SnapshotNote, clone: ServerClone): void {
+  taken(note: SnapshotManifest, clone: ServerClone): void {
     this.#checkCopy(note, clone);
     this.#run.count('snapshots taken');
   }
 
-  cloned(note: SnapshotNote, clone: ServerClone): void {
+  cloned(note: SnapshotManifest, clone: ServerClone): void {
     this.#checkCopy(note, clone);
     this.#run.count('clones');
   }
@@ -67,7 +67,7 @@ export class SnapshotChecker implements ShelfObserver {
     count('deletions before a clone');
   }
 
-  #checkCopy({ index, reachesAtMost, takenBy }: SnapshotNote, { engine }: ServerClone): void {
+  #checkCopy({ index, reachesAtMost, takenBy }: SnapshotManifest, { engine }: ServerClone): void {
     const { simulation, log } = this.#run;
     const upTo = (last: number): GtidSet => {
       const some = log.transactions.filter(({ finalIndex }) => finalIndex <= last);

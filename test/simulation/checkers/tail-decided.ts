@@ -1,7 +1,7 @@
 import type { Effect } from '../../../raft/core/effects.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
 import type { Ledger } from './ledger.ts';
-import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
+import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
 
 /**
  * When a node reports `isTailDecided`, no entry of an earlier term after its commit index may ever
@@ -9,10 +9,10 @@ import type { Judge, RaftChecker, RaftView } from './raft-checker.ts';
  * along the log. The cut of a binlog relies on this (G2, H26).
  */
 export class TailDecided implements RaftChecker {
-  readonly #judge: Judge;
+  readonly #judge: ViolationSink;
   readonly #ledger: Ledger;
 
-  constructor(judge: Judge, ledger: Ledger) {
+  constructor(judge: ViolationSink, ledger: Ledger) {
     this.#judge = judge;
     this.#ledger = ledger;
   }

@@ -66,15 +66,16 @@ export class UnloggedChecker {
       this.#found += 1;
       return;
     }
-    const isSameLife = mysqld.process === process && process !== null && !process.isDead;
-    if (!isSameLife && !this.#isKnown(machine)) {
+    const isSameProcess = mysqld.process === process && process !== null && !process.isDead;
+    if (!isSameProcess && !this.#isKnown(machine)) {
       this.#lost += 1;
       this.#simulation.log('operator', `${machine.id} is rebuilt by hand`, 'news');
       node?.process.kill('SIGKILL');
       mysqld.wipe();
       return;
     }
-    const isGood = isSameLife && process?.state === 'running' && node?.process.state === 'running';
+    const isGood =
+      isSameProcess && process?.state === 'running' && node?.process.state === 'running';
     unlogged.goodUs = isGood ? unlogged.goodUs + lookUs : 0;
     this.#simulation.check(
       unlogged.goodUs < findUsMax,

@@ -15,11 +15,11 @@ export {
   drawFaults,
   type FaultEvent,
   knobOf,
-  luckOf,
+  type PlanOverrides as Wishes,
   type RunPlan,
   type RunReport,
+  randomOf,
   type Scenario,
-  type Wishes,
 } from './scenario.ts';
 export { type HostClockOptions, SimHost } from './sim-host.ts';
 export { type DiskConditions, entryOnDisk, goodDisk, SimLogDisk } from './sim-log-disk.ts';

@@ -35,7 +35,7 @@ export interface RunPlan {
 }
 
 /** The caller's overrides of what the seed would draw. */
-export interface Wishes {
+export interface PlanOverrides {
   readonly nodeCount: number | null;
   readonly faultyMs: number | null;
 }
@@ -54,7 +54,7 @@ export interface RunReport {
 export interface Scenario {
   readonly name: string;
   /** Swarm: the seed also decides which faults are on, and how hard. */
-  draw(seed: number, wishes: Wishes): RunPlan;
+  draw(seed: number, wishes: PlanOverrides): RunPlan;
   /** Never rejects for what the run finds; a rejection is a fault of the simulation itself. */
   run(plan: RunPlan, trace: Trace): Promise<RunReport>;
   /** Describes the events that many runs together have failed to produce (HAZARDS C11). */
@@ -67,7 +67,7 @@ export function knobOf(plan: RunPlan, name: string): number {
 }
 
 /** The random source for a fault's choices. */
-export function luckOf(fault: FaultEvent): SeededRandom {
+export function randomOf(fault: FaultEvent): SeededRandom {
   return new SeededRandom(fault.pick);
 }
 

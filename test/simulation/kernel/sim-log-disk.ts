@@ -156,7 +156,7 @@ export class SimLogDisk {
   }
 
   /** Like `restoreCopy`, but includes the mark, so nothing on this disk reveals it. */
-  restoreFolder(): boolean {
+  restoreDirectory(): boolean {
     if (this.#copy === null || this.#copy.sequence === this.#sequence) return false;
     this.#replaceBy({ ...this.#copy, content: copyOf(this.#copy.content) });
     return true;

@@ -154,7 +154,7 @@ test('an emptied or completely restored directory opens, and only the emptied on
   machine.disk.takeCopy();
   await write(2);
 
-  expect(machine.disk.restoreFolder()).toBe(true);
+  expect(machine.disk.restoreDirectory()).toBe(true);
   expect(machine.open().opened.lastIndex).toBe(1);
   expect(machine.disk.identity.id).toBe(identity.id);
   expect(machine.disk.folder).not.toBe(folder);
@@ -163,5 +163,5 @@ test('an emptied or completely restored directory opens, and only the emptied on
   machine.disk.empty();
   expect(machine.open().opened.lastIndex).toBe(0);
   expect(machine.disk.identity.id).not.toBe(identity.id);
-  expect(machine.disk.restoreFolder()).toBe(false);
+  expect(machine.disk.restoreDirectory()).toBe(false);
 });

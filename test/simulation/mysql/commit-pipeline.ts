@@ -7,7 +7,7 @@ import { buildTransaction, type TransactionContent } from './event-bytes.ts';
 import { type Fiber, type Steps, WaitList } from './fibers.ts';
 import type { GtidState } from './gtid-state.ts';
 import { LockOwner } from './lock-table.ts';
-import type { BinlogPlace, Semisync } from './semisync.ts';
+import type { Semisync, SimBinlogPosition } from './semisync.ts';
 import type { ServerLife } from './server-life.ts';
 
 /** A transaction on its way through the pipeline. */
@@ -20,7 +20,7 @@ interface Commit {
   engine: EngineTransaction | null;
   /** Set at the flush stage, unless the session has given one. */
   gtid: Gtid | null;
-  end: BinlogPlace | null;
+  end: SimBinlogPosition | null;
   isDone: boolean;
 }
 
@@ -274,7 +274,7 @@ export class CommitPipeline {
     commit.onEngineCommit();
   }
 
-  *#finishAfterAck(group: readonly Commit[], last: BinlogPlace): Steps {
+  *#finishAfterAck(group: readonly Commit[], last: SimBinlogPosition): Steps {
     yield* this.#semisync.wait(last);
     this.#finish(group);
   }

@@ -2,12 +2,12 @@ import { type Steps, WaitList } from './fibers.ts';
 import type { ServerLife } from './server-life.ts';
 
 /** A binlog position, with the file as its number. */
-export interface BinlogPlace {
+export interface SimBinlogPosition {
   readonly file: number;
   readonly offset: number;
 }
 
-export function isAtOrBefore(left: BinlogPlace, right: BinlogPlace): boolean {
+export function isAtOrBefore(left: SimBinlogPosition, right: SimBinlogPosition): boolean {
   return left.file < right.file || (left.file === right.file && left.offset <= right.offset);
 }
 
@@ -22,8 +22,8 @@ export class Semisync {
    * Ends of flushed groups, in order, that no ack has reached: only the last event of a group asks
    * for one.
    */
-  #active: BinlogPlace[] = [];
-  #acked: BinlogPlace | null = null;
+  #active: SimBinlogPosition[] = [];
+  #acked: SimBinlogPosition | null = null;
   readonly #clients = new Set<number>();
   #isOn = true;
   #isForced = false;
@@ -51,12 +51,12 @@ export class Semisync {
   }
 
   /** A group was written to the binlog up to here. */
-  registerFlush(end: BinlogPlace): void {
+  registerFlush(end: SimBinlogPosition): void {
     if (this.isOn) this.#active.push(end);
   }
 
   /** Whether the event that ends here asks for an ack. */
-  asksForAck(end: BinlogPlace): boolean {
+  asksForAck(end: SimBinlogPosition): boolean {
     if (!this.isOn) return false;
     return this.#active.some(
       (position) => position.file === end.file && position.offset === end.offset,
@@ -66,7 +66,7 @@ export class Semisync {
   /**
    * Waits for an ack of this position, or a release. Commits that need not wait are not counted.
    */
-  *wait(end: BinlogPlace): Steps {
+  *wait(end: SimBinlogPosition): Steps {
     if (!this.#life.settings.semisyncEnabled) return;
     const resets = this.#resets;
     while (this.#resets === resets && this.#mustWait(end)) {
@@ -76,7 +76,7 @@ export class Semisync {
     else this.unacknowledged += 1;
   }
 
-  acknowledge(session: number, position: BinlogPlace): void {
+  acknowledge(session: number, position: SimBinlogPosition): void {
     if (!this.#clients.has(session) || !this.isOn) return;
     if (this.#acked !== null && isAtOrBefore(position, this.#acked)) return;
     this.#acked = position;
@@ -116,7 +116,7 @@ export class Semisync {
     this.#waiters.wakeAll();
   }
 
-  #mustWait(end: BinlogPlace): boolean {
+  #mustWait(end: SimBinlogPosition): boolean {
     if (!this.isOn || this.#isForced) return false;
     if (this.#acked !== null && isAtOrBefore(end, this.#acked)) return false;
     if (this.#clients.size > 0 || this.#life.settings.semisyncWaitsWithoutReplica) return true;

@@ -71,7 +71,7 @@ function standStill(
 ): void {
   if (!mayStandStill(cluster, machine)) return;
   machine.mysqld.breakApplier(new SimSqlError(number, message), 'machine');
-  cluster.simulation.after(forUs, () => machine.mysqld.mendApplier());
+  cluster.simulation.after(forUs, () => machine.mysqld.repairApplier());
 }
 
 function mayStandStill(cluster: SimCluster, victim: Machine): boolean {

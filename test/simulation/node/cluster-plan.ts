@@ -6,16 +6,16 @@ import {
   drawFaults,
   type FaultEvent,
   knobOf,
+  type PlanOverrides,
   type RunPlan,
-  type Wishes,
 } from '../kernel/scenario.ts';
 import type { DiskConditions } from '../kernel/sim-log-disk.ts';
 import { adminFaultKinds } from './admin-faults.ts';
 import { applierFaultKinds } from './applier-faults.ts';
+import { folderFaultKinds } from './directory-faults.ts';
 import { diskFaultKinds } from './disk-faults.ts';
 import { faultKinds, sequenceKinds } from './faults.ts';
 import { flowFaultKinds } from './flow-faults.ts';
-import { folderFaultKinds } from './folder-faults.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import type { NodeSettings } from './sim-world.ts';
 import { placementOf } from './sites-plan.ts';
@@ -35,7 +35,7 @@ const nodeCounts = [3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 7];
  * Swarm testing (Groce et al. 2012): a run with few kinds of faults gets further with each than one
  * with all of them.
  */
-export function drawClusterPlan(scenario: string, seed: number, wishes: Wishes): RunPlan {
+export function drawClusterPlan(scenario: string, seed: number, wishes: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
   const nodeCount = wishes.nodeCount ?? pickFrom(random, nodeCounts);
   const faultyMs = wishes.faultyMs ?? defaultFaultyMs;
@@ -286,6 +286,6 @@ function snapshotsOf(plan: RunPlan): NodeSettings['snapshots'] {
     isStandingAskedFor: knobOf(plan, 'isCloning') === 0,
     logBytesMin: 0,
     pieceMs: knobOf(plan, 'snapshotPieceMs') || 5,
-    lookMs: 1_000,
+    pollMs: 1_000,
   };
 }

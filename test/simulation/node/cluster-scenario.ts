@@ -4,7 +4,7 @@ import { checkEngines } from '../checkers/engines.ts';
 import { FlowChecker } from '../checkers/flow.ts';
 import { GateChecker } from '../checkers/gates.ts';
 import { checkGoodCopyRemains } from '../checkers/good-copy.ts';
-import { judgeHistories } from '../checkers/histories.ts';
+import { checkHistories } from '../checkers/histories.ts';
 import { PrefixChecker } from '../checkers/prefix-reads.ts';
 import { RebuildChecker } from '../checkers/rebuilds.ts';
 import { SingleExecutionChecker } from '../checkers/single-execution.ts';
@@ -25,10 +25,10 @@ import { diskOf, drawClusterPlan, nodeSettingsOf, warmUpMs } from './cluster-pla
 import { CommittedLog } from './committed-log.ts';
 import { declaredFaultKinds } from './declared-faults.ts';
 import { drawDeclaredPlan, orchestrationOf } from './declared-plan.ts';
+import { directoryCounts, folderFaultKinds } from './directory-faults.ts';
 import { diskFaultKinds } from './disk-faults.ts';
 import { ClusterFaults, faultKinds, sequenceKinds } from './faults.ts';
 import { drawFlowPlan, missingInFlow } from './flow-plan.ts';
-import { folderCounts, folderFaultKinds } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { memberFaultKinds } from './member-faults.ts';
 import { isRepaired, repairFaultKinds } from './repair-faults.ts';
@@ -141,7 +141,7 @@ function missingIn(totals: Readonly<Record<string, number>>, runs: number): stri
           ...sequenceKinds,
           ...applierFaultKinds,
           ...folderFaultKinds,
-          ...folderCounts,
+          ...directoryCounts,
           ...churnCounts,
           ...snapshotFaultKinds,
           ...cloneFaultKinds,
@@ -313,11 +313,11 @@ class ClusterRun {
   #judge(): void {
     const { violation } = this.#simulation;
     if (violation !== null) return;
-    this.#log.judgeAll();
-    this.#prefix.judgeAll();
+    this.#log.checkAll();
+    this.#prefix.checkAll();
     const servers = this.#databases().map(({ mysqld }) => mysqld);
     checkEngines(this.#simulation, this.#log.transactions, servers);
-    const undecided = judgeHistories(this.#simulation, this.#apps.histories);
+    const undecided = checkHistories(this.#simulation, this.#apps.histories);
     this.#undecided = undecided.length;
     for (const each of undecided) this.#simulation.log('check', `undecided ${each}`, 'news');
     this.#checkActivity();

@@ -121,7 +121,7 @@ export class CommittedLog {
   }
 
   /** At the end of a run, when the whole log is known: whatever was claimed must be in it. */
-  judgeAll(): void {
+  checkAll(): void {
     for (const [gtid, claims] of this.#claims) {
       for (const { rule, who } of claims) {
         this.#simulation.violated(rule, `${who}: ${gtid}, which is not in the log`);

@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../../base/random.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
-import { drawFaults, knobOf, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+import { drawFaults, knobOf, type PlanOverrides, type RunPlan } from '../kernel/scenario.ts';
 import type { SimClusterOptions } from './sim-cluster.ts';
 
 const troubles = [
@@ -21,7 +21,7 @@ const troubles = [
 ];
 
 /** Declared members that are scaled up and down. Three of four runs have other faults too. */
-export function drawDeclaredPlan(seed: number, wishes: Wishes): RunPlan {
+export function drawDeclaredPlan(seed: number, wishes: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
   const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 5]);
   const faultyMs = wishes.faultyMs ?? 80_000;

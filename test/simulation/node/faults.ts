@@ -1,14 +1,14 @@
 import type { Random } from '../../../base/random.ts';
 import { PartitionShape, partition } from '../kernel/partitions.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
-import { type FaultEvent, luckOf } from '../kernel/scenario.ts';
+import { type FaultEvent, randomOf } from '../kernel/scenario.ts';
 import type { SimStatement } from '../mysql/statements.ts';
 import { strikeAsAdmin } from './admin-faults.ts';
 import { strikeApplier } from './applier-faults.ts';
 import { strikeDeclared } from './declared-faults.ts';
+import { editMembers, strikeDirectory } from './directory-faults.ts';
 import { strikeServerDisk } from './disk-faults.ts';
 import { strikeFlow } from './flow-faults.ts';
-import { editMembers, strikeFolder } from './folder-faults.ts';
 import type { Machine } from './machine.ts';
 import { changeMembers } from './member-faults.ts';
 import { strikeRepair } from './repair-faults.ts';
@@ -184,7 +184,7 @@ export class ClusterFaults {
       machine.isHeld = false;
       cluster.correct(machine);
       machine.host.setRate(1);
-      machine.mysqld.mendApplier();
+      machine.mysqld.repairApplier();
       machine.mysqld.diskFactor = 1;
       machine.mysqld.applyDelayUs = 0;
       machine.mysqld.applierHangsUntilUs = 0;
@@ -372,7 +372,7 @@ export class ClusterFaults {
   #strike(fault: FaultEvent): void {
     const { cluster } = this;
     if (this.#isOver) return;
-    const random = luckOf(fault);
+    const random = randomOf(fault);
     const leader = cluster.primary ?? cluster.leader;
     const isAtLeader = happens(random, 500) && leader !== null;
     const machine = isAtLeader ? leader : pickFrom(random, cluster.machines);
@@ -388,7 +388,7 @@ export class ClusterFaults {
     const asRoot: ClusterFaults['asRoot'] = (one, statements) => this.asRoot(one, statements);
     const context = { cluster, machine, random, forUs, nowUs, count, asRoot };
     const tables = [
-      strikeFolder,
+      strikeDirectory,
       strikeDeclared,
       strikeApplier,
       strikeSnapshots,

@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../../base/random.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
-import { drawFaults, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+import { drawFaults, type PlanOverrides, type RunPlan } from '../kernel/scenario.ts';
 
 /** Further faults of the slow replicas. The network and the disks stay healthy. */
 const troubles = [
@@ -18,7 +18,7 @@ const troubles = [
 const failoverMs = 12_000;
 
 /** A sustained load on slow replicas, which ends with a failover. */
-export function drawFlowPlan(seed: number, wishes: Wishes): RunPlan {
+export function drawFlowPlan(seed: number, wishes: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
   const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 5]);
   const faultyMs = wishes.faultyMs ?? 60_000;

@@ -1,5 +1,5 @@
 import { logIndex, type NodeId, nodeId } from '../../../raft/core/types.ts';
-import { type Cluster, encodeHello, judgeHello } from '../../../raft/tcp/handshake.ts';
+import { type Cluster, encodeHello, validateHello } from '../../../raft/tcp/handshake.ts';
 import { plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
 
 /**
@@ -42,7 +42,7 @@ export class Greetings {
       plainLinks: 'refused' as const,
     };
     const here = { ...called, self: nodeId(host) };
-    const verdict = judgeHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller: from });
+    const verdict = validateHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller: from });
     this.#verdicts.set(key, verdict.kind === 'accepted');
     return verdict.kind === 'accepted';
   }

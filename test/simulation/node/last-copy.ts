@@ -1,6 +1,6 @@
-import { isSuspect } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import { isUntrusted } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { decodeMemory } from '../../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
-import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
 
@@ -79,7 +79,7 @@ export class LastCopy {
       // Only a server's own data is sure to stay, and only as long as it continues its log.
       if (mayGoWithoutSnapshots)
         return this.#hasOwnData(machine, wrong) && !loses(machine, 'server');
-      const isTrusted = (note: SnapshotNote): boolean =>
+      const isTrusted = (note: SnapshotManifest): boolean =>
         !loses(machine, 'snapshots') &&
         !shelf.damaged.includes(note) &&
         note.index >= firstIndex - 1 &&
@@ -129,12 +129,12 @@ export class LastCopy {
     return newest?.membership.incoming.some((member) => member.id === id) ?? true;
   }
 
-  #isTrusted(note: SnapshotNote, wrong: readonly Machine[]): boolean {
+  #isTrusted(note: SnapshotManifest, wrong: readonly Machine[]): boolean {
     const isOf = ({ id, mysqld: { origin } }: Machine): boolean =>
       note.takenBy === id ||
-      (origin !== null && isSuspect(note, { [origin.takenBy]: origin.takenAt }));
+      (origin !== null && isUntrusted(note, { [origin.takenBy]: origin.takenAt }));
     const isSuspected = ({ shelf }: Machine): boolean =>
-      isSuspect(note, decodeMemory(shelf.memory).suspicions);
+      isUntrusted(note, decodeMemory(shelf.memory).suspicions);
     return !wrong.some(isOf) && !this.#cluster.machines.some(isSuspected);
   }
 }

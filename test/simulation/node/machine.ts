@@ -9,7 +9,7 @@ import type { OperatedNode } from '../raft/raft-cluster.ts';
 import { CheckpointFile } from './checkpoint-file.ts';
 import type { DataCopy, MysqldHost } from './mysqld-host.ts';
 import type { SimNode } from './sim-node.ts';
-import { ShelfDisk } from './sim-shelf.ts';
+import { SnapshotDisk } from './sim-snapshot-storage.ts';
 
 /** A node that is stopped for good and does not close is switched off. */
 const closeUsMax = 10_000_000;
@@ -34,7 +34,7 @@ interface DirectoryCopy {
   readonly data: DataCopy;
   readonly replayed: string | null;
   readonly checkpoint: string | null;
-  readonly shelf: ShelfDisk;
+  readonly shelf: SnapshotDisk;
 }
 
 /** The state of one machine that survives its processes. */
@@ -48,7 +48,7 @@ export class Machine implements OperatedNode {
   readonly checkpoint: CheckpointFile;
   /** The state files of verification and repair, by their paths. */
   readonly stateFiles = new Map<string, string>();
-  shelf: ShelfDisk = new ShelfDisk();
+  shelf: SnapshotDisk = new SnapshotDisk();
   /** The running node process. */
   node: SimNode | null = null;
   /** An operator is changing the node's files, so it must not be started. */
@@ -130,18 +130,18 @@ export class Machine implements OperatedNode {
   }
 
   /** Deletes everything in the data directory except `node.yaml`. */
-  emptyFolder(): void {
+  emptyDirectory(): void {
     this.mysqld.wipe();
     this.mysqld.replayed = null;
     this.disk.empty();
     this.keptMembers = [];
-    this.shelf = new ShelfDisk();
+    this.shelf = new SnapshotDisk();
     this.checkpoint.putBack(null);
     this.#copy = null;
   }
 
   /** False where the server was stopped in the middle of something. */
-  copyFolder(): boolean {
+  copyDirectory(): boolean {
     const { mysqld, checkpoint } = this;
     const data = mysqld.copy();
     const { replayed } = mysqld;
@@ -154,9 +154,9 @@ export class Machine implements OperatedNode {
   }
 
   /** False when there is no copy, or it is no older. */
-  putFolderBack(): boolean {
+  restoreDirectory(): boolean {
     const copy = this.#copy;
-    if (copy === null || !this.disk.restoreFolder()) return false;
+    if (copy === null || !this.disk.restoreDirectory()) return false;
     this.mysqld.wipe();
     this.mysqld.putBack(copy.data);
     this.mysqld.replayed = copy.replayed;

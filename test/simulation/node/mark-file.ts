@@ -1,11 +1,11 @@
 import type { Random } from '../../../base/random.ts';
-import type { CondemnedMark } from '../../../mysql-bridge/replication/server/mysql-server.ts';
+import type { RebuildMark } from '../../../mysql-bridge/replication/server/mysql-server.ts';
 import { happens } from '../kernel/random-streams.ts';
 
 /** The file that marks a server for rebuild. Unsynced, a power cut may lose or damage it. */
 export class MarkFile {
   readonly #random: Random;
-  #text: CondemnedMark | null = null;
+  #text: RebuildMark | null = null;
   #isSynced = false;
 
   constructor(random: Random) {
@@ -13,11 +13,11 @@ export class MarkFile {
   }
 
   /** Null without a mark; a damaged one counts. */
-  get text(): CondemnedMark | null {
+  get text(): RebuildMark | null {
     return this.#text;
   }
 
-  write(text: CondemnedMark): void {
+  write(text: RebuildMark): void {
     this.#text = text;
     this.#isSynced = false;
   }

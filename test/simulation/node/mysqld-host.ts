@@ -205,7 +205,7 @@ export class MysqldHost {
   }
 
   /** Repairs an applier fault of the machine. */
-  mendApplier(): void {
+  repairApplier(): void {
     const disk = this.#program?.disk;
     if (disk !== undefined && disk.applierFault === this.#lack) disk.applierFault = null;
     this.#lack = null;

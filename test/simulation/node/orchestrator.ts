@@ -96,7 +96,7 @@ export class Orchestrator {
     );
     this.#options.count('damaged logs discarded');
     this.#cluster.hold(machine, 'it discards its data');
-    machine.emptyFolder();
+    machine.emptyDirectory();
     simulation.after(inspectionUs, () => this.#cluster.release(machine));
   }
 

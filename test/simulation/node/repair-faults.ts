@@ -70,7 +70,7 @@ function losePrimary(context: RepairFaultContext, awaitsCopy: boolean): void {
   const { machines, primary } = cluster;
   if (cluster.isHealed) return;
   const isDue = machines.some(({ node, shelf }) => {
-    const wish = node?.bridge?.repairs.current.wish;
+    const wish = node?.bridge?.repairs.current.reseedRequest;
     return (
       wish &&
       (!awaitsCopy ||

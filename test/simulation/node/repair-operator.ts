@@ -22,7 +22,7 @@ export function attendRepairs(cluster: SimCluster): void {
 }
 
 function hasIntactTable({ mysqld, node, shelf }: Machine, table: string): boolean {
-  const wish = node?.bridge?.repairs.current.wish;
+  const wish = node?.bridge?.repairs.current.reseedRequest;
   const seeds = shelf.copies.filter(({ takenBy }) => takenBy === wish?.primary);
   const own = mysqld.flaws.isDamaged ? undefined : mysqld.program?.disk.engine;
   const engines = [own, ...seeds.map((note) => contentOf(note)?.engine)];

@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../../base/random.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
-import { drawFaults, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+import { drawFaults, type PlanOverrides, type RunPlan } from '../kernel/scenario.ts';
 import { withClones } from './cluster-plan.ts';
 
 /**
@@ -26,7 +26,7 @@ const outages = [
 ];
 
 /** Flawed data together with outages, in a cluster that verifies statements. */
-export function drawRepairPlan(seed: number, wishes: Wishes): RunPlan {
+export function drawRepairPlan(seed: number, wishes: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
   const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 3, 5]);
   const faultyMs = wishes.faultyMs ?? 54_000;

@@ -27,8 +27,8 @@ import { MysqldHost, type ServerObserver } from './mysqld-host.ts';
 import { Orchestrator, type OrchestratorOptions } from './orchestrator.ts';
 import { raftCheckers } from './raft-checkers.ts';
 import { type DumpObserver, listenForDumps } from './sim-dump.ts';
-import { judgeEnd, SimNode, type SimNodeOptions } from './sim-node.ts';
-import type { ShelfObserver } from './sim-shelf.ts';
+import { checkExit, SimNode, type SimNodeOptions } from './sim-node.ts';
+import type { SnapshotObserver } from './sim-snapshot-storage.ts';
 import { sourceLinkOf } from './sim-source.ts';
 import { portNumbers } from './sim-workers.ts';
 import type { NodeSettings, Wires } from './sim-world.ts';
@@ -37,7 +37,7 @@ import { listenForClients, type StatementObserver } from './sql-front.ts';
 export interface ClusterObservers {
   readonly server: ServerObserver;
   readonly dump: DumpObserver;
-  readonly shelf: ShelfObserver;
+  readonly shelf: SnapshotObserver;
   readonly statement: StatementObserver;
   /** A node has opened its log. */
   readonly onRaft: (node: SimNode, raft: RaftNode) => void;
@@ -250,7 +250,7 @@ export class SimCluster {
     const isFileWrong = machine.mistake !== null;
     node.open().catch((thrown: unknown) => {
       if (codeOf(thrown) === 'CONFIG_INVALID') this.#options.count('wrong lists refused');
-      judgeEnd(process, thrown, isFileWrong);
+      checkExit(process, thrown, isFileWrong);
     });
   }
 

@@ -1,11 +1,11 @@
 import type { Duplex } from 'node:stream';
 import { PageDamagedError } from '../../../mysql-bridge/replication/snapshot/file-sum.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import type {
-  CopyOrder,
+  CopyTask,
   PeerSource,
-} from '../../../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
+} from '../../../mysql-bridge/replication/snapshot/snapshot-storage.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost, ServerClone } from './mysqld-host.ts';
@@ -14,7 +14,7 @@ import type { MysqldHost, ServerClone } from './mysqld-host.ts';
 export const pieces = 8;
 
 /** The data of each snapshot. Nodes pass manifests on as the same objects. */
-const contents = new WeakMap<SnapshotNote, ServerClone>();
+const contents = new WeakMap<SnapshotManifest, ServerClone>();
 
 interface Copier {
   readonly process: SimProcess;
@@ -30,9 +30,9 @@ export interface TunnelAnswer {
 
 /** Replaces `writeCopy`. A copy is one file with a byte for each chunk. */
 export async function copyServer(
-  { head, source, signal, confirm, onProgress }: CopyOrder,
+  { head, source, signal, confirm, onProgress }: CopyTask,
   copier: Copier,
-): Promise<{ readonly note: SnapshotNote; readonly clone: ServerClone }> {
+): Promise<{ readonly note: SnapshotManifest; readonly clone: ServerClone }> {
   onProgress('copying', 0);
   const clone = await (source.kind === 'own'
     ? cloneOwn(copier, signal)
@@ -69,14 +69,15 @@ export async function writeDurably(process: SimProcess, change: () => void): Pro
 }
 
 /** For checkers, which read no files. */
-export function contentOf(note: SnapshotNote): ServerClone | undefined {
+export function contentOf(note: SnapshotManifest): ServerClone | undefined {
   return contents.get(note);
 }
 
 /** Reads a snapshot whole, as for a new data directory. */
 export async function cloneIn(copy: SnapshotCopy): Promise<ServerClone> {
-  const clone = contents.get(copy.note);
+  const clone = contents.get(copy.manifest);
   const isWhole = (await Array.fromAsync(copy.read(0, 0))).length === pieces;
-  if (clone === undefined || !isWhole) throw new SnapshotDamagedError(copy.note.index, 'ibdata1');
+  if (clone === undefined || !isWhole)
+    throw new SnapshotDamagedError(copy.manifest.index, 'ibdata1');
   return clone;
 }

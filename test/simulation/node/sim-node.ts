@@ -58,7 +58,7 @@ export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft' | 'onAdmi
 }
 
 /** Checks why a node exits. A failed disk or a wrong `node.yaml` is valid; all else is a bug. */
-export function judgeEnd(process: SimProcess, error: unknown, isFileWrong: boolean): void {
+export function checkExit(process: SimProcess, error: unknown, isFileWrong: boolean): void {
   if (process.isDead) return;
   const code = codeOf(error);
   if (isFileWrong && code === 'CONFIG_INVALID') {
@@ -161,7 +161,7 @@ export class SimNode {
       world: this.#world,
       logger: simLogger(process, isNews),
       locateServer: () => Promise.resolve(installation),
-      onFatal: (error) => judgeEnd(process, error, false),
+      onFatal: (error) => checkExit(process, error, false),
       configFile: null,
       onProgress: () => undefined,
       observer: {

@@ -1,31 +1,31 @@
 import type { SnapshotOrigin } from '../../../mysql-bridge/replication/snapshot/install-snapshot.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type {
-  CopyOrder,
+  CopyTask,
   ServerFiles,
-} from '../../../mysql-bridge/replication/snapshot/snapshot-shelf.ts';
+} from '../../../mysql-bridge/replication/snapshot/snapshot-storage.ts';
 import { copyServer, pieces, writeDurably } from './sim-copy.ts';
-import type { SimShelfOptions } from './sim-shelf.ts';
+import type { SimSnapshotStorageOptions } from './sim-snapshot-storage.ts';
 
 const tableBytes = 2 ** 30;
 
 /** In place of `ServerDirectory`. A simulated rebuild sets nothing aside. */
 export class SimServerFiles implements ServerFiles {
   readonly setAside = null;
-  readonly #options: SimShelfOptions;
+  readonly #options: SimSnapshotStorageOptions;
   #copy: SnapshotCopy | null = null;
 
-  constructor(options: SimShelfOptions) {
+  constructor(options: SimSnapshotStorageOptions) {
     this.#options = options;
   }
 
   get incoming(): SnapshotCopy | null {
     const { disk } = this.#options;
-    const note = disk.incoming;
-    if (note === null) return null;
-    if (this.#copy?.note === note) return this.#copy;
+    const manifest = disk.incoming;
+    if (manifest === null) return null;
+    if (this.#copy?.manifest === manifest) return this.#copy;
     this.#copy = {
-      note,
+      manifest,
       movableFrom: 'incoming',
       // Only a rebuild reads it, and so uses it up.
       async *read() {
@@ -40,7 +40,7 @@ export class SimServerFiles implements ServerFiles {
     return Promise.resolve();
   }
 
-  async receive(order: CopyOrder): Promise<void> {
+  async receive(order: CopyTask): Promise<void> {
     const { disk, observer, process } = this.#options;
     const { note, clone } = await copyServer(order, this.#options);
     await writeDurably(process, () => {

@@ -2,10 +2,10 @@ import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
 import type {
-  CondemnedMark,
   MySqlExit,
   MySqlServer,
   MySqlServerState,
+  RebuildMark,
 } from '../../../mysql-bridge/replication/server/mysql-server.ts';
 import { readVariables } from '../../../mysql-bridge/replication/server/server-facts.ts';
 import { SqlConnection } from '../../../mysql-bridge/replication/server/sql-connection.ts';
@@ -74,12 +74,12 @@ export class SimServer implements MySqlServer {
   async prepare(): Promise<void> {
     assert(this.#run === null, 'a server is prepared while it is stopped');
     this.#mysqld.process?.kill('left behind');
-    await this.#createDataFolder();
+    await this.#createDataDirectory();
   }
 
   async start(): Promise<void> {
     assert(this.#run === null, 'a server is started while it is stopped');
-    const condemned = await this.condemnedMark();
+    const condemned = await this.rebuildMark();
     if (condemned !== null) throw new MySqlServerError('MYSQL_SERVER_CONDEMNED', condemned.reason);
     if (!this.#process.act()) return;
     const run: Run = { exited: Promise.withResolvers<MySqlExit>(), isEndWanted: false };
@@ -119,7 +119,7 @@ export class SimServer implements MySqlServer {
   }
 
   /** A power cut may come between writing the file and syncing it. */
-  async condemn(mark: CondemnedMark): Promise<void> {
+  async markForRebuild(mark: RebuildMark): Promise<void> {
     const directory = this.#mysqld.mark;
     await this.#diskStep();
     if (!this.#process.act()) return;
@@ -129,7 +129,7 @@ export class SimServer implements MySqlServer {
     directory.sync();
   }
 
-  condemnedMark(): Promise<CondemnedMark | null> {
+  rebuildMark(): Promise<RebuildMark | null> {
     return Promise.resolve(this.#mysqld.mark.text);
   }
 
@@ -149,7 +149,7 @@ export class SimServer implements MySqlServer {
     return Promise.resolve(null);
   }
 
-  async noteReplay(gtids: string): Promise<void> {
+  async recordReplay(gtids: string): Promise<void> {
     await this.#diskStep();
     if (this.#process.act()) this.#mysqld.replayed = gtids;
   }
@@ -170,9 +170,9 @@ export class SimServer implements MySqlServer {
     this.#mysqld.wipe();
     if (from !== null) {
       await this.#process.clock.delay(initialiseMs);
-      this.#mysqld.beginFrom(await cloneIn(from), originFrom(from.note));
+      this.#mysqld.beginFrom(await cloneIn(from), originFrom(from.manifest));
     }
-    await this.#createDataFolder();
+    await this.#createDataDirectory();
   }
 
   onExit(listener: (exit: MySqlExit) => void): () => void {
@@ -197,7 +197,7 @@ export class SimServer implements MySqlServer {
     });
   }
 
-  async #createDataFolder(): Promise<void> {
+  async #createDataDirectory(): Promise<void> {
     if (this.#mysqld.program !== null) return;
     await this.#process.clock.delay(initialiseMs);
     // The real server initializes a new directory, and renames it when it is complete.

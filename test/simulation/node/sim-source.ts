@@ -90,7 +90,7 @@ export class SimSource implements NodeSource {
         sequence: 1,
         heartbeatPeriodNs,
         replicaUuid: null,
-        place: null,
+        position: null,
         wantsChecksums: true,
       },
       adapt: (payload) => payload,

@@ -28,8 +28,8 @@ import { writeDurably } from './sim-copy.ts';
 import { type DumpConnections, type DumpObserver, SimDump } from './sim-dump.ts';
 import { SimRowTransaction } from './sim-row-transaction.ts';
 import { SimServer } from './sim-server.ts';
-import type { SimShelfOptions } from './sim-shelf.ts';
-import { SimShelf } from './sim-shelf.ts';
+import type { SimSnapshotStorageOptions } from './sim-snapshot-storage.ts';
+import { SimSnapshotStorage } from './sim-snapshot-storage.ts';
 import { SimSource, type SourceConnections } from './sim-source.ts';
 import { type ProxyWires, simPlatform } from './sim-workers.ts';
 import { SimClusterLink, type StatusConnections, StatusPort } from './status-port.ts';
@@ -58,7 +58,7 @@ export interface NodeSettings {
   /** Entries between two checkpoints of the ledger; 0 writes none. */
   readonly checkpointEntries: number;
   /** Null if nodes take no snapshots. */
-  readonly snapshots: (Partial<SnapshotLimits> & Pick<SimShelfOptions, 'pieceMs'>) | null;
+  readonly snapshots: (Partial<SnapshotLimits> & Pick<SimSnapshotStorageOptions, 'pieceMs'>) | null;
   /** The format of the data directories when the run begins. */
   readonly format: number;
   /** No disk has space for a second copy of the data. */
@@ -91,7 +91,7 @@ export interface SimWorldOptions {
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
   readonly stateFiles: Map<string, string>;
-  readonly shelf: Pick<SimShelfOptions, 'disk' | 'observer'>;
+  readonly shelf: Pick<SimSnapshotStorageOptions, 'disk' | 'observer'>;
   /** It votes and stores, without a server. */
   readonly isWitness: boolean;
   readonly initialMembers: readonly Member[];
@@ -146,7 +146,8 @@ export function simWorld(options: SimWorldOptions): World {
     createServer: () =>
       new SimServer({ process, mysqld, connections: wires.admin, diesWithParent }),
     ...(snapshots && {
-      openShelf: async () => new SimShelf({ ...options.shelf, ...snapshots, process, mysqld }),
+      openSnapshotStorage: async () =>
+        new SimSnapshotStorage({ ...options.shelf, ...snapshots, process, mysqld }),
     }),
     ...(settings.isVerifying && {
       stateFile: (path) => simStateFile(options, path),
@@ -201,11 +202,11 @@ function openLogStore(
 ): NodeLogStore {
   const store = new SimLogStore(process, disk);
   if (isFileWrong) checkMembers(store.opened, config);
-  const bytesBehind = (index: number): Promise<number> => {
+  const bytesAfter = (index: number): Promise<number> => {
     const behind = disk.content.entries.filter((entry) => entry.index > index);
     return Promise.resolve(behind.reduce((sum, { payload }) => sum + payload.length, 0));
   };
-  return Object.assign(store, { disk: disk.identity, bytesBehind });
+  return Object.assign(store, { disk: disk.identity, bytesAfter });
 }
 
 /** Builds Raft with the checkers attached. */

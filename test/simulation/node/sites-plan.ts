@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../../base/random.ts';
 import { happens, pickFrom } from '../kernel/random-streams.ts';
-import { drawFaults, knobOf, type RunPlan, type Wishes } from '../kernel/scenario.ts';
+import { drawFaults, knobOf, type PlanOverrides, type RunPlan } from '../kernel/scenario.ts';
 import type { NodeSettings } from './sim-world.ts';
 
 const troubles = [
@@ -19,7 +19,7 @@ const troubles = [
 ];
 
 /** Two sites, between which operators move the votes. Three of four runs have other faults too. */
-export function drawSitesPlan(seed: number, wishes: Wishes): RunPlan {
+export function drawSitesPlan(seed: number, wishes: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
   const faultyMs = wishes.faultyMs ?? 40_000;
   const knobs = {

@@ -76,7 +76,7 @@ export function loseLoneServer(cluster: SimCluster): void {
     shelf.isFull = false;
     if (!cluster.isHealed && cluster.mayRuin(primary)) {
       cluster.hold(primary, 'its folder is emptied');
-      primary.emptyFolder();
+      primary.emptyDirectory();
       cluster.release(primary);
     }
     cluster.release(absent);

@@ -26,7 +26,7 @@ import type {
 import { CompareError } from '../../../mysql-bridge/replication/repair/compare-error.ts';
 import type { SnapshotLabel } from '../../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { TunnelOrder } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import type { TunnelRequest } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { Connections } from '../kernel/connections.ts';
@@ -270,7 +270,7 @@ export class SimClusterLink implements ClusterLink {
     };
     const copy = await lent();
     return {
-      note: copy.note,
+      manifest: copy.manifest,
       async *read(file, from) {
         for await (const piece of copy.read(file, from)) {
           await lent();
@@ -280,7 +280,7 @@ export class SimClusterLink implements ClusterLink {
     };
   }
 
-  async openTunnel(donor: AdminPeer, { id }: TunnelOrder): Promise<Readable> {
+  async openTunnel(donor: AdminPeer, { id }: TunnelRequest): Promise<Readable> {
     const reply = await this.#call<Readable | null>(donor, { kind: 'tunnel', id }, pieceTimeoutMs);
     if (reply.kind !== 'answered') throw new Error(reply.reason);
     if (reply.answer === null) throw new Error('no such clone is under way');

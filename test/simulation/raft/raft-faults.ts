@@ -3,17 +3,17 @@ import {
   type Cut,
   type Direction,
   type FaultEvent,
-  luckOf,
   type Network,
   PartitionShape,
   partition,
   pickFrom,
+  randomOf,
   type Simulation,
 } from '../kernel/index.ts';
 import type { RaftCluster } from './raft-cluster.ts';
 import type { RaftMember } from './raft-member.ts';
 
-type FaultRandom = ReturnType<typeof luckOf>;
+type FaultRandom = ReturnType<typeof randomOf>;
 
 export interface RaftFaultsOptions {
   readonly simulation: Simulation;
@@ -89,7 +89,7 @@ export class RaftFaults {
     )?.[1];
     if (action === undefined) throw new RangeError(`${fault.kind} is no fault of this scenario`);
     this.#options.simulation.log('fault', `${fault.kind} for ${fault.forMs} ms`, 'news');
-    action(this, fault, luckOf(fault));
+    action(this, fault, randomOf(fault));
   }
 
   /** Ends all that still lasts. */
@@ -356,7 +356,7 @@ export class RaftFaults {
     const focus = this.leaderOr(random);
     this.#hit(focus, 'partition');
     const hosts = cluster.members.map(({ id }) => id);
-    return network.cut(partition({ shape, hosts, focus: focus.id, random: random }));
+    return network.cut(partition({ shape, hosts, focus: focus.id, random }));
   }
 
   #hit(member: RaftMember, what: string): void {

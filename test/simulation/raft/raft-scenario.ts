@@ -12,10 +12,10 @@ import { LinearOrder } from '../checkers/linear-order.ts';
 import { LogMatching } from '../checkers/log-matching.ts';
 import { MemberChanges } from '../checkers/member-changes.ts';
 import { MonotoneState } from '../checkers/monotone-state.ts';
+import { NonMembers } from '../checkers/non-members.ts';
 import { QuorumLog } from '../checkers/quorum-log.ts';
 import type { RaftChecker } from '../checkers/raft-checker.ts';
 import { RegisterValues } from '../checkers/register-values.ts';
-import { Strangers } from '../checkers/strangers.ts';
 import { TailDecided } from '../checkers/tail-decided.ts';
 import {
   Connections,
@@ -112,7 +112,7 @@ class RaftRun {
   readonly #checkers: RaftChecker[] = [];
   readonly #ledger: Ledger;
   readonly #elections: ElectionSafety;
-  readonly #strangers: Strangers;
+  readonly #strangers: NonMembers;
   readonly #order: LinearOrder;
   readonly #values: RegisterValues;
   readonly #cluster: RaftCluster<RaftMember>;
@@ -139,7 +139,7 @@ class RaftRun {
     this.#order = new LinearOrder(simulation);
     this.#values = new RegisterValues(simulation);
     this.#elections = new ElectionSafety(simulation);
-    this.#strangers = new Strangers(simulation, (id) => id === strangerId);
+    this.#strangers = new NonMembers(simulation, (id) => id === strangerId);
     this.#ledger = this.#buildCheckers();
     this.#cluster = this.#buildCluster();
     this.#faults = new RaftFaults({

@@ -1,6 +1,6 @@
 import type { Message } from '../../../raft/core/messages.ts';
 import { type LogIndex, type NodeId, nodeId } from '../../../raft/core/types.ts';
-import type { PeerPlace, Transport, TransportEvents } from '../../../raft/transport.ts';
+import type { Transport, TransportEvents, TransportMember } from '../../../raft/transport.ts';
 import { type Datagrams, hostOf, type Network, type SimProcess } from '../kernel/index.ts';
 
 /** How often a transport checks that its peers are reachable, as keepalive pings do. */
@@ -55,7 +55,7 @@ export class SimTransport implements Transport {
   }
 
   /** Everybody is reached by name, member or not; only members are watched. */
-  setMembers(members: readonly PeerPlace[], membershipIndex: LogIndex): void {
+  setMembers(members: readonly TransportMember[], membershipIndex: LogIndex): void {
     this.membershipIndex = membershipIndex;
     this.#peers = members.map(({ id }) => id);
     for (const peer of [...this.#up]) if (!this.#peers.includes(peer)) this.#up.delete(peer);

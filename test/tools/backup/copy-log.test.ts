@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { AdminServer } from '../../../admin/admin-server.ts';
-import { folderStore } from '../../../backup/store/folder-store.ts';
+import { directoryStore } from '../../../backup/store/directory-store.ts';
 import { SystemClock } from '../../../base/clock.ts';
 import { silentLogger } from '../../../base/logger.ts';
 import type { LocalMember } from '../../../cluster/local-member.ts';
@@ -59,7 +59,7 @@ const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
 
 async function copy(port: number): Promise<number | undefined> {
   const admin = { host, port, authorization: 'Bearer right' };
-  const order = { store: folderStore(directory), admin, isFollowed: false };
+  const order = { store: directoryStore(directory), admin, isFollowed: false };
   const { signal } = new AbortController();
   const written = await new LogCopy(order, { terminal, clock: new SystemClock() }).run(signal);
   return written?.ledger.index;
@@ -76,7 +76,7 @@ test('a backup whose password no node accepts fails, and says what it needs', as
 
 test('a backup that follows an idle cluster sends no requests to a bucket', async () => {
   const admin = { host, port: await serve(['right']), authorization: 'Bearer right' };
-  const store = { ...folderStore(directory), place: 's3://backups/shop' };
+  const store = { ...directoryStore(directory), location: 's3://backups/shop' };
   const requests = (['get', 'put', 'list', 'remove'] as const).map((name) => vi.spyOn(store, name));
   const count = (): number =>
     requests.flatMap(({ mock }) => mock.calls.length).reduce((a, b) => a + b);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isOutOfReach } from '../../../proxy/core/login/client-place.ts';
+import { isOutOfReach } from '../../../proxy/core/login/source-host.ts';
 import {
   grantablePrivileges,
   hostFindings,

@@ -16,7 +16,7 @@ import { clusterAuthority } from '../../../node/identity/tls-identity.ts';
 import {
   keepClusterAuthority,
   type LocalClusterOptions,
-  makeClusterFolder,
+  makeClusterDirectory,
   planLocalCluster,
   portUses,
   writeLocalCluster,
@@ -40,7 +40,7 @@ function optionsFor(directory: string, change: Partial<LocalClusterOptions> = {}
 
 function plannedAndWritten(options: LocalClusterOptions): ReturnType<typeof planLocalCluster> {
   const cluster = planLocalCluster(options);
-  makeClusterFolder(options.directory);
+  makeClusterDirectory(options.directory);
   writeLocalCluster(cluster, options);
   return cluster;
 }

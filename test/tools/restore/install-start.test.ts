@@ -9,13 +9,13 @@ const intact = madeSnapshot({ 'notes.txt': 'x' });
 async function install(copies: readonly (typeof intact)[], acceptsDamagedPages: boolean) {
   using folder = temporaryFolder();
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
-  const open = (start: unknown) => Promise.resolve(start === intact.note ? intact : damaged);
+  const open = (start: unknown) => Promise.resolve(start === intact.manifest ? intact : damaged);
   const note = await installStart(
-    { starts: copies.map((copy) => copy.note), open, acceptsDamagedPages },
+    { starts: copies.map((copy) => copy.manifest), open, acceptsDamagedPages },
     {
       directory: folder.path,
       account: { user: 'binraft', password: 'secret' },
-      version: intact.note.mysqlVersion,
+      version: intact.manifest.mysqlVersion,
       terminal,
       signal: new AbortController().signal,
     },
@@ -24,7 +24,7 @@ async function install(copies: readonly (typeof intact)[], acceptsDamagedPages: 
 }
 
 test('an intact snapshot is preferred to a better one with a damaged page', async () => {
-  expect((await install([damaged, intact], true)).note).toBe(intact.note);
+  expect((await install([damaged, intact], true)).note).toBe(intact.manifest);
 });
 
 test('the only snapshot is restored with its damaged page and a warning, but not for a cluster', async () => {

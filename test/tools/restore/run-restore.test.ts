@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { openArchive } from '../../../backup/archive.ts';
-import { ArchiveWriter } from '../../../backup/archive-writer.ts';
-import { folderStore } from '../../../backup/store/folder-store.ts';
+import { BackupWriter } from '../../../backup/backup-writer.ts';
+import { openBackup } from '../../../backup/open-backup.ts';
+import { directoryStore } from '../../../backup/store/directory-store.ts';
 import type { ObjectStore } from '../../../backup/store/object-store.ts';
 import { SystemClock } from '../../../base/clock.ts';
 import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
@@ -17,10 +17,12 @@ import { temporaryFolder } from '../../support/temporary-folder.ts';
 
 /** The backup of a cluster that ran MySQL 8.4. Transaction n committed in second 10 n. */
 async function backupIn(path: string): Promise<ObjectStore> {
-  const store = folderStore(path);
-  const writer = await ArchiveWriter.open({ store, clusterId: 'shop' });
+  const store = directoryStore(path);
+  const writer = await BackupWriter.open({ store, clusterId: 'shop' });
   const options = { div_precision_increment: '8' };
-  await writer.note(() => ({ serverSettings: [{ firstIndex: 1, mysqlSeries: '8.4', options }] }));
+  await writer.updateIdentity(() => ({
+    serverSettings: [{ firstIndex: 1, mysqlSeries: '8.4', options }],
+  }));
   for (const entry of entries) await writer.add(entry);
   await writer.save(205_000);
   return store;
@@ -58,7 +60,7 @@ test('a dry run prints the time that was understood and both neighbours, and sta
 
 test('a server of another series restores a backup only if the user names it', async () => {
   using folder = temporaryFolder();
-  const archive = await openArchive(await backupIn(folder.path));
+  const archive = await openBackup(await backupIn(folder.path));
   const { source } = await planRestore(archive, { kind: 'end' }, {});
   const textFor = (version: string, origin: MySqlInstallation['origin']): string =>
     seriesText(source, { version, origin });

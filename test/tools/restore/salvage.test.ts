@@ -9,7 +9,7 @@ import {
   encodeEntryPayload,
 } from '../../../mysql-bridge/formats/binlog/entry-payload.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { claimDataFolder } from '../../../node/directory/data-folder.ts';
+import { claimDataDirectory } from '../../../node/directory/data-directory.ts';
 import { EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
 import { binlogFileHead } from '../../../tools/restore/binlog-file-head.ts';
@@ -35,7 +35,7 @@ function fragments(number: number): readonly [Uint8Array, Uint8Array] {
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'binraft-salvage-'));
-  claimDataFolder(join(folder, 'data'), { formatVersion: 1, clusterId: 'old', node: 'n1' });
+  claimDataDirectory(join(folder, 'data'), { formatVersion: 1, clusterId: 'old', node: 'n1' });
   await using store = await openLevelLogStore({
     directory: join(folder, 'data', 'log'),
     clusterId: 'old',

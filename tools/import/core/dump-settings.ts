@@ -108,7 +108,8 @@ export class SettingsTracker {
       if (scope !== 'session') continue;
       if (name === 'sql_mode') removeMissingModes(sql, value.from);
       if (name.startsWith('collation_')) replaceCollationAt(sql, value.from);
-      if (name === 'names') this.#setNames(sql.written(value.from), sql.text({ ...value, from: value.from + 2 }));
+      if (name === 'names')
+        this.#setNames(sql.written(value.from), sql.text({ ...value, from: value.from + 2 }));
       else if (trackedSettings.has(name)) this.#assign(name, this.#valueOf(sql, value));
     }
   }

@@ -1,6 +1,6 @@
 import { addressText } from '../../../base/host.ts';
 import type { MovedSchemas } from '../../../mysql-bridge/replication/consumers/way-back.ts';
-import { isOutOfReach } from '../../../proxy/core/login/client-place.ts';
+import { isOutOfReach } from '../../../proxy/core/login/source-host.ts';
 import type { SnapshotComparison } from '../compare/compare-snapshots.ts';
 import { hostFindings } from '../core/accounts.ts';
 import { cutOver } from '../core/cutover-steps.ts';

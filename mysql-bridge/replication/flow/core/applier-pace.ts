@@ -1,4 +1,4 @@
-import { durationMs, isLong, standstillMsMax } from './apply-cost.ts';
+import { applierStallMsMax, durationMs, isLong } from './apply-cost.ts';
 import { ApplySpeed } from './apply-speed.ts';
 import type { LogCosts } from './log-costs.ts';
 
@@ -64,7 +64,7 @@ export class ApplierPace {
   }
 
   /** How long the replica has applied nothing, although it has a backlog. */
-  standstillMs(nowMs: number): number {
+  stalledMs(nowMs: number): number {
     return nowMs - (this.#stalledSinceMs ?? nowMs);
   }
 
@@ -78,7 +78,7 @@ export class ApplierPace {
     const { slowness } = this.#speed;
     const nextMs = durationMs(costs.next(appliedIndex), slowness);
     const laterMs = durationMs(costs.between(appliedIndex), slowness) - nextMs;
-    const stalledMs = this.standstillMs(nowMs);
+    const stalledMs = this.stalledMs(nowMs);
     const runningMs = Math.min(stalledMs, nowMs - this.#blockedAtMs);
     const remainingMs = Math.max(nextMs - runningMs, remainingShareMin * runningMs);
     return Math.round(Math.max(remainingMs + laterMs, stalledMs - nextMs));
@@ -87,13 +87,13 @@ export class ApplierPace {
   state(costs: KnownCosts, nowMs: number): ApplierState {
     const appliedIndex = this.#lastProgress?.appliedIndex ?? costs.lastIndex;
     const { slowness, isFresh } = this.#speed;
-    const stalledMs = this.standstillMs(nowMs);
+    const stalledMs = this.stalledMs(nowMs);
     const next = costs.next(appliedIndex);
     if (isLong(next, slowness)) {
-      const isOverdue = stalledMs >= 2 * durationMs(next, slowness) + standstillMsMax;
+      const isOverdue = stalledMs >= 2 * durationMs(next, slowness) + applierStallMsMax;
       return { kind: isOverdue ? 'stuck' : 'long-statement' };
     }
-    if (stalledMs >= standstillMsMax) return { kind: 'stuck' };
+    if (stalledMs >= applierStallMsMax) return { kind: 'stuck' };
     if (!this.#isSaturated || !isFresh) return { kind: 'keeping-up' };
     // The replica is taken to have gone on since its last report.
     const backlogMs = Math.max(0, durationMs(costs.between(appliedIndex), slowness) - stalledMs);
@@ -128,7 +128,7 @@ export class ApplierPace {
     if (appliedIndex < from.appliedIndex) this.#isSaturated = false;
     const tookMs = nowMs - from.atMs;
     const { nominalMs, statementMs } = costs.between(from.appliedIndex, appliedIndex);
-    if (nominalMs <= 0 || statementMs > 0 || tookMs >= standstillMsMax) return;
+    if (nominalMs <= 0 || statementMs > 0 || tookMs >= applierStallMsMax) return;
     const isSaturated = appliedIndex < from.dueIndex;
     if (isSaturated && !this.#isSaturated) this.#speed.restart();
     this.#isSaturated ||= isSaturated;

@@ -15,7 +15,7 @@ export const noCost: ApplyCost = { nominalMs: 0, statementMs: 0 };
  * A replica that reports no progress for this long is stuck, or inside a long statement. Flow
  * control follows neither.
  */
-export const standstillMsMax = 4000;
+export const applierStallMsMax = 4000;
 
 export const transactionMs = 0.25;
 /** The assumed speed of a slow applier thread with small rows. */
@@ -40,5 +40,5 @@ export function durationMs({ nominalMs, statementMs }: ApplyCost, slowness: numb
 
 /** Whether one transaction is a long statement, or is so large that it counts as one. */
 export function isLong(cost: ApplyCost, slowness: number): boolean {
-  return cost.statementMs >= longStatementMsMin || durationMs(cost, slowness) >= standstillMsMax;
+  return cost.statementMs >= longStatementMsMin || durationMs(cost, slowness) >= applierStallMsMax;
 }

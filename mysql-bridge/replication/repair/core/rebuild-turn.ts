@@ -21,7 +21,7 @@ export interface OtherServer {
   } | null;
 }
 
-export interface RebuildWish {
+export interface RebuildRequest {
   readonly self: string;
   /** False if the server is marked for rebuild, so that no mysqld may run on its data. */
   readonly isRunning: boolean;
@@ -51,7 +51,7 @@ const copiesMin = 2;
  * at least one sees the other (Lamport's one-bit algorithm). The node with the lower id keeps its
  * claim, and the other yields.
  */
-export function rebuildTurn(request: RebuildWish): RebuildTurn {
+export function rebuildTurn(request: RebuildRequest): RebuildTurn {
   const { self, isRunning, stuckAt, others, givenUp } = request;
   // Data that is marked for rebuild is lost already, so its node need not wait forever. A running
   // server waits as long as it takes.

@@ -1,15 +1,15 @@
 import { assertNever } from '../../../../base/assert.ts';
-import type { Condemnation } from '../../role/core/role-types.ts';
+import type { RebuildCause } from '../../role/core/role-types.ts';
 import { mayDeleteFirst, patienceMs, type RebuildStage, rebuildTurn } from './rebuild-turn.ts';
 import { planRepair, primaryOf } from './repair-plan.ts';
 import type {
+  PendingReseed,
   RepairCause,
   RepairEffect,
   RepairFacts,
   RepairInput,
   RepairState,
   RepairStatus,
-  ReseedWish,
 } from './repair-types.ts';
 
 /** Each attempt at a switchover holds the statements of clients. */
@@ -57,7 +57,7 @@ export class RepairMachine {
     return this.#progress ?? { kind: this.#isReplaying ? 'replaying' : 'idle' };
   }
 
-  get wish(): ReseedWish | null {
+  get reseedRequest(): PendingReseed | null {
     if (this.#causes.overruled === undefined) return null;
     const { reason, fromIndex, isStuck, primary } = this.#causes.overruled;
     return { reason, fromIndex, isStuck, primary };
@@ -195,7 +195,7 @@ export class RepairMachine {
       this.#progress = { kind: 'fetching', reason: spaceAdvice(facts) ?? facts.copy.reason };
       return [];
     }
-    const hasBegun = this.state.kind === 'rebuilding' && facts.roomFault === null;
+    const hasBegun = this.state.kind === 'rebuilding' && facts.spaceFault === null;
     if (hasBegun || !this.#hasTurn(facts, false)) return [];
     return this.#claim(facts, []);
   }
@@ -203,7 +203,7 @@ export class RepairMachine {
   /** Takes the next step towards replacing a server that still has its data. */
   #approach(
     cause: RepairCause,
-    condemnation: Condemnation,
+    condemnation: RebuildCause,
     facts: RepairFacts,
   ): readonly RepairEffect[] {
     const isDamaged = cause.kind === 'damaged';
@@ -245,7 +245,7 @@ export class RepairMachine {
 
   /** Returns `effects` once the others have been asked while this node's claim was visible. */
   #claim(facts: RepairFacts, effects: readonly RepairEffect[]): readonly RepairEffect[] {
-    if (facts.roomFault !== null && !deletesFirst(facts)) {
+    if (facts.spaceFault !== null && !deletesFirst(facts)) {
       this.#wait(spaceAdvice(facts));
       return [];
     }
@@ -276,12 +276,12 @@ export class RepairMachine {
 
 /** Whether the old data is given up before the new data is in place. */
 function deletesFirst(facts: RepairFacts): boolean {
-  return facts.roomFault !== null && facts.canDeleteData && mayDeleteFirst(facts.others, facts);
+  return facts.spaceFault !== null && facts.canDeleteData && mayDeleteFirst(facts.others, facts);
 }
 
-function spaceAdvice({ roomFault, canDeleteData }: RepairFacts): string | null {
-  if (roomFault === null) return null;
+function spaceAdvice({ spaceFault, canDeleteData }: RepairFacts): string | null {
+  if (spaceFault === null) return null;
   return canDeleteData
-    ? `${roomFault}; the old data is deleted only while two other servers run, so start those or add disk space`
-    : `${roomFault}; free some, or move data.previous elsewhere`;
+    ? `${spaceFault}; the old data is deleted only while two other servers run, so start those or add disk space`
+    : `${spaceFault}; free some, or move data.previous elsewhere`;
 }

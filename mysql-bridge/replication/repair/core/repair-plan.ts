@@ -1,4 +1,4 @@
-import type { Condemnation } from '../../role/core/role-types.ts';
+import type { RebuildCause } from '../../role/core/role-types.ts';
 import type { PeerServer, RepairCause, RepairEffect, RepairFacts } from './repair-types.ts';
 
 // Decides which data may replace that of a server that is not marked for rebuild.
@@ -6,7 +6,7 @@ import type { PeerServer, RepairCause, RepairEffect, RepairFacts } from './repai
 export type RepairPlan =
   | { readonly kind: 'keep'; readonly reason: string }
   /** A server is built from the copy that fits the cause. */
-  | { readonly kind: 'replace'; readonly condemnation: Condemnation }
+  | { readonly kind: 'replace'; readonly condemnation: RebuildCause }
   | Extract<RepairEffect, { readonly kind: 'hand-over' | 'reseed' }>;
 
 type Cause = Exclude<RepairCause, { readonly kind: 'condemned' }>;
@@ -73,8 +73,8 @@ function planForStuck(
     const first = Math.min(primary.verifiedIndex + 1, fromIndex);
     return {
       kind: 'reseed',
-      wish: { reason, fromIndex, isStuck: true, primary: primary.id },
-      soundIndex: facts.verifiedIndex,
+      request: { reason, fromIndex, isStuck: true, primary: primary.id },
+      trustedIndex: facts.verifiedIndex,
       barrier: isAlone ? null : { first, last: fromIndex },
     };
   }

@@ -1,10 +1,10 @@
-import type { Standstill } from '../../role/core/applier-policy.ts';
-import type { Condemnation } from '../../role/core/role-types.ts';
+import type { ReplicationStop } from '../../role/core/applier-policy.ts';
+import type { RebuildCause } from '../../role/core/role-types.ts';
 import type { ReplayBarrier } from '../../snapshot/core/snapshot-trust.ts';
 import type { OtherServer } from './rebuild-turn.ts';
 
 /** A replica's need for a copy of the primary's data. */
-export interface ReseedWish {
+export interface PendingReseed {
   /** A description of what is wrong with the replica's data. */
   readonly reason: string;
   /** The snapshot must include this log index. */
@@ -20,9 +20,13 @@ export type RepairCause =
   /** The server is marked for rebuild: no mysqld may run on the data again. */
   | { readonly kind: 'condemned' }
   /** The primary's data is right, and the log may not reproduce it. */
-  | ({ readonly kind: 'overruled' } & ReseedWish)
+  | ({ readonly kind: 'overruled' } & PendingReseed)
   /** A transaction keeps failing, also in its careful forms. */
-  | { readonly kind: 'stuck'; readonly standstill: Standstill; readonly isCuredByCopy: boolean }
+  | {
+      readonly kind: 'stuck';
+      readonly standstill: ReplicationStop;
+      readonly isCuredByCopy: boolean;
+    }
   /** `binraft check` found that the data differs from the primary and from most nodes. */
   | { readonly kind: 'outvoted'; readonly reason: string; readonly names: readonly string[] }
   /** InnoDB pages have wrong checksums. */
@@ -92,7 +96,7 @@ export interface RepairFacts {
     | { readonly kind: 'ready' }
     | { readonly kind: 'wait'; readonly reason: string | null };
   /** Why the disk cannot take a second server; null if it can. */
-  readonly roomFault: string | null;
+  readonly spaceFault: string | null;
   /** Deleting the present data would cure `spaceFault`. */
   readonly canDeleteData: boolean;
   /** The server was marked for rebuild because its data is older than the log. */
@@ -120,9 +124,9 @@ export type RepairEffect =
   /** Records the barrier, if any, and reports the cause `overruled`. */
   | {
       readonly kind: 'reseed';
-      readonly wish: ReseedWish;
+      readonly request: PendingReseed;
       /** This server's data was right up to this log index. */
-      readonly soundIndex: number;
+      readonly trustedIndex: number;
       readonly barrier: ReplayBarrier | null;
     }
   | { readonly kind: 'hand-over'; readonly target: string }
@@ -130,10 +134,10 @@ export type RepairEffect =
   | { readonly kind: 'delete-data' }
   /** The next poll should run at once. */
   | { readonly kind: 'look-again' }
-  | { readonly kind: 'condemn'; readonly condemnation: Condemnation };
+  | { readonly kind: 'condemn'; readonly condemnation: RebuildCause };
 
 /** What the primary sends to a replica whose data must be replaced by the primary's. */
-export interface ReseedOrder {
+export interface ReseedRequest {
   readonly primary: string;
   readonly reason: string;
   /** The replica's data was right up to this log index. */

@@ -15,7 +15,7 @@ export interface ApplierFailure {
 }
 
 /** The value of `lacks` for a full disk, where a retry is pointless until space is freed. */
-export const room = 'room on its disk';
+export const diskSpace = 'room on its disk';
 const memory = 'memory';
 
 /**
@@ -39,7 +39,7 @@ export type ApplierErrorKind =
 /** The MySQL error numbers of transient errors, grouped by what the applier lacks. */
 const transientErrors: readonly (readonly [lacks: string, numbers: readonly number[]])[] = [
   // DISK_FULL, RECORD_FILE_FULL, TEMP_FILE_WRITE_FAILURE, INNODB_UNDO_LOG_FULL
-  [room, [1021, 1114, 1878, 3019]],
+  [diskSpace, [1021, 1114, 1878, 3019]],
   // EE_OUTOFMEMORY, OUTOFMEMORY, OUT_OF_SORTMEMORY, OUT_OF_RESOURCES, CANT_CREATE_THREAD,
   // ENGINE_OUT_OF_MEMORY, STD_BAD_ALLOC_ERROR, CAPACITY_EXCEEDED, DA_OOM
   [memory, [5, 1037, 1038, 1041, 1135, 3015, 3044, 3170, 3950]],
@@ -95,14 +95,14 @@ const unloadedPlugin = /^Plugin '([A-Za-z][A-Za-z0-9_]{0,63})' is not loaded/;
  * Classifies an applier error. An unknown error counts as a difference in the data, for which a
  * rebuild from the log is tried once.
  */
-export function judgeApplierError({
+export function classifyApplierError({
   number,
   error,
 }: Pick<ApplierFailure, 'number' | 'error'>): ApplierErrorKind {
   for (const [lacks, numbers] of transientErrors) {
     if (numbers.includes(number)) return { kind: 'passing', lacks };
   }
-  if (noDiskSpace.test(error)) return { kind: 'passing', lacks: room };
+  if (noDiskSpace.test(error)) return { kind: 'passing', lacks: diskSpace };
   if (noMemory.test(error)) return { kind: 'passing', lacks: memory };
   if (relayLogErrors.has(number)) return { kind: 'relay-log' };
   if (missingFeatures.has(number) || refusals.has(number)) {
@@ -113,7 +113,7 @@ export function judgeApplierError({
 
 /** Whether a server gets past this error by starting from a later copy of the primary's data. */
 export function isCuredByCopy(failure: Pick<ApplierFailure, 'number' | 'error'>): boolean {
-  const { kind } = judgeApplierError(failure);
+  const { kind } = classifyApplierError(failure);
   return kind === 'data' || (kind === 'server' && refusals.has(failure.number));
 }
 

@@ -1,15 +1,15 @@
 import {
   type ApplierErrorKind,
   type ApplierFailure,
-  judgeApplierError,
-  room,
+  classifyApplierError,
+  diskSpace,
 } from './applier-errors.ts';
 
 /** The reaction to a stopped applier. Only the repair machine may replace the data. */
 export type Remedy = 'wait' | 'try-again';
 
 /** A transaction that this server cannot apply, as reported to other nodes. */
-export interface Standstill extends ApplierFailure {
+export interface ReplicationStop extends ApplierFailure {
   readonly kind: ApplierErrorKind['kind'];
   /**
    * The server was rebuilt from a log that already had this transaction, so another rebuild from
@@ -49,17 +49,17 @@ export class ApplierPolicy {
   #freeBytes = 0;
 
   /** Null unless replication has stopped. */
-  get standstill(): Standstill | null {
+  get replicationStop(): ReplicationStop | null {
     const failure = this.#failure;
     if (failure === null) return null;
-    return { ...failure, kind: judgeApplierError(failure).kind, isReplayed: this.#isReplayed };
+    return { ...failure, kind: classifyApplierError(failure).kind, isReplayed: this.#isReplayed };
   }
 
   /** The replication stop, if its error is not transient and has outlasted the first retries. */
-  get lasting(): Standstill | null {
-    const { standstill } = this;
-    const isRefusal = standstill?.kind === 'data' || standstill?.kind === 'server';
-    return isRefusal && this.#tries > triesBeforeRepair ? standstill : null;
+  get lasting(): ReplicationStop | null {
+    const { replicationStop } = this;
+    const isRefusal = replicationStop?.kind === 'data' || replicationStop?.kind === 'server';
+    return isRefusal && this.#tries > triesBeforeRepair ? replicationStop : null;
   }
 
   /** Called repeatedly for as long as the applier is stopped. */
@@ -69,10 +69,10 @@ export class ApplierPolicy {
     const isFirstFailure = this.#tries === 0;
     this.#failure = failure;
     this.#isReplayed = isReplayed;
-    const errorKind = judgeApplierError(failure);
+    const errorKind = classifyApplierError(failure);
     const hasFreeSpace =
       errorKind.kind !== 'passing' ||
-      errorKind.lacks !== room ||
+      errorKind.lacks !== diskSpace ||
       freeBytes > this.#freeBytes * freeSpaceGrowthMin ||
       nowMs - this.#triedMs >= diskFullPauseMs;
     const isDue = nowMs - this.#triedMs >= this.#pauseMs && hasFreeSpace;

@@ -16,8 +16,8 @@ export class ExecutedMemory<T extends Transactions<T>> {
    * Returns the GTIDs that have vanished. They are remembered until the data is replaced, because a
    * server that is restarted for another reason shows no trace of the reset.
    */
-  look(executed: T, { isSameLife }: { readonly isSameLife: boolean }): T {
-    const mustBeThere = isSameLife || executed.isEmpty ? (this.#seen ?? executed) : executed;
+  observe(executed: T, { isSameProcess }: { readonly isSameProcess: boolean }): T {
+    const mustBeThere = isSameProcess || executed.isEmpty ? (this.#seen ?? executed) : executed;
     const vanished = mustBeThere.subtract(executed);
     if (vanished.isEmpty) this.#seen = executed;
     return vanished;

@@ -1,5 +1,5 @@
 /** A session that a replica's applier waits for. */
-export interface SessionInTheWay {
+export interface ApplierBlocker {
   readonly connectionId: number;
   readonly user: string;
   /** A description of what the session holds, such as `a lock (TABLE shop.orders)`. */
@@ -7,7 +7,7 @@ export interface SessionInTheWay {
 }
 
 /** A session that the applier has waited for since `sinceMs`. */
-export interface ReaderHold extends SessionInTheWay {
+export interface ReaderHold extends ApplierBlocker {
   readonly sinceMs: number;
 }
 
@@ -21,8 +21,8 @@ export class ReaderHolds {
   }
 
   /** Records the blocking sessions, and returns those that have blocked for `holdMs`. */
-  look(
-    sessions: readonly SessionInTheWay[],
+  observe(
+    sessions: readonly ApplierBlocker[],
     { nowMs, holdMs }: { readonly nowMs: number; readonly holdMs: number },
   ): readonly ReaderHold[] {
     const since = new Map(this.#holds.map(({ connectionId, sinceMs }) => [connectionId, sinceMs]));

@@ -1,14 +1,14 @@
 import { assert, assertNever } from '../../../../base/assert.ts';
 import { hasServer } from './role-servers.ts';
 import type {
-  Condemnation,
   LeadershipView,
+  RebuildCause,
   RoleEffect,
   RoleInput,
   RoleState,
   RoleTask,
 } from './role-types.ts';
-import { condemnationOf } from './role-types.ts';
+import { rebuildCauseOf } from './role-types.ts';
 
 /** Ticks of 100 ms. A server that keeps failing is tried again after 0.2, 0.4, … 10 s. */
 export const backOffTicksMin = 2;
@@ -19,7 +19,7 @@ export const backOffTicksMax = 100;
  */
 export const healthyTicks = 300;
 /** The delay before a failed write of the rebuild mark is retried. */
-export const condemnTicks = 10;
+export const markRetryTicks = 10;
 
 /** Returns the term in which the server is or may be writable, or null in any other role. */
 export function writableTerm(state: RoleState): number | null {
@@ -70,7 +70,7 @@ export class RoleMachine {
   #lastWritableTerm = 0;
   #failures = 0;
   #ticksHealthy = 0;
-  #errant: Condemnation | null = null;
+  #errant: RebuildCause | null = null;
   /** The state of the file that marks the errant data for rebuild. */
   #mark: 'none' | 'writing' | 'failed' | 'durable' = 'none';
   #markTicksLeft = 0;
@@ -352,7 +352,7 @@ export class RoleMachine {
   }
 
   /** Only the first finding counts, because its rebuild also resolves any later one. */
-  #errantFound(found: Condemnation): void {
+  #errantFound(found: RebuildCause): void {
     if (this.#errant !== null) return;
     this.#errant = found;
     this.#writeMark(found);
@@ -371,7 +371,7 @@ export class RoleMachine {
 
   #markFailed(reason: string): void {
     this.#mark = 'failed';
-    this.#markTicksLeft = condemnTicks;
+    this.#markTicksLeft = markRetryTicks;
     if (this.#state.kind !== 'condemning' || this.#errant === null) return;
     this.#enter(
       { kind: 'condemning' },
@@ -384,9 +384,9 @@ export class RoleMachine {
     if (this.#markTicksLeft <= 0 && this.#errant !== null) this.#writeMark(this.#errant);
   }
 
-  #writeMark(found: Condemnation): void {
+  #writeMark(found: RebuildCause): void {
     this.#mark = 'writing';
-    this.#emit({ kind: 'condemn', condemnation: condemnationOf(found) });
+    this.#emit({ kind: 'condemn', condemnation: rebuildCauseOf(found) });
   }
 
   #keepDown(reason: string): void {
@@ -394,7 +394,7 @@ export class RoleMachine {
     if (hasServer(this.#state.kind)) this.#fence(reason);
   }
 
-  #rebuild(errant: Condemnation): void {
+  #rebuild(errant: RebuildCause): void {
     if (this.#mark !== 'durable') {
       this.#enter({ kind: 'condemning' }, errant.reason);
       return;

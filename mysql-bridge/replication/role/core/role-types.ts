@@ -64,7 +64,7 @@ export type RoleTask =
   | { readonly kind: 'rebuild' };
 
 /** Why a server is marked for rebuild: no mysqld may run on its data directory again. */
-export interface Condemnation {
+export interface RebuildCause {
   readonly reason: string;
   /** The GTID set of the offending transactions; empty if they are unknown or only in `reason`. */
   readonly gtids: string;
@@ -77,11 +77,11 @@ export interface Condemnation {
 }
 
 /** Copies only the fields of a `RebuildCause` from a larger object. */
-export function condemnationOf(
+export function rebuildCauseOf(
   found: {
-    readonly [Field in keyof Condemnation]: Condemnation[Field] | undefined;
+    readonly [Field in keyof RebuildCause]: RebuildCause[Field] | undefined;
   },
-): Condemnation {
+): RebuildCause {
   const { reason = '', gtids = '', isFresh, isInCopies, isOutdated } = found;
   return {
     reason,
@@ -129,13 +129,13 @@ export type RoleInput =
    * `gtid_executed` holds what the log does not, or the data does not fit the log for another
    * reason.
    */
-  | ({ readonly kind: 'errant-found' } & Condemnation)
+  | ({ readonly kind: 'errant-found' } & RebuildCause)
   /**
    * The rebuild mark is durable: it was just written, or was already there when the node started.
    * With `isFound`, a start of the server found it, so the input is not the result of a `condemn`
    * effect.
    */
-  | ({ readonly kind: 'condemned'; readonly isFound?: true } & Condemnation)
+  | ({ readonly kind: 'condemned'; readonly isFound?: true } & RebuildCause)
   | { readonly kind: 'condemn-failed'; readonly reason: string }
   | {
       readonly kind: 'transfer-requested';
@@ -155,7 +155,7 @@ export type RoleEffect =
    * Writes the rebuild mark. The result arrives as `condemned` or `condemn-failed`. Later effects
    * need not wait for the disk, because they only fence the server.
    */
-  | { readonly kind: 'condemn'; readonly condemnation: Condemnation }
+  | { readonly kind: 'condemn'; readonly condemnation: RebuildCause }
   /** Settles the running task early; it still reports, as failed. */
   | { readonly kind: 'cancel-task'; readonly taskId: number }
   | { readonly kind: 'run-task'; readonly taskId: number; readonly task: RoleTask }

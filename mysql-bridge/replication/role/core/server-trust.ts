@@ -1,6 +1,6 @@
-import { type ApplierFailure, judgeApplierError } from './applier-errors.ts';
+import { type ApplierFailure, classifyApplierError } from './applier-errors.ts';
 import type { Remedy } from './applier-policy.ts';
-import type { Condemnation } from './role-types.ts';
+import type { RebuildCause } from './role-types.ts';
 import { type StatementTrace, unloggedWrite } from './unlogged-writes.ts';
 
 // The rules that decide whether a server can still be trusted. Callers pass in what they observed,
@@ -18,7 +18,7 @@ export interface Restart {
   readonly reason: string;
 }
 
-export interface Rebuild extends Condemnation {
+export interface Rebuild extends RebuildCause {
   readonly kind: 'rebuild';
   /**
    * Transactions may have committed without an ack, so clients may have seen commits that are not
@@ -62,7 +62,7 @@ export interface Bypasses {
  * The first check of each poll. A disabled binlog takes priority, because killing the server erases
  * the evidence for it.
  */
-export function judgeBypasses({ semisync, traces }: Bypasses): Trust {
+export function classifyBypasses({ semisync, traces }: Bypasses): Trust {
   const unlogged = unloggedWrite(traces);
   if (unlogged !== null) return rebuildFresh(unlogged);
   return semisync.length > 0 ? bypassed(semisync.join('; ')) : fine;
@@ -74,7 +74,7 @@ export function judgeBypasses({ semisync, traces }: Bypasses): Trust {
  * from the binlog but not from InnoDB, so the server is rebuilt. The only semisync fault that lets
  * nothing commit is a missing replica, and that fault does not disappear between two readings.
  */
-export function judgeSettings(faults: {
+export function classifySettings(faults: {
   readonly settings: readonly string[];
   readonly semisync: readonly string[];
   /** A second reading of the semisync faults. */
@@ -87,7 +87,7 @@ export function judgeSettings(faults: {
 }
 
 /** Classifies how `gtid_executed` differs from the log, the acks and its earlier value. */
-export function judgeExecuted(executed: {
+export function classifyExecuted(executed: {
   /** Executed, but never acked by this node. */
   readonly unacked: string;
   /** Executed, but not in the log, although the ledger has caught up. */
@@ -113,7 +113,7 @@ export function judgeExecuted(executed: {
 }
 
 /** Classifies a transaction of the log that the server should have executed. See `MissingPolls`. */
-export function judgeMissing(missing: {
+export function classifyMissing(missing: {
   readonly gtid: string;
   /** The server has a later transaction, although it commits in log order. */
   readonly isGap: boolean;
@@ -130,7 +130,7 @@ export function judgeMissing(missing: {
 }
 
 /** The primary gave a new transaction a GTID that is already in the log. */
-export function judgeReused(gtid: string): Trust {
+export function classifyReused(gtid: string): Trust {
   return rebuild(reusedText(gtid), gtid);
 }
 
@@ -144,7 +144,7 @@ export type WriteFate =
  * cutting its binlog rolls it back. If it has committed, or its state is unknown, the server is
  * rebuilt.
  */
-export function judgeErrantWrite(gtid: string, fate: WriteFate | 'in-the-log'): Trust {
+export function classifyErrantWrite(gtid: string, fate: WriteFate | 'in-the-log'): Trust {
   const write = `a write on a read-only server: ${gtid}`;
   // The cut would mistake it for the log's transaction with the same GTID, and keep it.
   if (fate === 'in-the-log') return rebuild(`${write}; ${reusedText(gtid)}`, gtid);
@@ -161,14 +161,14 @@ export function judgeErrantWrite(gtid: string, fate: WriteFate | 'in-the-log'): 
 }
 
 /** Decides whether an applier failure needs a restart, given the remedy of `ApplierPolicy`. */
-export function judgeApplierFailure(failure: ApplierFailure, remedy: Remedy): Trust {
+export function classifyApplierFailure(failure: ApplierFailure, remedy: Remedy): Trust {
   // A restart creates a new relay log.
-  const isRelayLog = remedy === 'try-again' && judgeApplierError(failure).kind === 'relay-log';
+  const isRelayLog = remedy === 'try-again' && classifyApplierError(failure).kind === 'relay-log';
   return isRelayLog ? restart(`its relay log is damaged: ${failure.error}`) : fine;
 }
 
 /** A server that is about to become writable holds what the log holds, no more and no less. */
-export function judgeEqual(difference: {
+export function classifyGtidDifference(difference: {
   readonly errant: string;
   readonly missing: string;
 }): Trust {

@@ -23,7 +23,10 @@ export class MissingPolls {
    * Returns the transaction that was missing in each of the last polls, for `classifyMissing`.
    * Returns null while it may still be in flight.
    */
-  look(missing: MissingGtid | null, server: { readonly isPrimary: boolean }): MissingGtid | null {
+  observe(
+    missing: MissingGtid | null,
+    server: { readonly isPrimary: boolean },
+  ): MissingGtid | null {
     // A replica may simply lag. A primary has executed everything except for commits in progress.
     const unexpected = missing !== null && (missing.isGap || server.isPrimary) ? missing : null;
     const gtid = unexpected?.gtid ?? null;
@@ -39,7 +42,7 @@ export class MissingPolls {
  * Counts the polls in which replication was stopped. It gives replication time to recover, and then
  * asks for a restart, which fixes most causes.
  */
-export class StandstillPolls {
+export class ReplicationStopPolls {
   #polls = 0;
 
   /** Resets the count after a role change. */
@@ -48,7 +51,7 @@ export class StandstillPolls {
   }
 
   /** `isCurable` means that a restart of the server may help. */
-  judge(faults: readonly string[], { isCurable }: { readonly isCurable: boolean }): Trust {
+  classify(faults: readonly string[], { isCurable }: { readonly isCurable: boolean }): Trust {
     this.#polls = faults.length > 0 ? this.#polls + 1 : 0;
     if (!isCurable || this.#polls < pollsMax) return { kind: 'fine' };
     this.#polls = 0;

@@ -54,7 +54,7 @@ export function spaceFault(freeBytes: number, neededBytes: number): string | nul
 }
 
 /** Whether the data that a repair has set aside must be deleted to free space. */
-export function isSetAsideInTheWay(sizes: {
+export function mustDeleteSetAside(sizes: {
   readonly setAsideBytes: number;
   readonly freeBytes: number;
   /** What a pending repair needs; 0 if there is none. */

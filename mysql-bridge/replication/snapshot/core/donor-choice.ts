@@ -8,19 +8,19 @@ export interface Donation {
   readonly snapshot: SnapshotLabel & { readonly bytes: number };
 }
 
-export interface SnapshotWish {
+export interface SnapshotCriteria {
   /** The acceptable log indexes, inclusive. */
   readonly from: number;
   readonly to: number;
   /** The node whose server must have been copied; absent: any. */
   readonly takenBy?: string;
-  readonly isSound: (snapshot: SnapshotLabel) => boolean;
+  readonly isTrusted: (snapshot: SnapshotLabel) => boolean;
   /** Also accept an untrusted snapshot. No server may start from it, but the node can then vote. */
-  readonly takesUnsound: boolean;
+  readonly acceptsUntrusted: boolean;
   /** The partly downloaded snapshot. */
-  readonly begun: SnapshotLabel | null;
+  readonly partial: SnapshotLabel | null;
   /** Whether to wait for an unreachable member that may have the rest of that snapshot. */
-  readonly isPatient: boolean;
+  readonly waitsForDonor: boolean;
 }
 
 /**
@@ -30,34 +30,34 @@ export interface SnapshotWish {
  */
 export function chooseDonation(
   peers: readonly SnapshotPeer[],
-  criteria: SnapshotWish,
+  criteria: SnapshotCriteria,
 ): Donation | null {
-  const { from, to, isSound, begun } = criteria;
+  const { from, to, isTrusted, partial } = criteria;
   const fits = (snapshot: SnapshotLabel): boolean =>
     from <= snapshot.index &&
     snapshot.index <= to &&
     snapshot.takenBy === (criteria.takenBy ?? snapshot.takenBy) &&
-    (criteria.takesUnsound || isSound(snapshot));
+    (criteria.acceptsUntrusted || isTrusted(snapshot));
   const rank = ({ donor, snapshot }: Donation): number =>
-    (isSound(snapshot) ? 0 : 2) +
-    (peers.some(({ id, told }) => id === donor && told?.isLeader) ? 1 : 0);
+    (isTrusted(snapshot) ? 0 : 2) +
+    (peers.some(({ id, reported }) => id === donor && reported?.isLeader) ? 1 : 0);
   const offered = peers
-    .flatMap(({ id, told }) =>
-      (told?.snapshots.held ?? []).map((snapshot) => ({ donor: id, snapshot })),
+    .flatMap(({ id, reported }) =>
+      (reported?.snapshots.held ?? []).map((snapshot) => ({ donor: id, snapshot })),
     )
     .filter(({ snapshot }) => fits(snapshot))
     .toSorted(
       (left, right) => rank(left) - rank(right) || right.snapshot.index - left.snapshot.index,
     );
-  if (begun !== null && fits(begun)) {
-    const rest = offered.find(({ snapshot }) => isSameSnapshot(snapshot, begun));
+  if (partial !== null && fits(partial)) {
+    const rest = offered.find(({ snapshot }) => isSameSnapshot(snapshot, partial));
     if (rest !== undefined) return rest;
-    if (criteria.isPatient && peers.some(({ told }) => told === null)) return null;
+    if (criteria.waitsForDonor && peers.some(({ reported }) => reported === null)) return null;
   }
   return offered[0] ?? null;
 }
 
-export interface CloneWish {
+export interface CloneCriteria {
   /** The version of the recipient's MySQL. */
   readonly mysqlVersion: string;
   /** The only acceptable donor; null if any healthy server is acceptable. */
@@ -72,10 +72,12 @@ export interface CloneWish {
  */
 export function chooseCloneDonor(
   peers: readonly SnapshotPeer[],
-  { mysqlVersion, onlyFrom, failed }: CloneWish,
+  { mysqlVersion, onlyFrom, failed }: CloneCriteria,
 ): { readonly donor: string } | { readonly obstacle: string } {
-  const serving = peers.flatMap(({ id, told }) =>
-    (told?.isReplica || told?.isPrimary) && id === (onlyFrom ?? id) ? [{ id, ...told }] : [],
+  const serving = peers.flatMap(({ id, reported }) =>
+    (reported?.isReplica || reported?.isPrimary) && id === (onlyFrom ?? id)
+      ? [{ id, ...reported }]
+      : [],
   );
   if (serving.length === 0)
     return {

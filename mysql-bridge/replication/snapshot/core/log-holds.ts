@@ -1,10 +1,10 @@
-import type { LogHold, ReaderPlace, SnapshotPeer } from './snapshot-status.ts';
+import type { LogHold, ReaderPosition, SnapshotPeer } from './snapshot-status.ts';
 
 // Decides how much of the log this node retains for other members, backups and external replicas. A
 // hold prevents compaction beyond its index.
 
 /** A stalled download or catch-up keeps its hold for this many polls: a quarter of an hour. */
-export const transferLooks = 180;
+export const transferPolls = 180;
 /** A member that makes no progress for this many polls counts as absent. */
 const progressPolls = 12;
 /** A nightly backup may miss a night, and a replica be off for a weekend. */
@@ -23,8 +23,8 @@ export interface HoldClaim extends LogHold {
 interface MemberTrack {
   readonly index: number;
   readonly fetchingIndex: number | null;
-  readonly sign: string;
-  readonly stillLooks: number;
+  readonly progressKey: string;
+  readonly stalledPolls: number;
   readonly hasData: boolean;
   /** At its last reply, the member was making progress and lagged by more than one poll. */
   readonly isCatchingUp: boolean;
@@ -42,17 +42,18 @@ export class MemberHolds {
   /** This node's commit index at the previous poll. */
   #commitIndex: number | null = null;
 
-  look(peers: readonly SnapshotPeer[], log: LogEnds): readonly HoldClaim[] {
+  observe(peers: readonly SnapshotPeer[], log: LogEnds): readonly HoldClaim[] {
     const tracked = peers.map((peer) => ({ peer, track: this.#track(peer, log) }));
     this.#commitIndex = log.commitIndex;
     this.#tracks = new Map(tracked.map(({ peer, track }) => [peer.id, track]));
     const claims = tracked.flatMap(
-      ({ peer: { id, told }, track: { index, fetchingIndex, stillLooks, isCatchingUp } }) => {
-        const by = told === null ? `${id}, which is away` : id;
-        const isAwaited = stillLooks < transferLooks;
+      ({ peer: { id, reported }, track: { index, fetchingIndex, stalledPolls, isCatchingUp } }) => {
+        const by = reported === null ? `${id}, which is away` : id;
+        const isAwaited = stalledPolls < transferPolls;
         // A member that catches up may be over the byte limit. One lost reply must not end its
         // hold.
-        const isUnlimited = told === null ? isCatchingUp && isAwaited : stillLooks < progressPolls;
+        const isUnlimited =
+          reported === null ? isCatchingUp && isAwaited : stalledPolls < progressPolls;
         const follows = { by, index, isUnlimited };
         if (fetchingIndex === null || !isAwaited) return [follows];
         return [
@@ -64,23 +65,26 @@ export class MemberHolds {
     return [...claims, ...secondCopy(this.#tracks)];
   }
 
-  #track({ id, told }: SnapshotPeer, log: LogEnds): MemberTrack {
+  #track({ id, reported }: SnapshotPeer, log: LogEnds): MemberTrack {
     const baseIndex = log.firstIndex - 1;
     // A member that has never replied may need the whole log.
     const last = this.#tracks.get(id) ?? {
       index: baseIndex,
       fetchingIndex: null,
-      sign: '',
-      stillLooks: 0,
+      progressKey: '',
+      stalledPolls: 0,
       hasData: true,
       isCatchingUp: false,
     };
-    if (told === null) return { ...last, stillLooks: last.stillLooks + 1 };
+    if (reported === null) return { ...last, stalledPolls: last.stalledPolls + 1 };
     // A node that has just started does not know yet how much of its log is committed.
-    const index = Math.min(told.persistedIndex, Math.max(told.commitIndex, last.index, baseIndex));
-    const { fetching } = told.snapshots;
+    const index = Math.min(
+      reported.persistedIndex,
+      Math.max(reported.commitIndex, last.index, baseIndex),
+    );
+    const { fetching } = reported.snapshots;
     const progressKey = `${index} ${fetching?.bytes}`;
-    const stalledPolls = progressKey === last.sign ? last.stillLooks + 1 : 0;
+    const stalledPolls = progressKey === last.progressKey ? last.stalledPolls + 1 : 0;
     const isBehind = baseIndex <= index && index < (this.#commitIndex ?? log.commitIndex);
     const isCatchingUp = isBehind && stalledPolls < progressPolls;
     // A member reports no download while it installs the snapshot that it has fetched.
@@ -91,9 +95,9 @@ export class MemberHolds {
     return {
       index,
       fetchingIndex,
-      sign: progressKey,
-      stillLooks: stalledPolls,
-      hasData: told.hasData,
+      progressKey,
+      stalledPolls,
+      hasData: reported.hasData,
       isCatchingUp,
     };
   }
@@ -108,13 +112,16 @@ function secondCopy(tracks: ReadonlyMap<string, MemberTrack>): readonly HoldClai
   const servers = [...tracks].filter(([, { hasData }]) => hasData);
   const [best] = servers.toSorted(([, left], [, right]) => right.index - left.index);
   // A member that makes progress already has a hold.
-  if (best === undefined || tracks.size < 2 || best[1].stillLooks === 0) return [];
+  if (best === undefined || tracks.size < 2 || best[1].stalledPolls === 0) return [];
   return [{ by: `${best[0]}, the only other copy`, index: best[1].index, isUnlimited: true }];
 }
 
 /** Merges the readers that all nodes have seen, and keeps the newest position of each. */
-export function joinReaders(all: readonly ReaderPlace[], nowMs: number): readonly ReaderPlace[] {
-  const newest = new Map<string, ReaderPlace>();
+export function joinReaders(
+  all: readonly ReaderPosition[],
+  nowMs: number,
+): readonly ReaderPosition[] {
+  const newest = new Map<string, ReaderPosition>();
   const inOrder = all.toSorted((left, right) => Date.parse(right.seenAt) - Date.parse(left.seenAt));
   for (const position of inOrder)
     if (!newest.has(position.name) && nowMs - Date.parse(position.seenAt) < readerAwayMsMax)
@@ -122,7 +129,7 @@ export function joinReaders(all: readonly ReaderPlace[], nowMs: number): readonl
   return [...newest.values()].slice(0, readersMax);
 }
 
-export function claimsOf(position: ReaderPlace, nowMs: number): HoldClaim[] {
+export function claimsOf(position: ReaderPosition, nowMs: number): HoldClaim[] {
   const { name: by, index } = position;
   const copied = copiedBy(position, nowMs);
   return [
@@ -132,7 +139,7 @@ export function claimsOf(position: ReaderPlace, nowMs: number): HoldClaim[] {
 }
 
 /** The index of the snapshot that a backup is copying; null if there is none. */
-export function copiedBy({ snapshotIndex, seenAt }: ReaderPlace, nowMs: number): number | null {
+export function copiedBy({ snapshotIndex, seenAt }: ReaderPosition, nowMs: number): number | null {
   return nowMs - Date.parse(seenAt) < backupSilenceMsMax ? (snapshotIndex ?? null) : null;
 }
 
@@ -143,7 +150,9 @@ export function copiedBy({ snapshotIndex, seenAt }: ReaderPlace, nowMs: number):
 export class ReplicaTrails {
   #trails = new Map<string, readonly number[]>();
 
-  look(sent: readonly Omit<ReaderPlace, 'seenAt'>[]): readonly Omit<ReaderPlace, 'seenAt'>[] {
+  observe(
+    sent: readonly Omit<ReaderPosition, 'seenAt'>[],
+  ): readonly Omit<ReaderPosition, 'seenAt'>[] {
     this.#trails = new Map(
       sent.map(({ name, index }) => [
         name,
@@ -155,7 +164,7 @@ export class ReplicaTrails {
 }
 
 /** Whether a claim on `bytes` of the log is within the limits. */
-export function isHeeded(
+export function isWithinLimits(
   { isUnlimited }: HoldClaim,
   sizes: { readonly bytes: number; readonly bytesMax: number; readonly budgetBytes: number },
 ): boolean {
@@ -171,14 +180,14 @@ export function oldestHold(facts: {
   readonly everyLogBytes: number;
   /** The holds of this node itself. */
   readonly own: readonly LogHold[];
-  readonly heeded: readonly LogHold[];
+  readonly granted: readonly LogHold[];
 }): LogHold {
-  const { logBytes, everyLogBytes, own, heeded } = facts;
+  const { logBytes, everyLogBytes, own, granted } = facts;
   if (everyLogBytes === 0 || logBytes <= everyLogBytes)
     return { by: 'snapshots.everyLogMiB', index: 0 };
   if (facts.isFirstReleaseLetIn)
     return { by: 'version 0.1.0a, until binraft require-tls', index: 0 };
-  return oldestOf([...own, ...heeded]);
+  return oldestOf([...own, ...granted]);
 }
 
 /**
@@ -187,10 +196,10 @@ export function oldestHold(facts: {
  * that the servers have compacted too.
  */
 export function witnessHold(peers: readonly SnapshotPeer[], claims: readonly LogHold[]): LogHold {
-  const logs = peers.flatMap(({ id, told }) =>
-    told === null || told.mysqlVersion === ''
+  const logs = peers.flatMap(({ id, reported }) =>
+    reported === null || reported.mysqlVersion === ''
       ? []
-      : [{ by: `the log of ${id}`, index: told.firstIndex - 1 }],
+      : [{ by: `the log of ${id}`, index: reported.firstIndex - 1 }],
   );
   return logs.length === 0
     ? { by: 'members that are away', index: 0 }

@@ -44,7 +44,7 @@ export function isSnapshotDue(since: {
   readonly grownBytes: number;
   readonly ageMs: number;
   /** The poll intervals since this node's last attempt. */
-  readonly restedLooks: number;
+  readonly idlePolls: number;
   readonly tableBytes: number;
   /** 0 disables automatic snapshots. */
   readonly everyLogBytes: number;
@@ -53,32 +53,35 @@ export function isSnapshotDue(since: {
   const { grownBytes, everyLogBytes, tableBytes } = since;
   if (everyLogBytes === 0 || grownBytes === 0) return false;
   // Back-to-back snapshots would give other nodes no turn, so they could never compact their logs.
-  if (since.restedLooks < 1.5) return false;
+  if (since.idlePolls < 1.5) return false;
   return grownBytes >= Math.max(everyLogBytes, tableBytes) || since.ageMs >= since.everyMs;
 }
 
 /** Whether another member waits for a snapshot that is newer than any trusted one here. */
 export function isAwaited(peers: readonly SnapshotPeer[], newestIndex: number): boolean {
-  return peers.some(({ told }) => (told?.snapshots.wantedFrom ?? 0) > newestIndex);
+  return peers.some(({ reported }) => (reported?.snapshots.wantedFrom ?? 0) > newestIndex);
 }
 
 /**
  * The lowest index of a primary's snapshot that satisfies all pending reseeds; 0 if there are none.
  */
 export function seedIndexOf(peers: readonly SnapshotPeer[]): number {
-  return Math.max(0, ...peers.map(({ told }) => told?.snapshots.seedWantedFrom ?? 0));
+  return Math.max(0, ...peers.map(({ reported }) => reported?.snapshots.seedWantedFrom ?? 0));
 }
 
 /** Whether another member could take a snapshot of what the log holds now. */
-export function mayLaterOneCome(peers: readonly SnapshotPeer[], hasLeader: boolean): boolean {
-  return hasLeader && peers.some(({ told }) => told !== null && (told.isPrimary || told.isReplica));
+export function canPeerTakeSnapshot(peers: readonly SnapshotPeer[], hasLeader: boolean): boolean {
+  return (
+    hasLeader &&
+    peers.some(({ reported }) => reported !== null && (reported.isPrimary || reported.isReplica))
+  );
 }
 
 /**
  * The back-off after failed attempts, each of which costs as much I/O as a snapshot. It stays short
  * while this node or another has no snapshot.
  */
-export function restMs(failures: number, pollMs: number, isNeeded = false): number {
+export function snapshotBackOffMs(failures: number, pollMs: number, isNeeded = false): number {
   return Math.min(isNeeded ? 4 * pollMs : backOffMsMax, pollMs * 4 ** (failures - 1));
 }
 
@@ -89,14 +92,14 @@ export function restMs(failures: number, pollMs: number, isNeeded = false): numb
 export function keptSnapshots(facts: {
   /** The log indexes of the stored snapshots, ascending. */
   readonly held: readonly number[];
-  readonly sound: readonly number[];
+  readonly trusted: readonly number[];
   readonly holds: readonly LogHold[];
   /** The log is committed and durable up to here. */
   readonly reachedIndex: number;
   readonly count: number;
 }): readonly number[] {
-  const { held, sound, holds, reachedIndex, count } = facts;
-  const newest = sound.filter((index) => index <= reachedIndex).slice(-count);
+  const { held, trusted, holds, reachedIndex, count } = facts;
+  const newest = trusted.filter((index) => index <= reachedIndex).slice(-count);
   if (newest.length === 0) return held;
   return held.filter(
     (index) =>
@@ -106,13 +109,13 @@ export function keptSnapshots(facts: {
 
 /** Without standing snapshots, only the newest one stays, until a backup has it or it is old. */
 export function keptTemporarily(facts: {
-  readonly sound: readonly SnapshotLabel[];
+  readonly trusted: readonly SnapshotLabel[];
   readonly backedUp: readonly number[];
   readonly nowMs: number;
   readonly ageMsMax: number;
 }): readonly number[] {
-  const { sound, backedUp, nowMs, ageMsMax } = facts;
-  return sound
+  const { trusted, backedUp, nowMs, ageMsMax } = facts;
+  return trusted
     .slice(-1)
     .filter(({ takenAt }) => nowMs - Date.parse(takenAt) < ageMsMax)
     .map(({ index }) => index)

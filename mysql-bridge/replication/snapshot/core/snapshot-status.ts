@@ -20,7 +20,7 @@ export interface DamagedCopy extends SnapshotLabel {
 export type Suspicions = Readonly<Record<string, string>>;
 
 /** A backup or a replica outside of the cluster, as it was last seen at any node. */
-export interface ReaderPlace {
+export interface ReaderPosition {
   readonly name: string;
   /** The reader needs the entries after this index. */
   readonly index: number;
@@ -76,7 +76,7 @@ export interface SnapshotStatus {
   /** The node needs a snapshot of the primary at this index or later, to be reseeded. */
   readonly seedWantedFrom?: number | null;
   readonly suspicions: Suspicions;
-  readonly readers: readonly ReaderPlace[];
+  readonly readers: readonly ReaderPosition[];
   /** The hold that limits compaction; null before the first poll. */
   readonly logHold: LogHold | null;
   // Version 0.2.0, earlier versions and witnesses omit the following fields.
@@ -94,7 +94,7 @@ export interface SnapshotStatus {
 export interface SnapshotPeer {
   readonly id: string;
   /** Null if the member does not answer, or its version has no snapshots. */
-  readonly told: {
+  readonly reported: {
     readonly isLeader: boolean;
     readonly isPrimary: boolean;
     /** Its server is a replica that follows, and so can be copied. */

@@ -2,7 +2,7 @@ import type { SnapshotLabel, Suspicions } from './snapshot-status.ts';
 
 // Decides from which snapshots a server may be rebuilt.
 
-export function isSuspect({ takenBy, takenAt }: SnapshotLabel, suspicions: Suspicions): boolean {
+export function isUntrusted({ takenBy, takenAt }: SnapshotLabel, suspicions: Suspicions): boolean {
   return Object.hasOwn(suspicions, takenBy) && takenAt <= (suspicions[takenBy] ?? '');
 }
 

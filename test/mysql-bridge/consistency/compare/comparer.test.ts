@@ -14,7 +14,7 @@ test('the comparison of a dead node times out, although another node keeps tryin
   const parts = {
     node: 'n1',
     role: () => 'primary',
-    valve: { release() {} },
+    feed: { release() {} },
     onEnd() {},
     connect,
     clock,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { comparableText } from '../../../../mysql-bridge/consistency/compare/core/definition-text.ts';
-import { judge } from '../../../../mysql-bridge/consistency/compare/core/judge.ts';
+import { classifyByMajority } from '../../../../mysql-bridge/consistency/compare/core/divergence.ts';
 import {
   isWanted,
   parseWantedName,
@@ -45,12 +45,12 @@ test.for([
   ['one gave no answer, and the others differ', 'ab', { kind: 'undecided', odd: ['n1', 'n2'] }],
 ] as const)('%s: %s', ([, texts, verdict]) => {
   const answers = [...texts].map((text, place) => ({ node: `n${place + 1}`, text }));
-  expect(judge(answers, { primary: 'n1', memberCount: 3 })).toEqual(verdict);
+  expect(classifyByMajority(answers, { primary: 'n1', memberCount: 3 })).toEqual(verdict);
 });
 
 test('two of five nodes that differ from the primary are outvoted, but three are not', () => {
   const of = (texts: string): unknown =>
-    judge(
+    classifyByMajority(
       [...texts].map((text, place) => ({ node: `n${place + 1}`, text })),
       { primary: 'n1', memberCount: 5 },
     );

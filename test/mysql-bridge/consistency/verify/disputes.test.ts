@@ -10,7 +10,7 @@ const contested: Dispute = { ...explained, name: 'shop.b', ruling: 'contested' }
 
 /** The disputes that n2 inherits from n1 when it becomes the primary. */
 function inherited(disputes: readonly Dispute[]): readonly string[] {
-  const former = { id: 'n1', told: { verification: { disputes, reseed: null } } };
+  const former = { id: 'n1', reported: { verification: { disputes, reseed: null } } };
   return gatherDisputes([], 'n2', [former as unknown as VerifiedPeer]).map(
     ({ name, odd }) => `${name} on ${odd}`,
   );

@@ -53,7 +53,7 @@ function run(cause: RepairCause, changes: Partial<RepairFacts> = {}) {
       others: others({}),
       isLogWhole: true,
       copy: { kind: 'ready' },
-      roomFault: null,
+      spaceFault: null,
       canDeleteData: false,
       isOutdated: false,
       ...changes,
@@ -73,7 +73,7 @@ test.for([outvoted, damaged, overruled, stuck(1032)])(
     expect(run(cause).kinds).toContain('condemn');
     for (const facts of [
       { copy: noCopy },
-      { roomFault: 'no room' },
+      { spaceFault: 'no room' },
       { server: 'writable' },
     ] as const)
       expect(run(cause, facts).kinds).not.toContain('condemn');
@@ -91,7 +91,7 @@ test.for([outvoted, damaged, stuck(1032), stuck(1032, true)])(
 );
 
 test('data is deleted for a clone only while two other servers run, or one if it is outdated', () => {
-  const small = { copy: noCopy, roomFault: 'no room', canDeleteData: true };
+  const small = { copy: noCopy, spaceFault: 'no room', canDeleteData: true };
   const alone = { ...small, others: others({}, { isUp: false }) };
   const condemned = { kind: 'condemned' } as const;
 

@@ -11,7 +11,7 @@ async function opened(world: FakeWorld): Promise<Repairs> {
   const repairs = new Repairs(world.parts, {
     state: () => ({ kind: 'replica' }),
     appliedIndex: () => 4,
-    condemn: () => undefined,
+    markForRebuild: () => undefined,
     transfer: () => Promise.resolve(),
     setMayLead: () => undefined,
   });

@@ -11,7 +11,7 @@ test.each(['follow', 'lead'] as const)(
       start: () => Promise.resolve(),
       stop: () => world.calls.note('close-events'),
     };
-    const bridge = new Bridge({ ...world.parts, createEventKeeper: () => keeper }, fakeOptions);
+    const bridge = new Bridge({ ...world.parts, createEventManager: () => keeper }, fakeOptions);
     await bridge.open();
     world.follow(2);
     await settle();

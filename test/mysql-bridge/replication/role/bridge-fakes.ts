@@ -16,12 +16,12 @@ import type {
   ServerAdmin,
 } from '../../../../mysql-bridge/replication/role/bridge-parts.ts';
 import type { ApplierFailure } from '../../../../mysql-bridge/replication/role/core/applier-errors.ts';
-import type { SessionInTheWay } from '../../../../mysql-bridge/replication/role/core/reader-holds.ts';
+import type { ApplierBlocker } from '../../../../mysql-bridge/replication/role/core/reader-holds.ts';
 import type { StatementTrace } from '../../../../mysql-bridge/replication/role/core/unlogged-writes.ts';
 import type {
-  CondemnedMark,
   MySqlExit,
   MySqlServer,
+  RebuildMark,
 } from '../../../../mysql-bridge/replication/server/mysql-server.ts';
 import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
@@ -38,7 +38,7 @@ export class Calls {
   }
 
   /** Lets calls of this name succeed again. */
-  mend(name: string): void {
+  repair(name: string): void {
     this.#failing.delete(name);
   }
 
@@ -71,7 +71,7 @@ export class FakeAdmin implements ServerAdmin {
   failure: ApplierFailure | null = null;
   probes: boolean[] = [];
   /** The applier makes no progress while this has any session. */
-  inTheWay: readonly SessionInTheWay[] = [];
+  blocking: readonly ApplierBlocker[] = [];
   onProbe: () => void = () => undefined;
   isClosed = false;
   readonly #calls: Calls;
@@ -97,7 +97,7 @@ export class FakeAdmin implements ServerAdmin {
     return Promise.resolve(this.end);
   }
   waitForExecuted(): Promise<boolean> {
-    return Promise.resolve(this.inTheWay.length === 0);
+    return Promise.resolve(this.blocking.length === 0);
   }
   waitForApplied(): Promise<boolean> {
     return this.waitForExecuted();
@@ -108,8 +108,8 @@ export class FakeAdmin implements ServerAdmin {
   readAttributes(): Promise<readonly never[]> {
     return Promise.resolve([]);
   }
-  sessionsInTheWay(): Promise<readonly SessionInTheWay[]> {
-    return Promise.resolve(this.inTheWay);
+  blockingSessions(): Promise<readonly ApplierBlocker[]> {
+    return Promise.resolve(this.blocking);
   }
   follow(): Promise<void> {
     return this.#calls.make('follow');
@@ -155,7 +155,7 @@ export class FakeAdmin implements ServerAdmin {
     return Promise.resolve(this.probes.shift() ?? true);
   }
   killConnections(connectionIds: readonly number[]): Promise<void> {
-    this.inTheWay = this.inTheWay.filter(({ connectionId }) => {
+    this.blocking = this.blocking.filter(({ connectionId }) => {
       return !connectionIds.includes(connectionId);
     });
     return this.#calls.make(`kill-${connectionIds.join('-')}`);
@@ -229,10 +229,10 @@ class FakeServer implements MySqlServer {
   port = 1;
   adminPort = 2;
   dataDirectory = '';
-  mark: CondemnedMark | null = null;
+  mark: RebuildMark | null = null;
   disk: string | null = null;
   free: number = 1024 * 1024 * 1024;
-  roomFault: string | null = null;
+  spaceFault: string | null = null;
   note: string | null = null;
   isComplete = false;
   isWatched = false;
@@ -256,11 +256,11 @@ class FakeServer implements MySqlServer {
   stop(): Promise<void> {
     return this.#calls.make('polite-stop');
   }
-  async condemn(mark: CondemnedMark): Promise<void> {
+  async markForRebuild(mark: RebuildMark): Promise<void> {
     await this.#calls.make('condemn');
     this.mark = mark;
   }
-  condemnedMark(): Promise<CondemnedMark | null> {
+  rebuildMark(): Promise<RebuildMark | null> {
     return Promise.resolve(this.mark);
   }
   diskFault(): Promise<string | null> {
@@ -270,9 +270,9 @@ class FakeServer implements MySqlServer {
     return Promise.resolve(this.free);
   }
   rebuildFault(): Promise<string | null> {
-    return Promise.resolve(this.roomFault);
+    return Promise.resolve(this.spaceFault);
   }
-  noteReplay(gtids: string): Promise<void> {
+  recordReplay(gtids: string): Promise<void> {
     this.note = gtids;
     return Promise.resolve();
   }

@@ -44,8 +44,8 @@ async function rebuilt(executed: string, committed = '') {
   const built: (number | null)[] = [];
   const rebuild = world.server.rebuild.bind(world.server);
   world.server.rebuild = (from?: SnapshotCopy | null) => {
-    built.push(from?.note.index ?? null);
-    origin = from ? originFrom(from.note) : null;
+    built.push(from?.manifest.index ?? null);
+    origin = from ? originFrom(from.manifest) : null;
     world.admin.executed = from ? executed : '';
     return rebuild();
   };

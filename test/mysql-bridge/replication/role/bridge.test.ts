@@ -74,7 +74,7 @@ test('the end of an upgrade gives a primary its settings again, and leaves a rep
 
 test('a promotion ends the sessions that its applier waits for, wherever they came from', async () => {
   await using node = await replica();
-  node.world.admin.inTheWay = [{ connectionId: 7, user: 'root', object: 'TABLE.shop.orders' }];
+  node.world.admin.blocking = [{ connectionId: 7, user: 'root', object: 'TABLE.shop.orders' }];
   node.world.calls.taken();
 
   node.world.lead(3);
@@ -170,7 +170,7 @@ test('a server with an unexplained GTID gap is marked for rebuild before it appl
   const unexplained = { serverUuid: uuid, tag: '', number: 3n };
   ledger.gaps = { unrecorded: GtidSet.parse(`${uuid}:2`), unexplained };
   admin.executed = `${uuid}:1:4`;
-  server.roomFault = 'no room';
+  server.spaceFault = 'no room';
 
   node.world.follow(2);
   await settle();

@@ -184,7 +184,7 @@ class Watch implements AsyncDisposable {
       probeTimeoutMs: 3000,
       events: {
         onUnresponsive: (reason) => say(`unresponsive: ${reason}`),
-        onJudged: (trust) =>
+        onUntrusted: (trust) =>
           Promise.resolve(say(trust.kind === 'fine' ? 'fine' : `${trust.kind}: ${trust.reason}`)),
         onPoll: () => Promise.resolve(say('poll')),
         onReplicaFaults: (faults) => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import {
-  judgeAccount,
+  classifyAccount,
   keepPassword,
   writeAccountMark,
 } from '../../../../mysql-bridge/replication/server/account-mark.ts';
@@ -10,7 +10,7 @@ test('an internal account with another password is accepted only if that is a kn
   await using directory = await temporaryFolder();
   const { path } = directory;
   const judge = (password: string, formerPassword: string | null = null): Promise<string> =>
-    judgeAccount(path, { directory: path, account: { user: 'u', password, formerPassword } });
+    classifyAccount(path, { directory: path, account: { user: 'u', password, formerPassword } });
 
   expect(await judge('first')).toBe('unknown');
   await writeAccountMark(path, 'first');

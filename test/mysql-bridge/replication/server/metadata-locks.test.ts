@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import {
-  connectionsInTheWay,
+  blockingConnections,
   type MetadataLock,
 } from '../../../../mysql-bridge/replication/server/metadata-locks.ts';
 
@@ -30,7 +30,7 @@ test.each([
   ['one change beside another', 'INTENTION_EXCLUSIVE', 'INTENTION_EXCLUSIVE', false],
   ['a type that a later server has', 'SHARED_ODD', 'SHARED_READ', true],
 ])('%s: whether it blocks the applier', (_name, wanted, held, isInTheWay) => {
-  const found = connectionsInTheWay([waiting(wanted), lock(held)]);
+  const found = blockingConnections([waiting(wanted), lock(held)]);
   expect([...found]).toEqual(isInTheWay ? [reader] : []);
 });
 
@@ -40,13 +40,13 @@ test('a pending table lock ahead of the applier blocks it, but a reader of that 
     lock('EXCLUSIVE', { isGranted: false }),
     waiting('SHARED_WRITE'),
   ];
-  expect([...connectionsInTheWay(locks)]).toEqual([reader]);
+  expect([...blockingConnections(locks)]).toEqual([reader]);
 });
 
 test('locks on other objects and locks of appliers do not block, nor any while no applier waits', () => {
   const other = waiting('EXCLUSIVE', { object: 'TABLE.shop.carts' });
   const applier = waiting('SHARED_WRITE', { connectionId: 6, isGranted: true });
-  expect([...connectionsInTheWay([other, lock('SHARED_READ')])]).toEqual([]);
-  expect([...connectionsInTheWay([lock('EXCLUSIVE', { isGranted: false })])]).toEqual([]);
-  expect([...connectionsInTheWay([waiting('EXCLUSIVE'), applier])]).toEqual([]);
+  expect([...blockingConnections([other, lock('SHARED_READ')])]).toEqual([]);
+  expect([...blockingConnections([lock('EXCLUSIVE', { isGranted: false })])]).toEqual([]);
+  expect([...blockingConnections([waiting('EXCLUSIVE'), applier])]).toEqual([]);
 });

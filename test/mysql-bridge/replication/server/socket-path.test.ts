@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
-  makeSocketFolder,
+  makeSocketDirectory,
   removeSocketFiles,
   socketPathFor,
 } from '../../../../mysql-bridge/replication/server/socket-path.ts';
@@ -26,20 +26,20 @@ test('a long directory gets its own short socket path, the same each time', () =
 test('a socket directory that others can write to is refused', async () => {
   await using directory = await temporaryFolder();
   const path = join(directory.path, 'run/mysqld.sock');
-  await makeSocketFolder(path);
-  await makeSocketFolder(path);
+  await makeSocketDirectory(path);
+  await makeSocketDirectory(path);
   await chmod(dirname(path), 0o777);
 
-  await expect(makeSocketFolder(path)).rejects.toMatchObject({ code: 'DATA_NOT_WRITABLE' });
+  await expect(makeSocketDirectory(path)).rejects.toMatchObject({ code: 'DATA_NOT_WRITABLE' });
 });
 
 test('a socket directory that Kubernetes has opened to its fsGroup is made private again', async () => {
   await using directory = await temporaryFolder();
   const path = join(directory.path, 'run/mysqld.sock');
-  await makeSocketFolder(path);
+  await makeSocketDirectory(path);
   await chmod(dirname(path), 0o2770);
 
-  await makeSocketFolder(path);
+  await makeSocketDirectory(path);
 
   expect((await stat(dirname(path))).mode & 0o777).toBe(0o700);
 });

@@ -8,9 +8,9 @@ import {
 } from '../../../../mysql-bridge/replication/snapshot/install-snapshot.ts';
 import { verifyFiles } from '../../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import {
-  decodeNote,
-  encodeNote,
-} from '../../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+  decodeManifest,
+  encodeManifest,
+} from '../../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { temporaryFolder } from '../../../support/temporary-folder.ts';
 import { madeSnapshot } from './made-snapshot.ts';
 
@@ -37,7 +37,7 @@ test('a damaged snapshot gives no data at all', async () => {
   using directory = temporaryFolder();
   const copy = {
     ...madeSnapshot({ ...files, 'shop/a.ibd': 'rowz' }),
-    note: madeSnapshot(files).note,
+    manifest: madeSnapshot(files).manifest,
   };
 
   await expect(installSnapshot(copy, { directory: directory.path, account })).rejects.toThrow(
@@ -57,10 +57,11 @@ test('data from the whole log has no origin, and a damaged origin counts as olde
 test.each(['../evil', '/etc/passwd', 'a/../../b', 'a//b', '.', ''])(
   'a manifest that lists the file %j is refused',
   (path) => {
-    const noteWith = (name: string): string => encodeNote(madeSnapshot({ [name]: '' }).note);
+    const noteWith = (name: string): string =>
+      encodeManifest(madeSnapshot({ [name]: '' }).manifest);
 
-    expect(decodeNote(noteWith('shop/a.ibd'))).toMatchObject({ index: 7 });
-    expect(() => decodeNote(noteWith(path))).toThrow();
+    expect(decodeManifest(noteWith('shop/a.ibd'))).toMatchObject({ index: 7 });
+    expect(() => decodeManifest(noteWith(path))).toThrow();
   },
 );
 

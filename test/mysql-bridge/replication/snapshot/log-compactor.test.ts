@@ -13,18 +13,18 @@ import type { SnapshotParts } from '../../../../mysql-bridge/replication/snapsho
 function laggingNode(lag: number) {
   const log = { firstIndex: 1, lastIndex: 0, membersKnownFrom: 0 };
   const applied = (): number => log.lastIndex - lag;
-  const shelf = {
+  const storage = {
     memory: null,
     held: [],
     starts: [] as readonly LogStart[],
     freeBytes: async () => ({ log: 1e12 }),
     addStart: (start: LogStart, reachedIndex: number) => {
-      shelf.starts = withLogStart(shelf.starts, start, reachedIndex);
+      storage.starts = withLogStart(storage.starts, start, reachedIndex);
       return Promise.resolve();
     },
   };
   const parts = {
-    shelf,
+    storage,
     limits: { everyLogBytes: 10, logBytesMin: 0, heldLogBytes: 0 },
     formats: { areOn: true },
     raft: {
@@ -56,22 +56,22 @@ function laggingNode(lag: number) {
       },
       makeDurable: async () => true,
     },
-    logBytesBehind: async (index: number) => log.lastIndex - Math.max(index, log.firstIndex - 1),
+    logBytesAfter: async (index: number) => log.lastIndex - Math.max(index, log.firstIndex - 1),
     isFirstReleaseLetIn: () => false,
     clock: { monotonicMs: () => 0, wallMs: () => 0, delay: async () => undefined },
     logger: silentLogger,
   } as unknown as SnapshotParts;
-  return { log, shelf, compactor: new LogCompactor(parts, new SnapshotMemory(parts)) };
+  return { log, storage, compactor: new LogCompactor(parts, new SnapshotMemory(parts)) };
 }
 
 test.for([0, 1, 250])('a log is compacted while MySQL stays %i entries behind it', async (lag) => {
-  const { log, shelf, compactor } = laggingNode(lag);
+  const { log, storage, compactor } = laggingNode(lag);
 
   for (log.lastIndex = 300; log.lastIndex <= 3000; log.lastIndex += 100) {
-    await compactor.look([], null);
+    await compactor.poll([], null);
 
     expect(log.firstIndex - 1).toBeLessThanOrEqual(log.lastIndex - lag);
-    expect(log.firstIndex - 1).toBeLessThanOrEqual(shelf.starts.at(-1)?.index ?? 0);
+    expect(log.firstIndex - 1).toBeLessThanOrEqual(storage.starts.at(-1)?.index ?? 0);
     expect(log.lastIndex - log.firstIndex).toBeLessThan(2 * lag + 300);
   }
 });
@@ -79,11 +79,11 @@ test.for([0, 1, 250])('a log is compacted while MySQL stays %i entries behind it
 test('compaction goes on after Raft has forgotten the members of a waiting record', async () => {
   const { log, compactor } = laggingNode(1);
   log.lastIndex = 300;
-  await compactor.look([], null);
+  await compactor.poll([], null);
 
   log.membersKnownFrom = 350;
   for (log.lastIndex = 400; log.lastIndex <= 700; log.lastIndex += 100)
-    await compactor.look([], null);
+    await compactor.poll([], null);
 
   expect(log.firstIndex).toBeGreaterThan(500);
 });

@@ -8,7 +8,7 @@ import {
 import { snapshotAt } from '../../../backup/numbered-log.ts';
 
 function startAt(index: number) {
-  return logStartOf(snapshotAt(index).note);
+  return logStartOf(snapshotAt(index).manifest);
 }
 
 test('the start that the log on disk has reached stays until it reaches a later one', () => {

@@ -4,12 +4,12 @@ import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { encodeCheckpoint } from '../../../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import { emptyRecord } from '../../../../mysql-bridge/replication/ledger/ledger-state.ts';
 import type { SnapshotCopy } from '../../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotNote } from '../../../../mysql-bridge/replication/snapshot/snapshot-note.ts';
+import type { SnapshotManifest } from '../../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 
 /** A snapshot of these files, in memory. `reads` has each file and byte that is asked for. */
 export function madeSnapshot(
   contents: Readonly<Record<string, string>>,
-  more: Partial<SnapshotNote> & { readonly gtids?: string } = {},
+  more: Partial<SnapshotManifest> & { readonly gtids?: string } = {},
 ): SnapshotCopy & { readonly reads: [number, number][] } {
   const { gtids = '', ...fields } = more;
   const files = Object.entries(contents).map(([path, text]) => ({
@@ -17,7 +17,7 @@ export function madeSnapshot(
     bytes: text.length,
     crc32: crc32(utf8(text)),
   }));
-  const manifest: SnapshotNote = {
+  const manifest: SnapshotManifest = {
     version: 2,
     index: 7,
     reachesAtMost: fields.index ?? 7,
@@ -33,7 +33,7 @@ export function madeSnapshot(
   };
   const reads: [number, number][] = [];
   return {
-    note: manifest,
+    manifest,
     reads,
     async *read(file, from) {
       reads.push([file, from]);

@@ -220,7 +220,7 @@ export function startDump(options: {
     file: '',
     offset: 4n,
     exclude: (options.executed ?? new GtidSet()).encode(),
-    place: null,
+    position: null,
     sequence: 1,
     heartbeatPeriodNs: 0n,
     replicaUuid: null,
@@ -234,7 +234,7 @@ export function startDump(options: {
     timeline: new DumpTimeline({
       serverId: sourceServerId,
       formatDescription,
-      isByPlace: request.place !== null,
+      isByPosition: request.position !== null,
       ...options.timeline,
     }),
     request,

@@ -9,9 +9,9 @@ import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { BinlogDumpFlag } from '../../../../mysql-bridge/formats/protocol/commands.ts';
 import {
   indexOfFile,
-  type LogPlace,
+  type LogFilePosition,
   startOfLog,
-} from '../../../../mysql-bridge/replication/source/log-place.ts';
+} from '../../../../mysql-bridge/replication/source/log-file-position.ts';
 import { logIndex } from '../../../../raft/core/types.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -161,8 +161,8 @@ test('a client without GTIDs resumes at any event position, and gets a partly re
       raft.commit(entries.length);
       const ledger = await ledgerOf(raft);
       await ledger.caughtUpTo(logIndex(entries.length));
-      const dumpFrom = (place: LogPlace): RunningDump =>
-        startDump({ raft, ledger, clock: new FakeClock(), request: { ...oneShot, place } });
+      const dumpFrom = (position: LogFilePosition): RunningDump =>
+        startDump({ raft, ledger, clock: new FakeClock(), request: { ...oneShot, position } });
       const whole = dumpFrom(startOfLog);
       await whole.end;
       const all = whole.reader.transactions.map(({ gtid }) => gtid);
@@ -195,11 +195,11 @@ test('a position that the log does not have is refused', async () => {
   raft.commit();
   const ledger = await ledgerOf(raft);
   await ledger.caughtUpTo(logIndex(1));
-  for (const place of [
+  for (const position of [
     { index: logIndex(1), offset: 100_000 },
     { index: logIndex(3), offset: 4 },
   ]) {
-    const { end } = startDump({ raft, ledger, clock: new FakeClock(), request: { place } });
+    const { end } = startDump({ raft, ledger, clock: new FakeClock(), request: { position } });
     expect(await end).toMatchObject({ kind: 'refused', err: { number: 1053 } });
   }
   await ledger.close();

@@ -166,7 +166,7 @@ test('a replica gets answers to its queries, and then its dump', () => {
         file: '',
         offset: 4n,
         exclude: new Uint8Array(8),
-        place: null,
+        position: null,
         sequence: 1,
         heartbeatPeriodNs: 2_000_000_000n,
         replicaUuid: 'uuid-of-replica',
@@ -201,7 +201,7 @@ test('a one-shot dump of a whole file, as mysqlbinlog requests it, covers the wh
 
 test.each([
   [
-    'a place that this source named',
+    'a position that this source named',
     { file: 'binraft.000000000012', offset: 900 },
     { index: 12, offset: 900 },
   ],
@@ -211,10 +211,10 @@ test.each([
     { file: 'binraft.000000000012\0', offset: 4 },
     { index: 12, offset: 4 },
   ],
-])('a client without GTIDs may begin with %s', (_name, from, place) => {
+])('a client without GTIDs may begin with %s', (_name, from, position) => {
   const dump: Command = { kind: 'binlog-dump', flags: 0, serverId: 7, ...from };
 
-  expect(ask(loggedIn(), dump)).toMatchObject([{ kind: 'start-dump', request: { place } }]);
+  expect(ask(loggedIn(), dump)).toMatchObject([{ kind: 'start-dump', request: { position } }]);
 });
 
 test('other commands are refused and the session goes on', () => {

@@ -4,7 +4,10 @@ import { ByteWriter, concatBytes } from '../../../../base/bytes.ts';
 import { wireHeaderBytes } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import { writeHandshakeResponse } from '../../../../mysql-bridge/formats/protocol/handshake.ts';
 import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
-import { readCertificateNote, withNote } from '../../../../proxy/core/login/client-tls.ts';
+import {
+  readCertificatePreamble,
+  withCertificatePreamble,
+} from '../../../../proxy/core/login/client-tls.ts';
 import { readAnswer } from '../../../../proxy/core/login/login.ts';
 import { anyBytes } from '../../../support/any-bytes.ts';
 import { mustReach } from '../../../support/must-reach.ts';
@@ -14,12 +17,12 @@ const said = Uint8Array.of(9);
 const answer = encodePacket(said, 1);
 
 test('a preamble precedes the handshake response only if the client has a certificate', () => {
-  const both = withNote({ certificate }, said, 1);
+  const both = withCertificatePreamble({ certificate }, said, 1);
   const note = both.subarray(0, both.length - answer.length);
   expect(concatBytes([note, answer])).toEqual(both);
-  expect(readCertificateNote(note.subarray(wireHeaderBytes))).toEqual(certificate);
-  expect(withNote({ certificate: null }, said, 1)).toEqual(answer);
-  expect(readCertificateNote(note.subarray(wireHeaderBytes, 20))).toBeNull();
+  expect(readCertificatePreamble(note.subarray(wireHeaderBytes))).toEqual(certificate);
+  expect(withCertificatePreamble({ certificate: null }, said, 1)).toEqual(answer);
+  expect(readCertificatePreamble(note.subarray(wireHeaderBytes, 20))).toBeNull();
 });
 
 test('a client cannot forge a certificate preamble with any handshake response', () => {
@@ -42,8 +45,8 @@ test('a client cannot forge a certificate preamble with any handshake response',
       const payload = new ByteWriter().u32(first).bytes(rest).finish();
       const read = readAnswer(payload, tells);
       if (read.kind !== 'answered') return;
-      expect(readCertificateNote(read.payload)).toBeNull();
-      if (readCertificateNote(payload) !== null) reach('forged');
+      expect(readCertificatePreamble(read.payload)).toBeNull();
+      if (readCertificatePreamble(payload) !== null) reach('forged');
     }),
     { numRuns: 1000 },
   );

@@ -155,7 +155,7 @@ test('unsolicited bytes, a forbidden file request and a short OK are protocol vi
 test('an unsolicited ERR is recognised as the final error of the session', () => {
   const stream = new ResponseStream(modern);
   expect(stream.follow(new Response(modern, 0).err(4031).bytes)).not.toBeNull();
-  expect(stream.hasFarewell).toBe(true);
+  expect(stream.hasUnsolicitedError).toBe(true);
 });
 
 /** An OK as MySQL sends it after `SET NAMES sjis`, with or without session tracking. */

@@ -41,7 +41,7 @@ test('a replica that has applied everything could take over at once, and is not 
   const replica = new Polled().commit(50).run(10, { applies: 1000 });
 
   expect(replica.seconds).toBe(0);
-  expect(replica.pace.standstillMs(replica.nowMs)).toBe(0);
+  expect(replica.pace.stalledMs(replica.nowMs)).toBe(0);
 });
 
 test('the catch-up time is the backlog divided by the recent apply rate', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
   applierFailureOf,
-  judgeApplierError,
+  classifyApplierError,
 } from '../../../../../mysql-bridge/replication/role/core/applier-errors.ts';
 
 const gtid = '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee:5';
@@ -18,7 +18,7 @@ test('the applier error of MySQL 9.7 for a statement is parsed', () => {
     error: "Plugin 'mysql_no_login' is not loaded",
     statement: "CREATE USER 'owner'@'%' IDENTIFIED WITH 'mysql_no_login'",
   });
-  expect(judgeApplierError(failure)).toEqual({ kind: 'server', plugin: 'mysql_no_login' });
+  expect(classifyApplierError(failure)).toEqual({ kind: 'server', plugin: 'mysql_no_login' });
 });
 
 test.each(['source log ', 'master log binraft.000000000014'])(
@@ -74,5 +74,5 @@ test.for([
   [1146, "Table 'shop.t' doesn't exist", { kind: 'data' }],
   [9999, 'of which nothing is known', { kind: 'data' }],
 ] as const)('%i %s', ([number, error, judgement]) => {
-  expect(judgeApplierError({ number, error })).toEqual(judgement);
+  expect(classifyApplierError({ number, error })).toEqual(judgement);
 });

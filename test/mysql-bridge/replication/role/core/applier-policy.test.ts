@@ -5,7 +5,7 @@ import {
   pauseMsMax,
   type Remedy,
 } from '../../../../../mysql-bridge/replication/role/core/applier-policy.ts';
-import { standstillText } from '../../../../../mysql-bridge/replication/role/core/standstill-text.ts';
+import { replicationStopText } from '../../../../../mysql-bridge/replication/role/core/replication-stop-text.ts';
 
 const uuid = '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee';
 const everySeconds = 2;
@@ -63,10 +63,10 @@ test('the retries start over for another transaction, or on a new server', () =>
   remedies(policy, failure(1205), { seconds: 60 });
   const next = failure(1205, 'why', `${uuid}:6`);
 
-  expect(policy.standstill).toMatchObject({ gtid: `${uuid}:5`, kind: 'passing' });
+  expect(policy.replicationStop).toMatchObject({ gtid: `${uuid}:5`, kind: 'passing' });
   expect(remedies(policy, next, { seconds: 0, fromMs: 60_100 })).toEqual([[0, 'try-again']]);
   policy.forget();
-  expect(policy.standstill).toBeNull();
+  expect(policy.replicationStop).toBeNull();
   expect(remedies(policy, next, { seconds: 0, fromMs: 60_200 })).toEqual([[0, 'try-again']]);
 });
 
@@ -74,10 +74,10 @@ test('the status text names the transaction, the error and the remedy', () => {
   const text = (number: number, isReplayed: boolean, waitsFor: string | null): string => {
     const policy = new ApplierPolicy();
     remedies(policy, failure(number), { seconds: 0, isReplayed });
-    const { standstill } = policy;
-    return standstill === null
+    const { replicationStop } = policy;
+    return replicationStop === null
       ? ''
-      : standstillText(standstill, { cause: 'stuck', state: 'waiting', waitsFor });
+      : replicationStopText(replicationStop, { cause: 'stuck', state: 'waiting', waitsFor });
   };
 
   expect(text(1114, false, null)).toBe(

@@ -3,8 +3,8 @@ import { GtidSet } from '../../../../../mysql-bridge/formats/binlog/gtid-set.ts'
 import { ExecutedMemory } from '../../../../../mysql-bridge/replication/role/core/executed-memory.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
-const same = { isSameLife: true };
-const next = { isSameLife: false };
+const same = { isSameProcess: true };
+const next = { isSameProcess: false };
 
 test.each([
   [
@@ -59,17 +59,19 @@ test.each([
   ],
 ] as const)('vanished GTIDs: %s (G6, N8)', (_seen, looks, expected) => {
   const memory = new ExecutedMemory<GtidSet>();
-  const forgotten = looks.map(([executed, life]) => memory.look(setOf(executed), life).toString());
+  const forgotten = looks.map(([executed, life]) =>
+    memory.observe(setOf(executed), life).toString(),
+  );
 
   expect(forgotten).toEqual(expected.map((intervals) => setOf(intervals).toString()));
 });
 
 test('no GTID counts as vanished after the data was replaced', () => {
   const memory = new ExecutedMemory<GtidSet>();
-  memory.look(setOf('1-5'), same);
+  memory.observe(setOf('1-5'), same);
   memory.forget();
 
-  expect(memory.look(setOf(''), next).isEmpty).toBe(true);
+  expect(memory.observe(setOf(''), next).isEmpty).toBe(true);
 });
 
 function setOf(intervals: string): GtidSet {

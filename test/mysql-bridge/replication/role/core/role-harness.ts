@@ -1,7 +1,7 @@
 import { RoleMachine } from '../../../../../mysql-bridge/replication/role/core/role-machine.ts';
 import type {
-  Condemnation,
   LeadershipView,
+  RebuildCause,
   RoleEffect,
   RoleInput,
   RoleTask,
@@ -21,7 +21,7 @@ export class RoleHarness {
   /** Tasks begun and not yet reported as ended, oldest first. */
   readonly running: Map<number, RoleTask> = new Map();
   /** The rebuild mark that is being written. */
-  condemning: Condemnation | null = null;
+  pendingMark: RebuildCause | null = null;
   /** The mark is in the data directory. */
   isMarked = false;
 
@@ -58,7 +58,7 @@ export class RoleHarness {
   }
 
   /** The mark is on disk. */
-  condemned(): readonly RoleEffect[] {
+  markWritten(): readonly RoleEffect[] {
     return this.give({ kind: 'condemned', ...this.#takeCondemnation() });
   }
 
@@ -86,17 +86,17 @@ export class RoleHarness {
     return found[0];
   }
 
-  #takeCondemnation(): Condemnation {
-    const condemnation = this.condemning;
+  #takeCondemnation(): RebuildCause {
+    const condemnation = this.pendingMark;
     if (condemnation === null) throw new Error('nothing is being condemned');
-    this.condemning = null;
+    this.pendingMark = null;
     return condemnation;
   }
 
   #observe(effect: RoleEffect): void {
     if (effect.kind === 'condemn') {
-      if (this.condemning !== null) throw new Error('a mark is written while another one is');
-      this.condemning = effect.condemnation;
+      if (this.pendingMark !== null) throw new Error('a mark is written while another one is');
+      this.pendingMark = effect.condemnation;
     }
     if (effect.kind === 'open-gate') this.openTerm = effect.term;
     if (effect.kind === 'close-gate') this.openTerm = null;

@@ -119,9 +119,9 @@ function play(node: RoleHarness, each: Move): readonly RoleEffect[] {
     case 'errant':
       return node.give({ kind: 'errant-found', reason: 'errant', gtids: '' });
     case 'marked':
-      return node.condemning === null ? [] : node.condemned();
+      return node.pendingMark === null ? [] : node.markWritten();
     case 'mark-failed':
-      return node.condemning === null ? [] : node.condemnFailed();
+      return node.pendingMark === null ? [] : node.condemnFailed();
     case 'mark-found':
       return node.give({ kind: 'condemned', reason: 'found', gtids: '', isFound: true });
     default:

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { condemnTicks } from '../../../../../mysql-bridge/replication/role/core/role-machine.ts';
+import { markRetryTicks } from '../../../../../mysql-bridge/replication/role/core/role-machine.ts';
 import { RoleHarness, words } from './role-harness.ts';
 
 test('a node starts no server before the log has decided its binlog tail (H4, H26)', () => {
@@ -198,7 +198,7 @@ test('a server with errant transactions is marked, killed, moved aside and rebui
   node.becomeReplica();
 
   const found = node.give(errant);
-  node.condemned();
+  node.markWritten();
   const killed = node.finish('kill-server');
   const rebuilt = node.finish('rebuild');
 
@@ -224,7 +224,7 @@ test('until its rebuild mark is durable, a server is only kept down (G2, G5)', (
 
   const killed = [...node.finish('kill-server'), ...node.give({ kind: 'tick' }), ...node.lead(9)];
   const whileWriting = node.machine.state.kind;
-  const marked = node.condemned();
+  const marked = node.markWritten();
 
   expect(words(killed)).toEqual([]);
   expect(whileWriting).toBe('condemning');
@@ -241,7 +241,7 @@ test('a mark that cannot be written is tried again, and until then the server st
   const waits: number[] = [];
   for (let attempt = 0; attempt < 3; attempt += 1) {
     let ticks = 0;
-    while (node.condemning === null) {
+    while (node.pendingMark === null) {
       expect(words(node.give({ kind: 'tick' })).filter((word) => word !== 'condemn')).toEqual([]);
       ticks += 1;
     }
@@ -256,8 +256,8 @@ test('a mark that cannot be written is tried again, and until then the server st
       reason: 'errant: u:7; the mark is not durable: ENOSPC',
     },
   ]);
-  expect(waits).toEqual([condemnTicks, condemnTicks, condemnTicks]);
-  expect(words(node.condemned())).toEqual(['rebuild']);
+  expect(waits).toEqual([markRetryTicks, markRetryTicks, markRetryTicks]);
+  expect(words(node.markWritten())).toEqual(['rebuild']);
 });
 
 test('a server that was marked before the node restarted is rebuilt first, whatever the log says (G2, G5)', () => {
@@ -302,7 +302,7 @@ test('an old mark that is found while a new one is written does not begin the re
   node.give({ ...errant, kind: 'condemned', isFound: true });
   node.fail('start-server');
   const killed = node.finish('kill-server');
-  const written = node.condemned();
+  const written = node.markWritten();
 
   expect(words(killed)).toEqual([]);
   expect(words(written)).toEqual(['rebuild']);
@@ -326,7 +326,7 @@ test.for(['fencing', 'cutting'] as const)(
     if (when === 'cutting') node.finish('kill-server');
 
     node.give(errant);
-    node.condemned();
+    node.markWritten();
     const next = node.finish(when === 'cutting' ? 'cut-binlog' : 'kill-server');
 
     expect(words(next)).toEqual(['rebuild']);

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import {
-  judgeApplierFailure,
-  judgeBypasses,
-  judgeEqual,
-  judgeErrantWrite,
-  judgeExecuted,
-  judgeMissing,
-  judgeReused,
-  judgeSettings,
+  classifyApplierFailure,
+  classifyBypasses,
+  classifyErrantWrite,
+  classifyExecuted,
+  classifyGtidDifference,
+  classifyMissing,
+  classifyReused,
+  classifySettings,
   type Trust,
 } from '../../../../../mysql-bridge/replication/role/core/server-trust.ts';
 
@@ -27,26 +27,30 @@ const noTable = { gtid: 'u:7', number: 1146, error: "Table 'a.t' doesn't exist",
 const badRelayLog = { gtid: 'u:7', number: 1594, error: 'Relay log read failure', statement: '' };
 
 const rules: readonly (readonly [seen: string, trust: Trust, expected: string])[] = [
-  ['nothing got past semisync or the binlog', judgeBypasses({ semisync: [], traces: [] }), 'fine'],
+  [
+    'nothing got past semisync or the binlog',
+    classifyBypasses({ semisync: [], traces: [] }),
+    'fine',
+  ],
   [
     'semisync let commits through (H9)',
-    judgeBypasses({ semisync: ['status is OFF', 'clients is 2'], traces: [] }),
+    classifyBypasses({ semisync: ['status is OFF', 'clients is 2'], traces: [] }),
     'drain, rebuild: semisync was bypassed: status is OFF; clients is 2',
   ],
   [
     'a session turned its binlog off, whatever semisync says (H10)',
-    judgeBypasses({ semisync: ['status is OFF'], traces: [off] }),
+    classifyBypasses({ semisync: ['status is OFF'], traces: [off] }),
     `rebuild: ${offText}`,
   ],
-  ['every setting is as it must be', judgeSettings(inOrder), 'fine'],
+  ['every setting is as it must be', classifySettings(inOrder), 'fine'],
   [
     'a setting is unsafe (H10)',
-    judgeSettings({ ...inOrder, settings: ['sync_binlog is 0'] }),
+    classifySettings({ ...inOrder, settings: ['sync_binlog is 0'] }),
     'restart: sync_binlog is 0',
   ],
   [
     'nobody is attached, and a setting is unsafe (H9)',
-    judgeSettings({
+    classifySettings({
       settings: ['sync_binlog is 0'],
       semisync: ['clients is 0'],
       semisyncAgain: ['clients is 0'],
@@ -55,95 +59,95 @@ const rules: readonly (readonly [seen: string, trust: Trust, expected: string])[
   ],
   [
     'semisync was out of order for a moment (G2, H11)',
-    judgeSettings({ ...inOrder, semisync: ['clients is 2'] }),
+    classifySettings({ ...inOrder, semisync: ['clients is 2'] }),
     'drain, rebuild: semisync was bypassed: clients is 2',
   ],
-  ['executed is what the log holds', judgeExecuted(nothing), 'fine'],
+  ['executed is what the log holds', classifyExecuted(nothing), 'fine'],
   [
     'a commit without our ack, which is therefore unknown to the log as well (G2, H11)',
-    judgeExecuted({ ...nothing, unacked: 'u:7', errant: 'u:7' }),
+    classifyExecuted({ ...nothing, unacked: 'u:7', errant: 'u:7' }),
     'drain, rebuild: semisync was bypassed: u:7 is committed, and no ack was sent for it',
   ],
   [
     'executed, and unknown to the log (G5)',
-    judgeExecuted({ ...nothing, errant: 'u:7-8', vanished: 'u:1-6' }),
+    classifyExecuted({ ...nothing, errant: 'u:7-8', vanished: 'u:1-6' }),
     'rebuild: errant transactions: u:7-8 executed here, not in the log [u:7-8]',
   ],
   [
     'executed earlier, and no longer (G6, N8)',
-    judgeExecuted({ ...nothing, vanished: 'u:1-6' }),
+    classifyExecuted({ ...nothing, vanished: 'u:1-6' }),
     `rebuild: ${reset} u:1-6 vanished from it [u:1-6]`,
   ],
   [
     'a gap in what is executed (G6, N8)',
-    judgeMissing({ gtid: 'u:7', isGap: true, wasBinlogReset: false }),
+    classifyMissing({ gtid: 'u:7', isGap: true, wasBinlogReset: false }),
     `rebuild: ${reset} u:7 is missing, later ones of the log are there`,
   ],
   [
     'the end of the log is missing, and of the binlog too (G6, N8)',
-    judgeMissing({ gtid: 'u:7', isGap: false, wasBinlogReset: true }),
+    classifyMissing({ gtid: 'u:7', isGap: false, wasBinlogReset: true }),
     `rebuild: ${reset} u:7 is missing, the binlog ends in front of what was sent of it`,
   ],
   [
     'the end of the log is missing from a slow engine',
-    judgeMissing({ gtid: 'u:7', isGap: false, wasBinlogReset: false }),
+    classifyMissing({ gtid: 'u:7', isGap: false, wasBinlogReset: false }),
     'fine',
   ],
-  ['a primary hands out a GTID of the log (G6)', judgeReused('u:7'), `rebuild: ${reused} [u:7]`],
+  ['a primary hands out a GTID of the log (G6)', classifyReused('u:7'), `rebuild: ${reused} [u:7]`],
   [
     'a replica does (G6, H10)',
-    judgeErrantWrite('u:7', 'in-the-log'),
+    classifyErrantWrite('u:7', 'in-the-log'),
     `rebuild: ${write}; ${reused} [u:7]`,
   ],
   [
     'a write on a read-only server waits (G5)',
-    judgeErrantWrite('u:7', waiting),
+    classifyErrantWrite('u:7', waiting),
     `restart: ${write}, which waits for its ack`,
   ],
   [
     'it does not wait any more (G2, G5)',
-    judgeErrantWrite('u:7', { ...waiting, isExecuted: true }),
+    classifyErrantWrite('u:7', { ...waiting, isExecuted: true }),
     `rebuild: ${write} got past semisync [u:7]`,
   ],
   [
     'it may not have waited (G2, G5)',
-    judgeErrantWrite('u:7', { ...waiting, semisync: ['status is OFF'] }),
+    classifyErrantWrite('u:7', { ...waiting, semisync: ['status is OFF'] }),
     `rebuild: ${write} got past semisync; status is OFF [u:7]`,
   ],
   [
     'it waits, and another left no trace in the binlog (G2, H10)',
-    judgeErrantWrite('u:7', { ...waiting, traces: [off] }),
+    classifyErrantWrite('u:7', { ...waiting, traces: [off] }),
     `rebuild: ${write}; ${offText} [u:7]`,
   ],
   [
     'nobody can tell whether it waits (G2, G5)',
-    judgeErrantWrite('u:7', { kind: 'unknown', reason: 'no answer' }),
+    classifyErrantWrite('u:7', { kind: 'unknown', reason: 'no answer' }),
     `rebuild: ${write}, and whether it is committed is unknown: no answer [u:7]`,
   ],
   [
     'a transaction that cannot be applied is tried again',
-    judgeApplierFailure(noTable, 'try-again'),
+    classifyApplierFailure(noTable, 'try-again'),
     'fine',
   ],
   [
     'the relay log is damaged',
-    judgeApplierFailure(badRelayLog, 'try-again'),
+    classifyApplierFailure(badRelayLog, 'try-again'),
     'restart: its relay log is damaged: Relay log read failure',
   ],
-  ['it was restarted for that just now', judgeApplierFailure(badRelayLog, 'wait'), 'fine'],
+  ['it was restarted for that just now', classifyApplierFailure(badRelayLog, 'wait'), 'fine'],
   [
     'a server that becomes writable equals the log',
-    judgeEqual({ errant: '', missing: '' }),
+    classifyGtidDifference({ errant: '', missing: '' }),
     'fine',
   ],
   [
     'it lacks something (G3)',
-    judgeEqual({ errant: '', missing: 'u:7' }),
+    classifyGtidDifference({ errant: '', missing: 'u:7' }),
     'restart: not equal to the log: nothing errant, u:7 missing',
   ],
   [
     'it has something else (G5)',
-    judgeEqual({ errant: 'u:8', missing: '' }),
+    classifyGtidDifference({ errant: 'u:8', missing: '' }),
     'restart: not equal to the log: u:8 errant, nothing missing',
   ],
 ];

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import {
   type MissingGtid,
   MissingPolls,
-  StandstillPolls,
+  ReplicationStopPolls,
 } from '../../../../../mysql-bridge/replication/role/core/trust-polls.ts';
 
 const gap: MissingGtid = { gtid: 'u:7', isGap: true };
@@ -22,14 +22,14 @@ test.each([
   ['a primary has executed everything', [end, end, end], primary, [null, null, end]],
 ] as const)('missing transactions: %s (G6, N8)', (_seen, looks, server, expected) => {
   const polls = new MissingPolls();
-  expect(looks.map((missing) => polls.look(missing, server))).toEqual(expected);
+  expect(looks.map((missing) => polls.observe(missing, server))).toEqual(expected);
 });
 
 test('replication that is stopped for three polls causes a restart, and the count starts over', () => {
-  const polls = new StandstillPolls();
+  const polls = new ReplicationStopPolls();
   const looks = [stopped, stopped, [], stopped, stopped, ['receiver stopped'], stopped];
 
-  expect(looks.map((faults) => polls.judge(faults, mayHelp).kind)).toEqual([
+  expect(looks.map((faults) => polls.classify(faults, mayHelp).kind)).toEqual([
     ...['fine', 'fine', 'fine', 'fine', 'fine'],
     'restart',
     'fine',
@@ -37,22 +37,22 @@ test('replication that is stopped for three polls causes a restart, and the coun
 });
 
 test('a fault that a restart cannot fix causes none, but its polls are counted', () => {
-  const polls = new StandstillPolls();
+  const polls = new ReplicationStopPolls();
   for (let poll = 0; poll < 5; poll += 1) {
-    expect(polls.judge(stopped, { isCurable: false }).kind).toBe('fine');
+    expect(polls.classify(stopped, { isCurable: false }).kind).toBe('fine');
   }
 
-  expect(polls.judge(stopped, mayHelp)).toEqual({
+  expect(polls.classify(stopped, mayHelp)).toEqual({
     kind: 'restart',
     reason: 'replication has stopped: applier stopped',
   });
 });
 
 test('a role change resets the count of polls', () => {
-  const polls = new StandstillPolls();
-  polls.judge(stopped, mayHelp);
-  polls.judge(stopped, mayHelp);
+  const polls = new ReplicationStopPolls();
+  polls.classify(stopped, mayHelp);
+  polls.classify(stopped, mayHelp);
   polls.forget();
 
-  expect(polls.judge(stopped, mayHelp).kind).toBe('fine');
+  expect(polls.classify(stopped, mayHelp).kind).toBe('fine');
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import {
-  isSetAsideInTheWay,
   logBudget,
+  mustDeleteSetAside,
   retainedLogBytes,
 } from '../../../../../mysql-bridge/replication/snapshot/core/disk-space.ts';
 
@@ -33,7 +33,7 @@ test.for([
   { setAside: 100_000, free: 9000, needed: 0, goes: true },
   { setAside: 1000, free: 900, needed: 1200, goes: true },
 ])('$setAside MiB that are set aside, $free free, $needed needed: deleted $goes', (sizes) => {
-  const isInTheWay = isSetAsideInTheWay({
+  const isInTheWay = mustDeleteSetAside({
     setAsideBytes: sizes.setAside * mebibyte,
     freeBytes: sizes.free * mebibyte,
     neededBytes: sizes.needed * mebibyte,

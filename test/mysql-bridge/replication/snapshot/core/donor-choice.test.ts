@@ -1,37 +1,42 @@
 import { expect, test } from 'vitest';
 import type {
-  CloneWish,
-  SnapshotWish,
+  CloneCriteria,
+  SnapshotCriteria,
 } from '../../../../../mysql-bridge/replication/snapshot/core/donor-choice.ts';
 import {
   chooseCloneDonor,
   chooseDonation,
 } from '../../../../../mysql-bridge/replication/snapshot/core/donor-choice.ts';
 import type { SnapshotPeer } from '../../../../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import { label, toldPeer } from './told-peer.ts';
+import { label, reportingPeer } from './reporting-peer.ts';
 
-const leader = toldPeer('n1', 50, { held: [label(10), label(30, 'n1')] }, { isLeader: true });
-const follower = toldPeer('n2', 50, { held: [label(10), label(20)] });
-const away = { id: 'n2', told: null };
+const leader = reportingPeer('n1', 50, { held: [label(10), label(30, 'n1')] }, { isLeader: true });
+const follower = reportingPeer('n2', 50, { held: [label(10), label(20)] });
+const away = { id: 'n2', reported: null };
 
-test.each<[string, SnapshotPeer, Partial<SnapshotWish>, string | null]>([
+test.each<[string, SnapshotPeer, Partial<SnapshotCriteria>, string | null]>([
   ['the newest of a follower', follower, {}, 'n2 20'],
   ["the leader's, where no other fits", follower, { from: 21 }, 'n1 30'],
   ['none behind what was offered', follower, { to: 19 }, 'n2 10'],
-  ['the rest of what is begun', follower, { begun: label(10) }, 'n2 10'],
-  ['that rest from another node', away, { begun: label(10) }, 'n1 10'],
-  ['nothing while its donor may return', away, { begun: label(20) }, null],
-  ['another one when it does not', away, { begun: label(20), isPatient: false }, 'n1 30'],
-  ['no suspect one for a server', follower, { isSound: () => false }, null],
-  ['a suspect one for the log', follower, { isSound: () => false, takesUnsound: true }, 'n2 20'],
+  ['the rest of what is begun', follower, { partial: label(10) }, 'n2 10'],
+  ['that rest from another node', away, { partial: label(10) }, 'n1 10'],
+  ['nothing while its donor may return', away, { partial: label(20) }, null],
+  ['another one when it does not', away, { partial: label(20), waitsForDonor: false }, 'n1 30'],
+  ['no suspect one for a server', follower, { isTrusted: () => false }, null],
+  [
+    'a suspect one for the log',
+    follower,
+    { isTrusted: () => false, acceptsUntrusted: true },
+    'n2 20',
+  ],
 ])('a node fetches %s', (_, other, wish, chosen) => {
   const usual = {
     from: 0,
     to: 50,
-    isSound: () => true,
-    takesUnsound: false,
-    begun: null,
-    isPatient: true,
+    isTrusted: () => true,
+    acceptsUntrusted: false,
+    partial: null,
+    waitsForDonor: true,
   };
 
   const donation = chooseDonation([leader, other], { ...usual, ...wish });
@@ -39,14 +44,19 @@ test.each<[string, SnapshotPeer, Partial<SnapshotWish>, string | null]>([
   expect(donation && `${donation.donor} ${donation.snapshot.index}`).toBe(chosen);
 });
 
-const primary = toldPeer('n1', 50, {}, { isPrimary: true, isReplica: false });
+const primary = reportingPeer('n1', 50, {}, { isPrimary: true, isReplica: false });
 
-test.each<[string, SnapshotPeer, Partial<CloneWish>, string]>([
+test.each<[string, SnapshotPeer, Partial<CloneCriteria>, string]>([
   ['a replica before the primary', follower, {}, 'n2'],
   ['the primary without a replica', away, {}, 'n1'],
   ['the primary after the replica has failed', follower, { failed: new Set(['n2']) }, 'n1'],
   ['the primary for a reseed', follower, { onlyFrom: 'n1' }, 'n1'],
-  ['nobody while the replica is busy', toldPeer('n2', 50, { clonedBy: 'n4' }), {}, 'n2 is busy'],
+  [
+    'nobody while the replica is busy',
+    reportingPeer('n2', 50, { clonedBy: 'n4' }),
+    {},
+    'n2 is busy',
+  ],
   ['nobody of another series', follower, { mysqlVersion: '8.4.6' }, 'no healthy node has'],
   ['nobody with a newer MySQL', follower, { mysqlVersion: '9.7.3' }, 'no healthy node has'],
 ])('a node clones %s', (_, other, wish, expected) => {

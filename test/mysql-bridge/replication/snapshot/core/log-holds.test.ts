@@ -1,65 +1,68 @@
 import { expect, test } from 'vitest';
 import {
-  isHeeded,
+  isWithinLimits,
   joinReaders,
   MemberHolds,
   oldestHold,
   ReplicaTrails,
   witnessHold,
 } from '../../../../../mysql-bridge/replication/snapshot/core/log-holds.ts';
-import { toldPeer } from './told-peer.ts';
+import { reportingPeer } from './reporting-peer.ts';
 
-const away = [{ id: 'n2', told: null }];
+const away = [{ id: 'n2', reported: null }];
 const log = { firstIndex: 6, commitIndex: 40 };
 const sizes = { bytes: 11, bytesMax: 10, budgetBytes: 1e12 };
 
 test('a member that is away holds the log where it was last seen, or all of it', () => {
   const holds = new MemberHolds();
-  expect(holds.look(away, log)).toEqual([
+  expect(holds.observe(away, log)).toEqual([
     { by: 'n2, which is away', index: 5, isUnlimited: false },
   ]);
 
-  expect(holds.look([toldPeer('n2', 40)], log)).toEqual([
+  expect(holds.observe([reportingPeer('n2', 40)], log)).toEqual([
     { by: 'n2', index: 40, isUnlimited: true },
   ]);
 
-  expect(holds.look(away, log)).toMatchObject([{ index: 40, isUnlimited: false }]);
+  expect(holds.observe(away, log)).toMatchObject([{ index: 40, isUnlimited: false }]);
 });
 
 test('beside a witness, the only other server holds the log past the limit', () => {
-  const heeded = (third: object) =>
+  const granted = (third: object) =>
     new MemberHolds()
-      .look([...away, toldPeer('n3', 90, {}, third)], log)
-      .filter((claim) => isHeeded(claim, sizes))
+      .observe([...away, reportingPeer('n3', 90, {}, third)], log)
+      .filter((claim) => isWithinLimits(claim, sizes))
       .map(({ index }) => index);
 
-  expect(heeded({})).toEqual([90]);
-  expect(heeded({ mysqlVersion: '' })).toEqual([90, 5]);
+  expect(granted({})).toEqual([90]);
+  expect(granted({ mysqlVersion: '' })).toEqual([90, 5]);
 });
 
 test('beside an emptied node, the server that is away holds the log past the limit', () => {
-  const claims = new MemberHolds().look([...away, toldPeer('n3', 0)], log);
+  const claims = new MemberHolds().observe([...away, reportingPeer('n3', 0)], log);
 
   expect(claims).toContainEqual({ by: 'n2, the only other copy', index: 5, isUnlimited: true });
 });
 
 test('beside a node that waits for its clone, the server that is away holds the log past the limit', () => {
-  const claims = new MemberHolds().look([...away, toldPeer('n3', 90, {}, { hasData: false })], log);
+  const claims = new MemberHolds().observe(
+    [...away, reportingPeer('n3', 90, {}, { hasData: false })],
+    log,
+  );
 
   expect(claims).toContainEqual({ by: 'n2, the only other copy', index: 5, isUnlimited: true });
 });
 
 test('the recipient of a clone holds only the log that it lacks', () => {
   const progress = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
-  const recipient = toldPeer('n2', 40, { fetching: { ...progress, stage: 'copying' } });
+  const recipient = reportingPeer('n2', 40, { fetching: { ...progress, stage: 'copying' } });
 
-  expect(new MemberHolds().look([recipient], log)).toMatchObject([{ index: 40 }]);
+  expect(new MemberHolds().observe([recipient], log)).toMatchObject([{ index: 40 }]);
 });
 
 test('a member that has just started holds what it had, though it knows of no commit', () => {
-  const started = toldPeer('n2', 0, {}, { persistedIndex: 45 });
+  const started = reportingPeer('n2', 0, {}, { persistedIndex: 45 });
 
-  expect(new MemberHolds().look([started], log)).toMatchObject([{ index: 5 }]);
+  expect(new MemberHolds().observe([started], log)).toMatchObject([{ index: 5 }]);
 });
 
 test('a member that answers and gets no further counts as absent after a minute', () => {
@@ -67,7 +70,7 @@ test('a member that answers and gets no further counts as absent after a minute'
 
   const looks = Array.from(
     { length: 14 },
-    () => holds.look([toldPeer('n2', 40)], log)[0]?.isUnlimited,
+    () => holds.observe([reportingPeer('n2', 40)], log)[0]?.isUnlimited,
   );
 
   expect(looks.indexOf(false)).toBe(12);
@@ -76,10 +79,10 @@ test('a member that answers and gets no further counts as absent after a minute'
 test('a transfer holds the log through ten minutes without network, and not for ever', () => {
   const holds = new MemberHolds();
   const fetching = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
-  holds.look([toldPeer('n2', 0, { fetching })], log);
+  holds.observe([reportingPeer('n2', 0, { fetching })], log);
 
   const looks = Array.from({ length: 200 }, () =>
-    holds.look(away, log).filter((claim) => isHeeded(claim, sizes)),
+    holds.observe(away, log).filter((claim) => isWithinLimits(claim, sizes)),
   );
 
   expect(looks[600 / 5]).toMatchObject([{ index: 30 }]);
@@ -88,10 +91,10 @@ test('a transfer holds the log through ten minutes without network, and not for 
 
 test('a member that catches up holds the log through ten minutes without network, and not for ever', () => {
   const holds = new MemberHolds();
-  holds.look([toldPeer('n2', 20)], log);
+  holds.observe([reportingPeer('n2', 20)], log);
 
   const looks = Array.from({ length: 200 }, () =>
-    holds.look(away, log).filter((claim) => isHeeded(claim, sizes)),
+    holds.observe(away, log).filter((claim) => isWithinLimits(claim, sizes)),
   );
 
   expect(looks[600 / 5]).toMatchObject([{ index: 20 }]);
@@ -100,21 +103,21 @@ test('a member that catches up holds the log through ten minutes without network
 
 test('the byte limit applies to an absent member that had kept up under load, or had stalled', () => {
   const keptUp = new MemberHolds();
-  keptUp.look([toldPeer('n2', 39)], log);
-  keptUp.look([toldPeer('n2', 89)], { ...log, commitIndex: 90 });
+  keptUp.observe([reportingPeer('n2', 39)], log);
+  keptUp.observe([reportingPeer('n2', 89)], { ...log, commitIndex: 90 });
   const stoodStill = new MemberHolds();
-  for (let look = 0; look < 14; look += 1) stoodStill.look([toldPeer('n2', 20)], log);
+  for (let look = 0; look < 14; look += 1) stoodStill.observe([reportingPeer('n2', 20)], log);
 
   for (const holds of [keptUp, stoodStill])
-    expect(holds.look(away, log)).toMatchObject([{ isUnlimited: false }]);
+    expect(holds.observe(away, log)).toMatchObject([{ isUnlimited: false }]);
 });
 
 test('a snapshot holds the log until its recipient has installed it, even while it reports no download', () => {
   const holds = new MemberHolds();
   const fetching = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
   const heldAt = (index: number) =>
-    holds.look([toldPeer('n2', index)], log).map((claim) => claim.index);
-  holds.look([toldPeer('n2', 0, { fetching })], log);
+    holds.observe([reportingPeer('n2', index)], log).map((claim) => claim.index);
+  holds.observe([reportingPeer('n2', 0, { fetching })], log);
 
   expect([heldAt(0), heldAt(0), heldAt(35)]).toEqual([[0, 30], [0, 30], [35]]);
 });
@@ -122,10 +125,12 @@ test('a snapshot holds the log until its recipient has installed it, even while 
 test('beyond the byte limit the log is kept only for members that make progress, and on a full disk for none', () => {
   const claim = { by: 'n2', index: 1, isUnlimited: false };
 
-  expect(isHeeded(claim, { ...sizes, bytes: 10 })).toBe(true);
-  expect(isHeeded(claim, sizes)).toBe(false);
-  expect(isHeeded({ ...claim, isUnlimited: true }, sizes)).toBe(true);
-  expect(isHeeded({ ...claim, isUnlimited: true }, { ...sizes, budgetBytes: 10 })).toBe(false);
+  expect(isWithinLimits(claim, { ...sizes, bytes: 10 })).toBe(true);
+  expect(isWithinLimits(claim, sizes)).toBe(false);
+  expect(isWithinLimits({ ...claim, isUnlimited: true }, sizes)).toBe(true);
+  expect(isWithinLimits({ ...claim, isUnlimited: true }, { ...sizes, budgetBytes: 10 })).toBe(
+    false,
+  );
 });
 
 test('the newest position of a reader counts for three days', () => {
@@ -144,7 +149,7 @@ test('a replica holds what was sent to it in the last five minutes', () => {
 
   const held = Array.from(
     { length: 100 },
-    (_, index) => trails.look([{ name: 'replica 7', index }])[0]?.index,
+    (_, index) => trails.observe([{ name: 'replica 7', index }])[0]?.index,
   );
 
   expect([held[59], held[99]]).toEqual([0, 40]);
@@ -152,12 +157,12 @@ test('a replica holds what was sent to it in the last five minutes', () => {
 
 test.each([
   [{}, 7],
-  [{ heeded: [] }, 9],
+  [{ granted: [] }, 9],
   [{ isFirstReleaseLetIn: true }, 0],
   [{ logBytes: 10 }, 0],
   [{ everyLogBytes: 0 }, 0],
 ])('with %j the log may be compacted up to %i', (facts, index) => {
-  const holds = { own: [{ by: 'a snapshot', index: 9 }], heeded: [{ by: 'n2', index: 7 }] };
+  const holds = { own: [{ by: 'a snapshot', index: 9 }], granted: [{ by: 'n2', index: 7 }] };
 
   expect(
     oldestHold({ isFirstReleaseLetIn: false, logBytes: 11, everyLogBytes: 10, ...holds, ...facts }),
@@ -166,10 +171,10 @@ test.each([
 
 test('a witness keeps what a member that is away lacks, however far the others have compacted', () => {
   const holds = new MemberHolds();
-  holds.look([toldPeer('n2', 40)], log);
-  const peers = [toldPeer('n1', 900, {}, { firstIndex: 800 }), ...away];
+  holds.observe([reportingPeer('n2', 40)], log);
+  const peers = [reportingPeer('n1', 900, {}, { firstIndex: 800 }), ...away];
 
-  expect(witnessHold(peers, holds.look(peers, log))).toEqual({
+  expect(witnessHold(peers, holds.observe(peers, log))).toEqual({
     by: 'n2, which is away',
     index: 40,
   });

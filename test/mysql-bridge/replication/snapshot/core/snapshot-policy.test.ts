@@ -5,9 +5,9 @@ import {
   keepsStandingSnapshots,
   keptSnapshots,
   keptTemporarily,
-  restMs,
+  snapshotBackOffMs,
 } from '../../../../../mysql-bridge/replication/snapshot/core/snapshot-policy.ts';
-import { label } from './told-peer.ts';
+import { label } from './reporting-peer.ts';
 
 test('a replica is copied, and a primary only where there is no replica', () => {
   const quiet = { isAlone: false, isRebuilding: false };
@@ -35,7 +35,7 @@ test.each([
 
 test('without standing snapshots, the newest stays until it is old or a backup has it', () => {
   const takenMs = Date.parse(label(9).takenAt);
-  const facts = { sound: [label(5), label(9)], backedUp: [], nowMs: takenMs + 99, ageMsMax: 100 };
+  const facts = { trusted: [label(5), label(9)], backedUp: [], nowMs: takenMs + 99, ageMsMax: 100 };
 
   expect(keptTemporarily(facts)).toEqual([9]);
   expect(keptTemporarily({ ...facts, nowMs: takenMs + 100 })).toEqual([]);
@@ -47,7 +47,7 @@ test.each([
   [{ grownBytes: 100, tableBytes: 100 }, true],
   [{ grownBytes: 499, tableBytes: 500 }, false],
   [{ grownBytes: 500, tableBytes: 500 }, true],
-  [{ grownBytes: 1e12, restedLooks: 1 }, false],
+  [{ grownBytes: 1e12, idlePolls: 1 }, false],
   [{ grownBytes: 1, ageMs: 1000 }, true],
   [{ grownBytes: 0, ageMs: 1000 }, false],
   [{ grownBytes: 1e12, ageMs: 1000, everyLogBytes: 0 }, false],
@@ -58,14 +58,14 @@ test.each([
       everyMs: 1000,
       ageMs: 0,
       tableBytes: 0,
-      restedLooks: 2,
+      idlePolls: 2,
       ...since,
     }),
   ).toBe(isDue);
 });
 
 test('the pause after attempts that failed grows to half an hour', () => {
-  expect([1, 2, 3, 99].map((failures) => restMs(failures, 5000))).toEqual([
+  expect([1, 2, 3, 99].map((failures) => snapshotBackOffMs(failures, 5000))).toEqual([
     5000, 20_000, 80_000, 1_800_000,
   ]);
 });
@@ -74,12 +74,12 @@ test.each([
   ['the newest ones', {}, [20, 100]],
   ['one that is being sent', { count: 1, holds: [{ by: 'n2', index: 9 }] }, [9, 100]],
   ['one that the log on disk continues', { count: 1, reachedIndex: 99 }, [20, 100]],
-  ['sound ones', { sound: [9] }, [9]],
-  ['all, where none is sound', { sound: [] }, [9, 20, 100]],
+  ['trusted ones', { trusted: [9] }, [9]],
+  ['all, where none is trusted', { trusted: [] }, [9, 20, 100]],
 ])('kept: %s', (_, facts, kept) => {
   const held = [9, 20, 100];
 
   expect(
-    keptSnapshots({ held, sound: held, holds: [], reachedIndex: 100, count: 2, ...facts }),
+    keptSnapshots({ held, trusted: held, holds: [], reachedIndex: 100, count: 2, ...facts }),
   ).toEqual(kept);
 });

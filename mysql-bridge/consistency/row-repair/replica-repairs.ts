@@ -1,0 +1,71 @@
+import type {
+  CheckDifference,
+  CheckReport,
+  RepairedNode,
+  RequestedRebuild,
+} from '../compare/check-report.ts';
+import { type ComparedNode, faultOf } from '../compare/compare-protocol.ts';
+import { type RowRepairOptions, repairRows, rowTablesOf } from './repair-rows.ts';
+
+type Options = Omit<RowRepairOptions, 'replicas' | 'tables'>;
+
+/** Repairs replicas one at a time: by rows where that is enough, and otherwise by a copy. */
+export class ReplicaRepairs {
+  readonly #options: Options;
+  readonly #repairs: RepairedNode[] = [];
+  readonly #rebuilds: RequestedRebuild[] = [];
+
+  /** With `options.primary`, that node is right. Otherwise most servers must agree with it. */
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  get report(): Pick<CheckReport, 'rebuilds' | 'repairs'> {
+    return {
+      rebuilds: this.#rebuilds,
+      ...(this.#repairs.length > 0 && { repairs: this.#repairs }),
+    };
+  }
+
+  /**
+   * `differences` is empty for a replica that could not be compared. `requestCopy` returns null if
+   * it has sent no request.
+   */
+  async repair(
+    node: string,
+    differences: readonly CheckDifference[],
+    requestCopy: () => Promise<unknown> | null,
+  ): Promise<void> {
+    const options = this.#options;
+    const tables = rowTablesOf(differences, () => options.primary !== undefined);
+    const result = tables && (await repairRows({ ...options, replicas: [node], tables }));
+    if (result?.kind === 'repaired') this.#repairs.push(...result.repairs);
+    else if (result?.kind === 'kept') this.#rebuilds.push({ node, refusal: result.reason });
+    else {
+      const request = requestCopy();
+      if (request === null) return;
+      const refusal = (await faultOf(request))?.message ?? null;
+      this.#rebuilds.push({ node, refusal, ...(result && { copyReason: result.reason }) });
+    }
+  }
+}
+
+/** Repairs the followers that differ from the primary and from most nodes. */
+export async function repairOutvoted(
+  differences: readonly CheckDifference[],
+  options: Omit<Options, 'primary' | 'serverCount'>,
+): Promise<ReplicaRepairs['report']> {
+  const repairs = new ReplicaRepairs({ ...options, serverCount: options.nodes.length });
+  const outvoted = differences.filter(({ verdict }) => verdict === 'followers-odd');
+  // One rebuild at a time. The node knows whether it has done so before, and waits for its turn.
+  const rebuild = (node: ComparedNode, names: readonly string[]): Promise<unknown> | null =>
+    repairs.report.rebuilds.some(({ refusal }) => refusal === null)
+      ? null
+      : node.ask('rebuild', { names });
+  for (const node of options.nodes) {
+    const own = outvoted.filter(({ odd }) => odd.includes(node.id));
+    const names = own.map(({ name }) => name);
+    if (own.length > 0) await repairs.repair(node.id, own, () => rebuild(node, names));
+  }
+  return repairs.report;
+}

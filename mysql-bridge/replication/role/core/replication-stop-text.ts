@@ -1,0 +1,60 @@
+import type { RepairStatus } from '../../repair/core/repair-types.ts';
+import { classifyApplierError, diskSpace } from './applier-errors.ts';
+import type { ReplicationStop } from './applier-policy.ts';
+
+/** Enough of a statement to recognize it. */
+const statementCharactersMax = 160;
+const errorCharactersMax = 400;
+
+type Repair = Pick<RepairStatus, 'cause' | 'state' | 'waitsFor'>;
+
+/** Describes the failed transaction, the error and the remedy, for `status` and the node's log. */
+export function replicationStopText(stop: ReplicationStop, repair: Repair): string {
+  const { gtid, number, error, statement } = stop;
+  const what = statement === '' ? gtid : `${gtid}, ${shortened(statement, statementCharactersMax)}`;
+  const why = `error ${number}, ${shortened(error, errorCharactersMax)}`;
+  const remedy =
+    repair.cause === 'overruled' ? reseedText(repair.waitsFor) : remedyText(stop, repair);
+  const text = `cannot apply ${what}: ${why}. ${remedy}`;
+  const isRefused = stop.kind === 'data' || stop.kind === 'server';
+  return isRefused
+    ? `${text}. \`binraft replay\` shows the transaction, and can replace or skip it`
+    : text;
+}
+
+/** `waitsFor` says what still delays the rebuild after the copy of the primary has arrived. */
+export function reseedText(waitsFor: string | null): string {
+  const text = 'It is being reseeded from a copy of the primary';
+  return waitsFor === null ? text : `${text}, and waits: ${waitsFor}`;
+}
+
+const keeps = 'Its data is kept and can be read';
+
+function remedyText(stop: ReplicationStop, { state, waitsFor }: Repair): string {
+  const errorKind = classifyApplierError(stop);
+  switch (errorKind.kind) {
+    case 'passing':
+      return errorKind.lacks === diskSpace
+        ? `The disk is full: free some room, and it goes on by itself`
+        : `It waits for ${errorKind.lacks}, and goes on by itself`;
+    case 'relay-log':
+      return 'Its relay log is damaged: it is restarted, and receives anew';
+    case 'server':
+      return `${keeps}. The primary has a plug-in, component or setting that this server lacks: give it the same, and it goes on within a minute`;
+    case 'data':
+      if (state === 'given-up')
+        return `${keeps}. It is not rebuilt: ${waitsFor}. See docs/operating/replication-stopped.md`;
+      if (stop.isReplayed) {
+        return `${keeps}. It was rebuilt from the log and stopped here again: it is reseeded as soon as a primary with the same versions of binraft and MySQL is there, see docs/operating/replication-stopped.md`;
+      }
+      return waitsFor === null
+        ? 'It tries again, and is rebuilt from the log if that does not help'
+        : `${keeps}. It is to be rebuilt, and waits: ${waitsFor}`;
+  }
+}
+
+/** Collapses the text to one line, and truncates it. */
+function shortened(text: string, charactersMax: number): string {
+  const line = text.replaceAll(/\s+/g, ' ').trim();
+  return line.length <= charactersMax ? line : `${line.slice(0, charactersMax - 1)}…`;
+}

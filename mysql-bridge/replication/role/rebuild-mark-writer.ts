@@ -1,0 +1,77 @@
+import type { Clock } from '../../../base/clock.ts';
+import { messageOf, OperationalError } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
+import type { Logger } from '../../../base/logger.ts';
+import type { MySqlServer, RebuildMark } from '../server/mysql-server.ts';
+import type { RebuildCause } from './core/role-types.ts';
+import { rebuildCauseOf } from './core/role-types.ts';
+
+/**
+ * The node is stopping, and the rebuild mark is not on disk. The next start would check the server
+ * again, and might miss the fault.
+ */
+export class CondemnError extends OperationalError {
+  override readonly name = 'CondemnError';
+
+  constructor(finding: RebuildCause, cause: unknown) {
+    const message = `the mark of a condemned server could not be written: ${messageOf(cause)}; free or mend the disk, and before the next start move its data folder away, because ${finding.reason}`;
+    super('MYSQL_CONDEMN_FAILED', message, { retryable: true, cause });
+  }
+}
+
+/** Writes rebuild marks, one at a time. A graceful stop waits until the mark is durable. */
+export class RebuildMarkWriter {
+  readonly #server: Pick<MySqlServer, 'markForRebuild'>;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  /** A mark that may not be on disk yet. */
+  #pending: RebuildMark | null = null;
+  #writing: Promise<void> = Promise.resolve();
+
+  constructor(options: {
+    readonly server: Pick<MySqlServer, 'markForRebuild'>;
+    readonly clock: Clock;
+    readonly logger: Logger;
+  }) {
+    this.#server = options.server;
+    this.#clock = options.clock;
+    this.#logger = options.logger;
+  }
+
+  /** Settles when the mark is durable, and rejects when it may not be. */
+  async markForRebuild(finding: RebuildCause): Promise<void> {
+    const { reason, gtids } = finding;
+    const mark = { ...rebuildCauseOf(finding), atMs: this.#clock.wallMs() };
+    this.#logger.error('server-condemned', { reason, gtids });
+    this.#pending = mark;
+    const written = this.#writing.then(() => this.#write(mark));
+    this.#writing = written.catch(() => undefined);
+    await written;
+  }
+
+  /**
+   * Waits for a write in progress, and retries a failed one once. Rejects with
+   * MYSQL_CONDEMN_FAILED.
+   */
+  async close(): Promise<void> {
+    await this.#writing;
+    const pending = this.#pending;
+    if (pending === null) return;
+    try {
+      await this.#write(pending);
+    } catch (thrown) {
+      throw new CondemnError(pending, thrown);
+    }
+  }
+
+  async #write(mark: RebuildMark): Promise<void> {
+    try {
+      await this.#server.markForRebuild(mark);
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      this.#logger.error('condemn-failed', { reason: messageOf(thrown) });
+      throw thrown;
+    }
+    if (this.#pending === mark) this.#pending = null;
+  }
+}

@@ -1,0 +1,187 @@
+import { existsSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { replaceFileSync, syncDirectory } from '../../base/durable-files.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { FatalError } from '../../base/fatal.ts';
+import { makeDirectory } from '../../base/make-directory.ts';
+import { directoryFormats, isKnownFormat } from '../../base/new-formats.ts';
+import { dataPath } from './layout.ts';
+
+/** The owner of a data directory, which is compared at every start, and its format. */
+export interface DataIdentity {
+  /**
+   * `retired`: disaster recovery has disabled the directory. No version starts on an unknown
+   * format.
+   */
+  readonly formatVersion: number | 'retired';
+  readonly clusterId: string;
+  readonly node: string;
+}
+
+/**
+ * Less free space than this at start is refused: MySQL and the log would only find out in the
+ * middle of a write.
+ */
+export const freeBytesMin: number = 64 * 1024 * 1024;
+
+/**
+ * Creates or checks the data directory of a node. Throws FatalError DATA_NOT_WRITABLE, DISK_FULL,
+ * or DATA_FOREIGN if the directory belongs to another cluster or node, in which case nothing is
+ * changed.
+ */
+export function claimDataDirectory(directory: string, identity: DataIdentity): void {
+  try {
+    makeDirectory(directory);
+  } catch (cause) {
+    throw notWritable(directory, cause);
+  }
+  const found = readIdentity(directory);
+  if (found !== null) {
+    checkSame(directory, found, identity);
+  }
+  if (existsSync(dataPath(directory, 'restoring')))
+    throw new FatalError(
+      'DATA_FOREIGN',
+      `a restore into ${directory} is not done: type its command again`,
+    );
+  checkWritable(directory);
+  checkSpace(directory);
+  if (found === null) writeIdentity(directory, identity);
+}
+
+/**
+ * Throws FatalError DATA_FOREIGN if the directory belongs to another cluster or node. Only reads.
+ */
+export function checkDataDirectory(directory: string, identity: DataIdentity): void {
+  const found = readIdentity(directory);
+  // The data of a retired directory can still be rescued.
+  if (found !== null && found.formatVersion !== 'retired') checkSame(directory, found, identity);
+}
+
+/** Whether the directory already belongs to some node. */
+export function isClaimed(directory: string): boolean {
+  return existsSync(dataPath(directory, 'identity'));
+}
+
+export function readIdentity(directory: string): DataIdentity | null {
+  const path = dataPath(directory, 'identity');
+  let found: unknown;
+  try {
+    found = JSON.parse(readFileSync(path, 'utf8'));
+  } catch (cause) {
+    if (codeOf(cause) === 'ENOENT') return null;
+    const message = `${path} cannot be read: ${messageOf(cause)}; restore it, or give another data directory`;
+    throw new FatalError('DATA_FOREIGN', message, { cause });
+  }
+  if (isIdentity(found)) return found;
+  throw new FatalError('DATA_FOREIGN', `${path} names no node; give another data directory`);
+}
+
+/** Accepts any format version. The version is checked later, so that the error can name it. */
+function isIdentity(value: unknown): value is DataIdentity {
+  return (
+    typeof value === 'object' &&
+    value !== null &&
+    'formatVersion' in value &&
+    'clusterId' in value &&
+    'node' in value
+  );
+}
+
+function checkSame(directory: string, found: DataIdentity, wanted: DataIdentity): void {
+  if (found.formatVersion === 'retired') throw retiredError(directory);
+  const { first, newest } = directoryFormats;
+  if (!isKnownFormat(found.formatVersion)) {
+    throw new FatalError(
+      'DATA_FOREIGN',
+      `${directory} has format ${found.formatVersion}, this version reads ${first} to ${newest}`,
+    );
+  }
+  if (found.clusterId === wanted.clusterId && found.node === wanted.node) return;
+  throw new FatalError(
+    'DATA_FOREIGN',
+    `${directory} belongs to node ${found.node} of cluster ${found.clusterId}, not to node ${wanted.node} of cluster ` +
+      `${wanted.clusterId}; give this node its own data directory`,
+  );
+}
+
+function checkWritable(directory: string): void {
+  const probe = join(directory, '.write-probe');
+  try {
+    writeFileSync(probe, 'probe', { flush: true });
+    rmSync(probe);
+  } catch (cause) {
+    if (codeOf(cause) === 'ENOSPC') throw diskFull(directory, 0, cause);
+    throw notWritable(directory, cause);
+  }
+}
+
+function checkSpace(directory: string): void {
+  const free = freeBytesOf(directory);
+  if (free < freeBytesMin) throw diskFull(directory, free, undefined);
+}
+
+/** Whether a node may start, or start again, on this disk. */
+export function hasSpaceToStart(directory: string): boolean {
+  try {
+    return freeBytesOf(directory) >= freeBytesMin;
+  } catch {
+    // The directory is missing or unreadable. The start itself reports that.
+    return true;
+  }
+}
+
+function freeBytesOf(directory: string): number {
+  const { bavail, bsize } = statfsSync(directory);
+  return bavail * bsize;
+}
+
+/** The format of a directory that was claimed. */
+export function formatOf(directory: string): number {
+  const format = readIdentity(directory)?.formatVersion;
+  return isKnownFormat(format) ? format : directoryFormats.first;
+}
+
+/** Makes older versions refuse the directory. This is durable when the promise resolves. */
+export async function raiseFormat(directory: string, formatVersion: number): Promise<void> {
+  const found = readIdentity(directory);
+  if (found === null) throw new Error(`${dataPath(directory, 'identity')} is missing`);
+  if (found.formatVersion === 'retired') throw retiredError(directory);
+  writeIdentity(directory, { ...found, formatVersion });
+  await syncDirectory(directory);
+}
+
+/** Disables the directory permanently. This is durable when the promise resolves. */
+export async function retireDirectory(
+  directory: string,
+  { clusterId, node }: Pick<DataIdentity, 'clusterId' | 'node'>,
+): Promise<void> {
+  writeIdentity(directory, { formatVersion: 'retired', clusterId, node });
+  await syncDirectory(directory);
+}
+
+export function retiredError(directory: string): FatalError {
+  const message = `the cluster of ${directory} was recovered into a new cluster: this node must never run again, or there would be two; \`binraft rescue\` reads its data`;
+  return new FatalError('DATA_FOREIGN', message);
+}
+
+function writeIdentity(directory: string, identity: DataIdentity): void {
+  replaceFileSync(dataPath(directory, 'identity'), `${JSON.stringify(identity, null, 2)}\n`);
+}
+
+function notWritable(directory: string, cause: unknown): FatalError {
+  return new FatalError(
+    'DATA_NOT_WRITABLE',
+    `cannot write to the data directory ${directory}: ${messageOf(cause)}`,
+    { cause },
+  );
+}
+
+function diskFull(directory: string, freeBytes: number, cause: unknown): FatalError {
+  const mebibytes = (bytes: number): number => Math.floor(bytes / 1024 / 1024);
+  return new FatalError(
+    'DISK_FULL',
+    `${directory} has ${mebibytes(freeBytes)} MiB free, a start needs ${mebibytes(freeBytesMin)} MiB`,
+    { cause },
+  );
+}

@@ -1,0 +1,77 @@
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { replaceFileSync } from '../../../base/durable-files.ts';
+import { claimDataDirectory } from '../../../node/directory/data-directory.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+
+const identity = { formatVersion: 1, clusterId: '12345678', node: 'n1' } as const;
+const isRoot = process.getuid?.() === 0;
+
+test('a data directory can be claimed repeatedly, and contains only its identity', () => {
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'deep', 'data');
+  claimDataDirectory(path, identity);
+  claimDataDirectory(path, identity);
+  expect(readdirSync(path)).toEqual(['node.json']);
+  expect(JSON.parse(readFileSync(join(path, 'node.json'), 'utf8'))).toEqual(identity);
+  expect(statSync(path).mode & 0o777).toBe(0o700);
+});
+
+test.each([
+  ['another node', { node: 'n2' }, 'belongs to node n2'],
+  ['another cluster', { clusterId: '87654321' }, 'of cluster 87654321'],
+  ['another format', { formatVersion: 4 }, 'has format 4, this version reads 1 to 3'],
+])('a data directory of %s is refused and left as it is', (_what, change, words) => {
+  using directory = temporaryFolder();
+  const text = JSON.stringify({ ...identity, ...change });
+  writeFileSync(join(directory.path, 'node.json'), text);
+  expect(() => claimDataDirectory(directory.path, identity)).toThrow(
+    expect.objectContaining({ code: 'DATA_FOREIGN', message: expect.stringContaining(words) }),
+  );
+  expect(readdirSync(directory.path)).toEqual(['node.json']);
+  expect(readFileSync(join(directory.path, 'node.json'), 'utf8')).toBe(text);
+});
+
+test.each([['not JSON'], ['null'], ['{}'], ['[]'], ['']])(
+  'an identity that reads %j is refused, not overwritten',
+  (text) => {
+    using directory = temporaryFolder();
+    writeFileSync(join(directory.path, 'node.json'), text);
+    expect(() => claimDataDirectory(directory.path, identity)).toThrow(
+      expect.objectContaining({ code: 'DATA_FOREIGN' }),
+    );
+    expect(readFileSync(join(directory.path, 'node.json'), 'utf8')).toBe(text);
+  },
+);
+
+test('a file in place of the data directory is refused as not writable', () => {
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'file');
+  writeFileSync(path, '');
+  for (const place of [path, join(path, 'below')]) {
+    expect(() => claimDataDirectory(place, identity)).toThrow(
+      expect.objectContaining({ code: 'DATA_NOT_WRITABLE' }),
+    );
+  }
+});
+
+// Root may write everywhere.
+test.skipIf(isRoot)('a data directory without write access is refused', () => {
+  using directory = temporaryFolder();
+  chmodSync(directory.path, 0o500);
+  expect(() => claimDataDirectory(directory.path, identity)).toThrow(
+    expect.objectContaining({ code: 'DATA_NOT_WRITABLE' }),
+  );
+  chmodSync(directory.path, 0o700);
+});
+
+test('a private file is readable by its owner alone, and replaced as a whole', () => {
+  using directory = temporaryFolder();
+  const path = join(directory.path, 'secret');
+  writeFileSync(path, 'an older and much longer one', { mode: 0o644 });
+  replaceFileSync(path, 'new');
+  expect(readFileSync(path, 'utf8')).toBe('new');
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+  expect(readdirSync(directory.path)).toEqual(['secret']);
+});

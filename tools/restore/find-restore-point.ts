@@ -1,0 +1,145 @@
+import { endOf, spanOf, stretchesOf } from '../../backup/backup-layout.ts';
+import { type BackupTransaction, transactionsOf } from '../../backup/backup-transactions.ts';
+import { BackupError } from '../../backup/errors.ts';
+import type { SegmentManifest } from '../../backup/manifests.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
+import { assertNever } from '../../base/assert.ts';
+import { codeOf } from '../../base/errors.ts';
+import { BinlogError } from '../../mysql-bridge/formats/binlog/binlog-error.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { type LogIndex, logIndex } from '../../raft/core/types.ts';
+import { asTyped } from '../text/own-command.ts';
+import { timeText } from '../text/time-text.ts';
+import { statementMatcher } from './statement-search.ts';
+import { transactionTable } from './transaction-text.ts';
+
+/** The restore point as the user has specified it. */
+export type WantedRestorePoint =
+  | { readonly kind: 'end' }
+  | { readonly kind: 'to-time'; readonly ms: number }
+  | { readonly kind: 'to-gtid' | 'before-gtid'; readonly gtid: string }
+  | { readonly kind: 'before'; readonly statement: string };
+
+/** The transactions on both sides of a log index; null where the backup has none. */
+export interface RestorePointNeighbours {
+  readonly previous: BackupTransaction | null;
+  readonly next: BackupTransaction | null;
+}
+
+/** If several statements match, at most this many of the newest are listed. */
+const matchesMax = 50;
+
+/** The last log index to restore. Rejects with RESTORE_MOMENT_UNKNOWN or BACKUP_DAMAGED. */
+export async function findRestorePoint(
+  archive: StoredBackup,
+  wanted: WantedRestorePoint,
+): Promise<LogIndex> {
+  switch (wanted.kind) {
+    case 'end':
+      return endOfLog(archive);
+    case 'to-time':
+      return await findTime(archive, wanted.ms);
+    case 'to-gtid':
+      return (await findGtid(archive, wanted.gtid)).finalIndex;
+    case 'before-gtid':
+      return before(await findGtid(archive, wanted.gtid));
+    case 'before':
+      return before(await findStatement(archive, wanted.statement));
+    default:
+      return assertNever(wanted);
+  }
+}
+
+/** Damage after `last` is tolerated, and makes `next` null. */
+export async function neighboursOf(
+  archive: StoredBackup,
+  last: number,
+): Promise<RestorePointNeighbours> {
+  const segments =
+    stretchesOf(archive.segments).find((one) => last <= (one.at(-1)?.last ?? 0)) ?? [];
+  const from = segments.findLast(
+    (segment) => segment.last <= last && segment.latestCommit !== null,
+  );
+  let previous: BackupTransaction | null = null;
+  try {
+    for await (const one of transactionsOf({ ...archive, segments }, from ?? segments[0])) {
+      if (one.finalIndex > last) return { previous, next: one };
+      previous = one;
+    }
+  } catch (thrown) {
+    if (codeOf(thrown) !== 'BACKUP_DAMAGED' || previous?.finalIndex !== last) throw thrown;
+  }
+  return { previous, next: null };
+}
+
+function endOfLog({ segments }: StoredBackup): LogIndex {
+  return logIndex(segments.at(-1)?.last ?? 0);
+}
+
+async function findTime(whole: StoredBackup, ms: number): Promise<LogIndex> {
+  const segments = stretchesOf(whole.segments).find(
+    (one) => ms <= Date.parse(endOf(one.at(-1) ?? null) ?? ''),
+  );
+  if (segments === undefined) {
+    const end = endOf(whole.segments.at(-1) ?? null);
+    throw unknown(
+      `${timeText(ms)} is after the end of the backup${end === null ? '' : `, ${timeText(end)}`}: leave out --to-time to restore all of it`,
+    );
+  }
+  const archive = { ...whole, segments };
+  const since = spanOf(segments, whole.identity)?.since ?? null;
+  if (since !== null && ms < Date.parse(since))
+    throw unknown(
+      `the backup does not cover ${timeText(ms)}: the next restorable time is about ${timeText(since)}`,
+    );
+  const isLater = ({ latestCommit }: SegmentManifest): boolean =>
+    latestCommit !== null && Date.parse(latestCommit) > ms;
+  for await (const one of transactionsOf(archive, segments.find(isLater)))
+    if (one.commitMs > ms) return before(one);
+  return endOfLog(archive);
+}
+
+async function findGtid(archive: StoredBackup, wanted: string): Promise<BackupTransaction> {
+  const only = gtidIn(wanted);
+  const hasIt = ({ committed }: SegmentManifest): boolean =>
+    only.isSubsetOf(GtidSet.parse(committed));
+  const text = only.toString();
+  for await (const one of transactionsOf(archive, archive.segments.find(hasIt)))
+    if (one.gtid === text) return one;
+  throw unknown(`the backup has no transaction ${text}`);
+}
+
+function gtidIn(text: string): GtidSet {
+  try {
+    const set = GtidSet.parse(text);
+    if (set.count === 1n) return set;
+  } catch (thrown) {
+    if (!(thrown instanceof BinlogError)) throw thrown;
+  }
+  throw unknown(`${text} is not one GTID, such as 3E11FA47-71CA-11E1-9E33-C80AA9429562:23`);
+}
+
+async function findStatement(archive: StoredBackup, wanted: string): Promise<BackupTransaction> {
+  const matches = statementMatcher(wanted);
+  const found: BackupTransaction[] = [];
+  for await (const one of transactionsOf(archive, archive.segments[0]))
+    if (one.statement !== null && matches(one.statement) && found.push(one) > matchesMax)
+      found.shift();
+  const [only, ...others] = found;
+  if (only === undefined) {
+    const hint = `INSERT, UPDATE and DELETE are logged as rows: find their GTID with \`${asTyped('binraft backup log')}\``;
+    throw unknown(`the backup has no statement like ${wanted}. ${hint}`);
+  }
+  if (others.length === 0) return only;
+  throw unknown(
+    `several statements match; choose one with --before-gtid:\n${transactionTable(found)}`,
+  );
+}
+
+function before({ firstIndex }: BackupTransaction): LogIndex {
+  return logIndex(firstIndex - 1);
+}
+
+function unknown(message: string): BackupError {
+  return new BackupError('RESTORE_MOMENT_UNKNOWN', message);
+}
