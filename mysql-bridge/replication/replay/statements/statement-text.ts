@@ -33,7 +33,9 @@ export function readPrintedName(printed: string): string {
   return Buffer.from(printed.slice(1, -1).replaceAll(quote + quote, quote), 'latin1').toString();
 }
 
-export function loggedDialect(statement: LoggedSql): SqlDialect {
+export function loggedDialect(
+  statement: Pick<LoggedSql, 'sqlMode' | 'clientCollation'>,
+): SqlDialect {
   return {
     ...usualDialect,
     hasEscapes: !hasMode(statement, SqlMode.noBackslashEscapes),
