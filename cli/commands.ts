@@ -24,7 +24,7 @@ export const definitions: readonly Definition[] = [
   [['restart'], async () => (await import('./restart.ts')).addRestart],
   [['require-tls'], async () => (await import('./require-tls.ts')).addRequireTls],
   [
-    ['add', 'remove', 'replace', 'upgrade', 'recover', 'rescue'],
+    ['add', 'remove', 'replace', 'promote', 'demote', 'upgrade', 'recover', 'rescue', 'salvage'],
     async () => (await import('./member-commands.ts')).addMemberCommands,
   ],
   [['backup'], async () => (await import('./backup-commands.ts')).addBackup],

@@ -137,8 +137,8 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
   transfer: [
     ['transfer --dry-run', 'See which sessions a switchover would close'],
     ['transfer', 'Switch over to the best follower'],
-    ['transfer n2', 'Make n2 the primary'],
     ['transfer --zone west', 'Move the votes and the primary to another site'],
+    ['transfer n2', 'Make n2 the primary'],
   ],
   drain: [
     ['drain n2 --dry-run', 'Show what draining n2 would do'],

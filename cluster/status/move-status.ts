@@ -1,9 +1,7 @@
+import type { MovePhase } from '../../mysql-bridge/formats/protocol/move-phase.ts';
 import { spanText } from './span-text.ts';
 
-/** This schema holds the state of a move from `binraft import --follow` to `cutover --finish`. */
-export const moveSchema = 'binraft_move';
-
-const phaseTexts = {
+const phaseTexts: Readonly<Record<MovePhase, string>> = {
   copying: 'the import copies the source, which takes the writes',
   following: 'the source takes the writes',
   fencing: 'a cutover has paused writes',
@@ -15,9 +13,7 @@ const phaseTexts = {
   returned: 'the source takes the writes again',
   finishing: 'the way back is being removed',
   finished: 'the way back has been removed',
-} as const;
-
-export type MovePhase = keyof typeof phaseTexts;
+};
 
 /** The move of a live database into the cluster, as the primary sees it. */
 export interface DatabaseMove {

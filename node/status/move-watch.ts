@@ -6,10 +6,10 @@ import { poll } from '../../base/poll.ts';
 import {
   type DatabaseMove,
   isMovePhase,
-  moveSchema,
   type WayBackStatus,
 } from '../../cluster/status/move-status.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { moveSchema } from '../../mysql-bridge/formats/protocol/move-phase.ts';
 import {
   parseWayBack,
   type WayBack,

@@ -13,7 +13,8 @@ import { sourcePassword, startSource } from '../support/source-server.ts';
 import type { StockMySql } from '../support/stock-mysql.ts';
 import { tableContents } from '../support/table-contents.ts';
 
-// One move from MySQL 8.0 and back, which is refused, timed out and killed wherever that can happen.
+// One move from MySQL 8.0 and back, which is refused, timed out and killed wherever that can
+// happen.
 
 type Side = 'source' | 'cluster';
 

@@ -15,7 +15,8 @@ import { eventually } from '../support/eventually.ts';
 import { addressOf, sourcePassword, startSource } from '../support/source-server.ts';
 import type { StockMySql } from '../support/stock-mysql.ts';
 
-// Snapshots of a source server. Two snapshots of one server stand in for the two sides of an import.
+// Snapshots of a source server. Two snapshots of one server stand in for the two sides of an
+// import.
 
 const clock = new SystemClock();
 const otherValues = 'has other values';

@@ -62,7 +62,9 @@ function connectToCluster(): Promise<Connection & Disposable> {
   return connect(readWritePort, 'administrator', password.trim());
 }
 
-/** An application that keeps trying to write to one side. Its account has the name of its schema. */
+/**
+ * An application that keeps trying to write to one side. Its account has the name of its schema.
+ */
 class Application implements AsyncDisposable {
   readonly acknowledged: string[] = [];
   readonly #sessions: readonly Promise<void>[];

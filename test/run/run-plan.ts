@@ -10,7 +10,7 @@ export interface PlanOptions extends StageOptions {
 /** No run can be both root and an ordinary user, so these titles may be skipped in CI. */
 const expectedSkips: readonly string[] =
   process.getuid?.() === 0
-    ? ['a folder without write access is refused']
+    ? ['directory without write access is refused']
     : ['files that root writes belong to the owner of the directory'];
 
 export async function runTestPlan(

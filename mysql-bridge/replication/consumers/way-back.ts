@@ -8,7 +8,9 @@ export const wayBackSql: string = `FROM_BASE64(User_attributes->>'$.metadata.${w
 /** The cutover's own statements begin with this comment. They are for the cluster alone. */
 export const cutoverComment = '/* binraft cutover */';
 
-/** The schemas of a move. If a whole server has moved, they include schemas that are created later. */
+/**
+ * The schemas of a move. If a whole server has moved, they include schemas that are created later.
+ */
 export interface MovedSchemas {
   readonly kind: 'only' | 'except';
   readonly names: readonly string[];

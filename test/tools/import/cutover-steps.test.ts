@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MovePhase } from '../../../cluster/status/move-status.ts';
+import type { MovePhase } from '../../../mysql-bridge/formats/protocol/move-phase.ts';
 import {
   cutOver,
   endWayBack,

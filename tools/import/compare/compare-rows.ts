@@ -21,7 +21,7 @@ import {
   unlockDefinitions,
 } from '../snapshot/table-ranges.ts';
 
-export interface ComparedTable {
+export interface SnapshotTable {
   readonly session: SnapshotSession;
   readonly table: DetailedDefinition;
 }
@@ -35,8 +35,8 @@ export interface ComparedRange {
 
 /** Compares two tables of the same definition. Each server computes a checksum of each range. */
 export async function* compareRows(
-  source: ComparedTable,
-  copy: ComparedTable,
+  source: SnapshotTable,
+  copy: SnapshotTable,
 ): AsyncGenerator<ComparedRange> {
   // A collation of MariaDB that was replaced may put the keys in another order.
   const isReordered = rangePlan(source.table).keyColumns.some(
@@ -65,7 +65,7 @@ export async function* compareRows(
 
 /** An expression for all values of a row, which has the same result on every version. */
 async function rowText(
-  { session, table }: ComparedTable,
+  { session, table }: SnapshotTable,
   rows: string,
 ): Promise<{ readonly rowSql: string; readonly hasAllTypes: boolean }> {
   const sqlOf = (name: string): string => `${tableSql(table)}.${quoteName(name)}`;

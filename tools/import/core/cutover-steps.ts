@@ -1,4 +1,4 @@
-import type { MovePhase } from '../../../cluster/status/move-status.ts';
+import type { MovePhase } from '../../../mysql-bridge/formats/protocol/move-phase.ts';
 
 // The order of the steps that move writes between the source and the cluster. One side is closed
 // before the commit that decides, and the other is opened after it. A phase is recorded before its
@@ -27,7 +27,9 @@ export type MoveStep =
   /** `isTimed`: the action fails when the user's timeout has passed. */
   | { readonly kind: 'act'; readonly action: MoveAction; readonly isTimed: boolean };
 
-/** A step with the result `unknown` may have taken effect, or may do so until the next take-over. */
+/**
+ * A step with the result `unknown` may have taken effect, or may do so until the next take-over.
+ */
 export type StepResult = 'done' | 'unknown' | { readonly phase: MovePhase };
 
 /** Returns the phase in which the move has come to rest, or null if it has not. */

@@ -13,7 +13,9 @@ export interface ClusterFence {
   readonly accounts: readonly string[];
   /** The events that are disabled. */
   readonly events: readonly string[];
-  /** The schemas that are read-only. Before the cutover there are none, because the import writes. */
+  /**
+   * The schemas that are read-only. Before the cutover there are none, because the import writes.
+   */
   readonly schemas: readonly string[];
 }
 
@@ -51,7 +53,8 @@ export async function fenceCluster(run: RunSql, fence: ClusterFence): Promise<vo
 }
 
 export async function openCluster(run: RunSql, fence: ClusterFence): Promise<void> {
-  // For a schema that is still writable, the statement would wait for whatever has blocked the fence.
+  // For a schema that is still writable, the statement would wait for whatever has blocked the
+  // fence.
   const closed = await listSchemas(run, readOnlyCondition);
   for (const schema of fence.schemas.filter((name) => closed.includes(name)))
     await run(forClusterOnly(readOnlySql(schema, false)));

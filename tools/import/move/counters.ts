@@ -1,7 +1,9 @@
 import { tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import { forClusterOnly, literal, type RunSql } from './sql.ts';
 
-/** An insert that was rolled back uses up AUTO_INCREMENT values, and the binlog does not show it. */
+/**
+ * An insert that was rolled back uses up AUTO_INCREMENT values, and the binlog does not show it.
+ */
 export async function raiseCounters(
   source: RunSql,
   cluster: RunSql,

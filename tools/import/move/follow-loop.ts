@@ -93,7 +93,9 @@ export class FollowLoop {
     return compared;
   }
 
-  /** A lone source that becomes read-only has been stopped for the move. Any other may be demoted. */
+  /**
+   * A lone source that becomes read-only has been stopped for the move. Any other may be demoted.
+   */
   async #watchSource(): Promise<SnapshotComparison | null> {
     const source = this.#isDue('source', sourceEveryMs) ? await this.#readSource() : null;
     if (source === null) return null;
@@ -127,7 +129,9 @@ export class FollowLoop {
     this.#server = null;
   }
 
-  /** Applications are already waiting, so the snapshots are compared after the cluster has opened. */
+  /**
+   * Applications are already waiting, so the snapshots are compared after the cluster has opened.
+   */
   async #switchFromReadOnly(): Promise<SnapshotComparison | null> {
     const following = this.#following;
     const { address, target, cluster, follower, clock, terminal } = following.options;

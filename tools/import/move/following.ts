@@ -89,7 +89,9 @@ export class Following implements Disposable {
     this.#comparison = new LiveComparison(this.options);
   }
 
-  /** Waits for the comparison, and begins up to `passesMax` passes. `meanwhile` must take some time. */
+  /**
+   * Waits for the comparison, and begins up to `passesMax` passes. `meanwhile` must take some time.
+   */
   async finishComparison(
     passesMax: number,
     meanwhile: (share: number) => Promise<void>,

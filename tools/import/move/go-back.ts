@@ -148,7 +148,9 @@ async function inTime(
   }
 }
 
-/** Views and programs that were created in the cluster fail at the source without their definers. */
+/**
+ * Views and programs that were created in the cluster fail at the source without their definers.
+ */
 async function missingDefiners(
   server: OldServer,
   schemas: MovedSchemas,

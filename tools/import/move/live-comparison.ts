@@ -62,7 +62,9 @@ export class LiveComparison implements Disposable {
     );
   }
 
-  /** Returns when the snapshots are open. A later pass reads only what the earlier ones could not. */
+  /**
+   * Returns when the snapshots are open. A later pass reads only what the earlier ones could not.
+   */
   async beginPass(): Promise<void> {
     this.#state = { kind: 'running', share: 0 };
     this.#snapshots = new DisposableStack();

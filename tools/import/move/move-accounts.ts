@@ -5,7 +5,8 @@ import type { ImportPlan } from '../import-plan.ts';
 import { accountLockSql } from './cluster-fence.ts';
 import type { MoveDetails } from './move-record.ts';
 
-// Imported accounts are locked until the cutover, so that no application writes to the cluster early.
+// Imported accounts are locked until the cutover, so that no application writes to the cluster
+// early.
 
 const unlocked = ' ACCOUNT UNLOCK';
 

@@ -1,4 +1,5 @@
-import { isMovePhase, type MovePhase, moveSchema } from '../../../cluster/status/move-status.ts';
+import { isMovePhase } from '../../../cluster/status/move-status.ts';
+import { type MovePhase, moveSchema } from '../../../mysql-bridge/formats/protocol/move-phase.ts';
 import type { MovedSchemas } from '../../../mysql-bridge/replication/consumers/way-back.ts';
 import { ImportError } from '../errors.ts';
 import type { OldServerAddress } from '../old-server.ts';

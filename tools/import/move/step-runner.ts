@@ -4,7 +4,7 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { unlessAborted } from '../../../base/unless-aborted.ts';
-import type { MovePhase } from '../../../cluster/status/move-status.ts';
+import type { MovePhase } from '../../../mysql-bridge/formats/protocol/move-phase.ts';
 import type { ImportTarget } from '../cluster-connection.ts';
 import type { MoveAction, MoveProcedure, MoveStep, StepResult } from '../core/cutover-steps.ts';
 import { ImportError } from '../errors.ts';
@@ -55,7 +55,10 @@ const actionTexts: Readonly<Record<MoveAction, string>> = {
   'drop-account': 'dropping the accounts of the way back',
 };
 
-/** Performs the steps of a procedure. Rejects with CUTOVER_INTERRUPTED unless the move comes to rest. */
+/**
+ * Performs the steps of a procedure. Rejects with CUTOVER_INTERRUPTED unless the move comes to
+ * rest.
+ */
 export async function runSteps(
   procedure: MoveProcedure,
   options: StepOptions,

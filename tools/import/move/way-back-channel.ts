@@ -97,7 +97,9 @@ export async function startWayBack(sides: BothSides, wayBack: WayBack): Promise<
   await drainWayBack(sides);
 }
 
-/** Waits until the source has all that the cluster has committed, and checks that it has no more. */
+/**
+ * Waits until the source has all that the cluster has committed, and checks that it has no more.
+ */
 export async function drainWayBack({ source, cluster }: BothSides): Promise<void> {
   const wayBack = await readWayBack(cluster);
   await waitForGtids(

@@ -13,7 +13,7 @@ import {
 } from '../core/stored-definition.ts';
 import { TableDefinition } from '../core/table-definition.ts';
 import { ImportError } from '../errors.ts';
-import type { SnapshotSession, TextRow } from './snapshot-session.ts';
+import type { NamedTextRow, SnapshotSession } from './snapshot-session.ts';
 
 // Reads the definitions of schemas, with queries that MySQL 5.7 to 9 and MariaDB all understand.
 
@@ -91,7 +91,7 @@ export async function withDetails(
 ): Promise<readonly DetailedDefinition[]> {
   const detailed: DetailedDefinition[] = [];
   for (const [schema, objects] of Map.groupBy(definitions, (one) => one.schema)) {
-    const read = async (from: string, order: string): Promise<Map<string, TextRow[]>> =>
+    const read = async (from: string, order: string): Promise<Map<string, NamedTextRow[]>> =>
       Map.groupBy(
         await session.ask(
           `SELECT * FROM information_schema.${from} = ${quote(schema)} ORDER BY ${order}`,
@@ -116,7 +116,7 @@ export async function withDetails(
   return detailed;
 }
 
-function columnOf(row: TextRow): StoredColumn {
+function columnOf(row: NamedTextRow): StoredColumn {
   const collation = row['collation_name'] ?? 'binary';
   return {
     name: row['column_name'] ?? row['parameter_name'] ?? '',
@@ -163,10 +163,11 @@ async function exactDefault(
   const literal = type === 'float' ? `${value} * 1e0` : `HEX(${value})`;
   const from = `${tableSql(table)} AS t`;
   // Both queries give a row even if the table has none. Only then is the second one needed.
-  for (const query of [
+  const queries = [
     `SELECT ${literal} AS exact FROM (SELECT 1) AS one LEFT JOIN ${from} ON TRUE LIMIT 1`,
     `SELECT (SELECT ${literal}) AS exact, COUNT(*) FROM ${from}`,
-  ]) {
+  ];
+  for (const query of queries) {
     const exact = (await session.askUnless(droppedErrors, query))?.[0]?.['exact'];
     if (exact !== undefined) return type === 'float' ? `'${Number(exact)}'` : `0x${exact}`;
   }

@@ -75,7 +75,9 @@ async function beginBetweenCommits(
   return null;
 }
 
-/** From its write to the binlog until its commit, a transaction owns a GTID or counts as anonymous. */
+/**
+ * From its write to the binlog until its commit, a transaction owns a GTID or counts as anonymous.
+ */
 async function isNothingCommitting(session: SnapshotSession): Promise<boolean> {
   const [gtids] = await session.ask('SELECT @@GLOBAL.gtid_owned AS owned, @@gtid_mode AS mode');
   if (gtids?.['owned'] !== '') return false;

@@ -12,7 +12,7 @@ import { ImportError } from '../errors.ts';
 import { connectToSource, type OldServer } from '../old-server.ts';
 
 /** Column names are in lower case, and a NULL is absent. */
-export type TextRow = Readonly<Record<string, string>>;
+export type NamedTextRow = Readonly<Record<string, string>>;
 
 /**
  * No global setting may change or cut off a result. The timeouts are a year, because the other side
@@ -64,7 +64,7 @@ export class SnapshotSession implements Disposable {
   }
 
   /** With `latin1`, each value has one character for each byte. Rejects with an ImportError. */
-  async ask(sql: string, encoding: 'utf8' | 'latin1' = 'utf8'): Promise<readonly TextRow[]> {
+  async ask(sql: string, encoding: 'utf8' | 'latin1' = 'utf8'): Promise<readonly NamedTextRow[]> {
     const [rows] = await this.#connection
       .query<RowDataPacket[]>({ sql: this.#encoded(sql), typeCast: false })
       .catch((cause: unknown) => Promise.reject(this.#failure(cause)));
@@ -81,7 +81,7 @@ export class SnapshotSession implements Disposable {
   async askUnless(
     errors: readonly number[],
     ...query: Parameters<SnapshotSession['ask']>
-  ): Promise<readonly TextRow[] | null> {
+  ): Promise<readonly NamedTextRow[] | null> {
     try {
       return await this.ask(...query);
     } catch (thrown) {
