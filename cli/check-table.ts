@@ -1,3 +1,4 @@
+import { counted } from '../base/counted.ts';
 import type {
   CheckDifference,
   CheckReport,
@@ -56,7 +57,7 @@ function rowCount(rows: number): string {
 
 function summary({ outcome, tables, nodes, logIndex }: CheckReport): string {
   const rows = tables.reduce((sum, table) => sum + table.rows, 0).toLocaleString('en');
-  const count = `${tables.length} table${tables.length === 1 ? '' : 's'} with ${rows} rows`;
+  const count = `${counted(tables.length, 'table')} with ${rows} rows`;
   const where = nodes.length === 0 ? 'no node' : nodes.join(', ');
   const scope = `${count} on ${where}, up to log index ${logIndex}`;
   switch (outcome) {

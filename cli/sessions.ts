@@ -2,11 +2,11 @@ import { type Command, InvalidArgumentError } from 'commander';
 import type { EndConsumerReport } from '../admin/consumer-routes.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { OperationalError } from '../base/errors.ts';
+import { fineSpanText } from '../base/span-text.ts';
 import type { ClusterSessions, MemberSessions } from '../cluster/status/session-report.ts';
 import type { ListedConsumer } from '../mysql-bridge/replication/consumers/consumer-list.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
 import { answerOf, askNode } from '../tools/client/admin-client.ts';
-import { duration } from '../tools/text/status-table.ts';
 import { renderTable } from '../tools/text/table.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
@@ -95,14 +95,14 @@ export function renderSessions(
 function consumerRowsOf({ id: node, report }: ReachedNode): string[][] {
   return (report.consumers ?? []).map(({ activity, ageMs, client, id, isSecure, port, user }) => [
     ...[node, port, user, client, isSecure ? 'yes' : 'no'],
-    ...[duration(ageMs), `${node}:${id}`, activity],
+    ...[fineSpanText(ageMs), `${node}:${id}`, activity],
   ]);
 }
 
 function rowsOf({ id, report }: ReachedNode): string[][] {
   return report.sessions.map(({ ageMs, client, connectionId, isSecure, port, user }) => [
     ...[id, port, user, client, isSecure ? 'yes' : 'no'],
-    ...[duration(ageMs), String(connectionId)],
+    ...[fineSpanText(ageMs), String(connectionId)],
   ]);
 }
 

@@ -1,7 +1,7 @@
+import { fineSpanText } from '../base/span-text.ts';
 import type { ClusterSessions } from '../cluster/status/session-report.ts';
 import type { ListedSession } from '../proxy/proxy-api.ts';
 import type { AdminAddress } from '../tools/client/admin-client.ts';
-import { duration } from '../tools/text/status-table.ts';
 import { renderTable } from '../tools/text/table.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { fetchSessions, remarkOn } from './sessions.ts';
@@ -41,7 +41,9 @@ function remarksOn({ busyMs, endsBecause }: ListedSession): string[] {
   const reason = endsBecause ?? 'the primary runs an earlier version';
   const runningMs = busyMs ?? 0;
   return [
-    ...(runningMs < longMs ? [] : [`must first finish work that began ${duration(runningMs)} ago`]),
+    ...(runningMs < longMs
+      ? []
+      : [`must first finish work that began ${fineSpanText(runningMs)} ago`]),
     ...(endsBecause === null ? [] : [`ends, because ${reason}`]),
   ];
 }

@@ -1,6 +1,6 @@
+import { spanText } from '../../base/span-text.ts';
 import type { ClusterStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { spanText } from './span-text.ts';
 import { placeOf } from './status-place.ts';
 
 /** Clocks that NTP keeps differ by far less. */

@@ -1,5 +1,6 @@
+import { counted } from '../../base/counted.ts';
+import { spanText } from '../../base/span-text.ts';
 import type { MovePhase } from '../../mysql-bridge/formats/protocol/move-phase.ts';
-import { spanText } from './span-text.ts';
 
 const phaseTexts: Readonly<Record<MovePhase, string>> = {
   copying: 'the import copies the source, which takes the writes',
@@ -52,7 +53,7 @@ export function moveText(move: DatabaseMove): string {
   if (phase === 'switched' && wayBack === null) parts.push('There is no way back');
   if (wayBack?.lag) {
     const { seconds, transactions } = wayBack.lag;
-    const count = `${transactions} transaction${transactions === 1 ? '' : 's'}`;
+    const count = counted(transactions, 'transaction');
     parts.push(`The source is ${spanText(1000 * seconds)} (${count}) behind the cluster`);
   }
   return parts.join('. ');

@@ -1,5 +1,5 @@
+import { spanText } from '../../base/span-text.ts';
 import type { NodeStatus, PendingStop } from './node-status.ts';
-import { spanText } from './span-text.ts';
 
 /** Something recent that an operator should know, although the cluster repairs it by itself. */
 export interface NodeNotice {

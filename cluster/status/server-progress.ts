@@ -1,8 +1,8 @@
 import { sizeText } from '../../base/size-text.ts';
+import { spanText } from '../../base/span-text.ts';
 import type { ServerActivity } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { NodeNotice } from './notices.ts';
-import { spanText } from './span-text.ts';
 
 // How a MySQL that starts, recovers, applies a long statement or stops is getting on. Pure.
 

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { parse as parseYaml, YAMLParseError } from 'yaml';
+import { counted } from '../../base/counted.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import type { AppAccount } from '../../mysql-bridge/replication/server/app-account.ts';
@@ -101,7 +102,7 @@ export function readNodeConfig(path: string): NodeConfig {
 
 /** The error that lists the faults of a `node.yaml` and of the files that it names. */
 export function configRefusal(path: string, faults: readonly string[]): FatalError {
-  const count = `${faults.length} fault${faults.length === 1 ? '' : 's'}`;
+  const count = counted(faults.length, 'fault');
   const lines = faults.map((fault) => `  ${fault}`);
   return new FatalError('CONFIG_INVALID', `${path} has ${count}:\n${lines.join('\n')}`);
 }

@@ -1,5 +1,5 @@
+import { spanText } from '../../base/span-text.ts';
 import type { WayBackStatus } from '../../cluster/status/move-status.ts';
-import { spanText } from '../../cluster/status/span-text.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { WayBack } from '../../mysql-bridge/replication/consumers/way-back.ts';
 

@@ -214,7 +214,7 @@ describe.each([
       `SET GLOBAL ${options.series === '5.7' ? 'expire_logs_days = 1' : 'binlog_expire_logs_seconds = 86400'}`,
     );
     const [note = ''] = await notes();
-    expect(note).toContain('kept for only 24.0 h');
+    expect(note).toContain('kept for only 24 h');
     await run(note.slice(note.indexOf('SET GLOBAL')));
     expect(await notes()).toEqual([]);
   });

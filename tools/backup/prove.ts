@@ -2,6 +2,7 @@ import { addAbortListener } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
+import { counted } from '../../base/counted.ts';
 import { whileProgressing } from '../../base/progress-deadline.ts';
 import { visibleLine } from '../../base/visible-text.ts';
 import { objectKey } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
@@ -14,7 +15,6 @@ import { logIndex } from '../../raft/core/types.ts';
 import type { Restoration, RestoreShell, RestoreSource } from '../restore/restoration.ts';
 import { backupSource, restore } from '../restore/restoration.ts';
 import { stallMs, stallText } from '../restore/restore-progress.ts';
-import { counted } from '../restore/transaction-text.ts';
 import type { ProofSubject } from './backup-maintenance.ts';
 import { type ClusterChecksums, clusterChecksums } from './cluster-checksums.ts';
 

@@ -1,4 +1,4 @@
-import { counted } from '../restore/transaction-text.ts';
+import { counted } from '../../base/counted.ts';
 import { timeText } from '../text/time-text.ts';
 import { LogCopy, type LogCopyOptions, type LogCopyShell } from './copy-log.ts';
 

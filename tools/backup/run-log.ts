@@ -4,10 +4,11 @@ import type { RowOperation } from '../../backup/row-events.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { intactLog } from '../../backup/verify.ts';
+import { counted } from '../../base/counted.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { isAbout } from '../restore/statement-search.ts';
-import { counted, transactionTable } from '../restore/transaction-text.ts';
+import { transactionTable } from '../restore/transaction-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { timeText } from '../text/time-text.ts';
 

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { counted } from '../../base/counted.ts';
 import { isOutOfReach } from '../../proxy/core/login/source-host.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { checkTarget, type TargetSchema } from './check-target.ts';
@@ -13,7 +14,7 @@ import { ImportError } from './errors.ts';
 import type { ImportRecord } from './import-record.ts';
 import { Preflight } from './preflight.ts';
 import { importProgress } from './progress.ts';
-import { counted, type ImportReport } from './report.ts';
+import type { ImportReport } from './report.ts';
 import type { ImportSource } from './source.ts';
 import { checkPrivileges, checkRetention } from './source-checks.ts';
 import { addressesOf } from './target.ts';

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { counted } from '../../base/counted.ts';
 import { quoteName } from '../../base/quote-name.ts';
 import { serverError } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
@@ -13,7 +14,6 @@ import { type ImportContext, type ImportPlan, parallelSessions } from './import-
 import type { PartBatch } from './input/read-statements.ts';
 import { ParallelLoad } from './parallel-load.ts';
 import { importProgress, type ProgressListener } from './progress.ts';
-import { counted } from './report.ts';
 import { ScriptRun } from './script-run.ts';
 import { dumpSnapshot } from './snapshot/dump-snapshot.ts';
 import { openPlainSnapshot, openSourceSnapshot } from './snapshot/open-snapshot.ts';

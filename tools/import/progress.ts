@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { spanText } from '../../base/span-text.ts';
 import type { Terminal } from '../text/terminal.ts';
 
 export interface ImportSize {
@@ -33,12 +34,7 @@ export function importProgress(
 
 export function progressDetail({ rows, bytes }: Counts, ms: number, share: number): string {
   const rate = `${(bytes / 1e6 / (ms / 1000)).toFixed(1)} MB/s`;
-  const left = share === 0 ? '' : `, ${spanText((ms / share - ms) / 1000)} left`;
+  const left = share === 0 ? '' : `, ${spanText(ms / share - ms)} left`;
   const count = rows === 0 ? '' : `  ${rows.toLocaleString('en')} rows`;
   return `${count}  ${(bytes / 1e6).toFixed(0)} MB  ${rate}${left}`;
-}
-
-export function spanText(seconds: number): string {
-  if (seconds < 90) return `${Math.ceil(seconds)} s`;
-  return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;
 }

@@ -36,7 +36,3 @@ export class ImportReport {
     if (lines.length > linesMax) this.#terminal.line(`  and ${lines.length - linesMax} more`);
   }
 }
-
-export function counted(count: number, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
-}

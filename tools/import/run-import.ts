@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { counted } from '../../base/counted.ts';
 import type { FoundPorts } from '../changes/find-ports.ts';
 import type { Terminal } from '../text/terminal.ts';
 import type { ImportTarget } from './cluster-connection.ts';
@@ -21,7 +22,7 @@ import { withUnlockedAccounts } from './move/move-accounts.ts';
 import { forgetMove } from './move/move-record.ts';
 import { isBeforeCutover, runMove, settleEarlierMove } from './move/run-move.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
-import { counted, ImportReport } from './report.ts';
+import { ImportReport } from './report.ts';
 import { fileSource, type ImportSource, serverSource } from './source.ts';
 
 export interface ImportOptions extends ImportChoices {

@@ -1,7 +1,7 @@
+import { spanText } from '../../base/span-text.ts';
 import type { FindingList } from './core/findings.ts';
 import { objectLabel } from './core/statement-target.ts';
 import type { OldServer } from './old-server.ts';
-import { spanText } from './progress.ts';
 
 // What could make the copy of a server incomplete or useless, although no statement fails.
 
@@ -46,7 +46,7 @@ export async function checkRetention(
   const needed = bytes / copyBytesPerSecond + spareSeconds;
   const { seconds, remedy } = await retentionOf(server, Math.ceil(needed / 86_400));
   if (seconds >= needed) return;
-  const why = `it is kept for only ${spanText(seconds)}. If the copy or an interruption lasts longer, the import must start over. At the source, run ${remedy}`;
+  const why = `it is kept for only ${spanText(1000 * seconds)}. If the copy or an interruption lasts longer, the import must start over. At the source, run ${remedy}`;
   findings.note("the source's binlog", why);
 }
 

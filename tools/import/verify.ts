@@ -1,3 +1,4 @@
+import { counted } from '../../base/counted.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { compareSnapshots, definitionFinder } from './compare/compare-snapshots.ts';
 import { declaredDifference } from './core/declared-facts.ts';
@@ -6,7 +7,6 @@ import type { ImportPlanner } from './core/planner.ts';
 import { objectLabel } from './core/statement-target.ts';
 import { ImportError } from './errors.ts';
 import type { ImportContext, ImportPlan } from './import-plan.ts';
-import { counted } from './report.ts';
 import { openClusterSnapshot, type Snapshot } from './snapshot/open-snapshot.ts';
 
 // After loading, the cluster is compared with the source. Differences become findings, and the

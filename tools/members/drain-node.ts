@@ -1,3 +1,4 @@
+import { counted } from '../../base/counted.ts';
 import { OperationalError } from '../../base/errors.ts';
 import type { DrainReport } from '../../cluster/drain.ts';
 import { ClusterView } from '../../cluster/status/cluster-view.ts';
@@ -58,7 +59,7 @@ function planText(cluster: ClusterStatus, node: string): string {
   const { readWriteSessions = 0, readOnlySessions = 0 } = view.statusOf(node)?.proxy ?? {};
   const count = readWriteSessions + readOnlySessions;
   const switchover = view.leader?.node === node ? 'moves the primary to another node, and ' : '';
-  return `Draining ${node} ${switchover}ends its ${count} session${count === 1 ? '' : 's'}.`;
+  return `Draining ${node} ${switchover}ends its ${counted(count, 'session')}.`;
 }
 
 /** A drain reduces no fault tolerance, but the stop that usually follows it does. */

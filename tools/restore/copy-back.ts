@@ -1,6 +1,7 @@
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
+import { counted } from '../../base/counted.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { quoteName } from '../../base/quote-name.ts';
@@ -14,7 +15,6 @@ import type { Terminal } from '../text/terminal.ts';
 import { exactChecksum, insertsOf, type RowSource } from './copy-rows.ts';
 import type { SwapStatements, TableSwap } from './table-swap.ts';
 import { copyDefinition, definitionOf, swapStatements } from './table-swap.ts';
-import { counted } from './transaction-text.ts';
 
 /** A read-write port of the cluster, and an administrator. */
 export interface CopyBackTarget {

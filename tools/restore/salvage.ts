@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { type BackupTransaction, transactionsBetween } from '../../backup/backup-transactions.ts';
 import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
+import { counted } from '../../base/counted.ts';
 import { replaceFile, syncDirectory } from '../../base/durable-files.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
@@ -21,7 +22,7 @@ import type { Terminal } from '../text/terminal.ts';
 import { binlogFileHead } from './binlog-file-head.ts';
 import { logOf, readFolder } from './read-folder.ts';
 import { startOfLog } from './survivor-data.ts';
-import { counted, transactionTable } from './transaction-text.ts';
+import { transactionTable } from './transaction-text.ts';
 
 export interface SalvageOptions {
   /** The data directory of a stopped node of the old cluster. */

@@ -1,4 +1,5 @@
 import type { BackupTransaction } from '../../backup/backup-transactions.ts';
+import { counted } from '../../base/counted.ts';
 import { visibleLine } from '../../base/visible-text.ts';
 import { renderTable } from '../text/table.ts';
 import { timeText } from '../text/time-text.ts';
@@ -24,9 +25,4 @@ export function effectText({ statement, changes }: BackupTransaction): string {
 export function transactionTable(transactions: readonly BackupTransaction[]): string {
   const rows = transactions.map((one) => [timeText(one.commitMs), one.gtid, effectText(one)]);
   return renderTable(['committed', 'GTID', 'what'], rows, { colours: false });
-}
-
-/** `1 row`, `1,200 rows`. */
-export function counted(count: number | bigint, noun: string): string {
-  return `${count.toLocaleString('en')} ${noun}${Number(count) === 1 ? '' : 's'}`;
 }

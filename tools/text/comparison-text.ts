@@ -1,10 +1,10 @@
+import { fineSpanText } from '../../base/span-text.ts';
 import {
   type ClusterStatus,
   type NodeStatus,
   reachedOf,
 } from '../../cluster/status/node-status.ts';
 import type { CheckProgress } from '../../mysql-bridge/consistency/compare/check-report.ts';
-import { duration } from './status-table.ts';
 import { wrap } from './status-text.ts';
 
 /** For `status`: when all data was last compared, and what is being compared now. May be empty. */
@@ -19,7 +19,7 @@ export function renderComparisons(cluster: ClusterStatus, nowMs: number): string
   const age =
     completedAt === undefined
       ? 'No comparison of all data has been completed yet.'
-      : `The last complete comparison of all data ended ${duration(Math.max(0, nowMs - Date.parse(completedAt)))} ago.`;
+      : `The last complete comparison of all data ended ${fineSpanText(Math.max(0, nowMs - Date.parse(completedAt)))} ago.`;
   return [age, ...running].flatMap((line) => wrap(line, '  ')).join('\n');
 }
 

@@ -1,3 +1,4 @@
+import { fineSpanText } from '../../base/span-text.ts';
 import { waitingRole } from '../../cluster/status/cluster-summary.ts';
 import {
   type ClusterStatus,
@@ -33,7 +34,7 @@ const columns: readonly Column[] = [
   {
     header: 'since',
     dropRank: 4,
-    cell: ({ mysql, clockMs }, nowMs) => duration((clockMs ?? nowMs) - Date.parse(mysql.since)),
+    cell: ({ mysql, clockMs }, nowMs) => fineSpanText((clockMs ?? nowMs) - Date.parse(mysql.since)),
   },
   { header: 'version', dropRank: 1, cell: releaseOf },
   {
@@ -124,14 +125,4 @@ function raftCell({ raft, mysql }: NodeStatus): Cell {
   if (role !== 'follower' || memberKind !== 'learner') return role;
   const member = raft.membership.incoming.find(({ id }) => id === raft.id);
   return member?.promotion === null ? 'non-voter' : memberKind;
-}
-
-/** `850 ms`, `12 s`, `3 min`, `5 h`, `2 d`: one unit, for people. */
-export function duration(ms: number): string {
-  if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
-  const seconds = ms / 1000;
-  if (seconds < 120) return `${Math.round(seconds)} s`;
-  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
-  if (seconds < 172_800) return `${Math.round(seconds / 3600)} h`;
-  return `${Math.round(seconds / 86_400)} d`;
 }

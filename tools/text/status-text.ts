@@ -1,10 +1,11 @@
+import { counted } from '../../base/counted.ts';
 import { paintOf } from '../../base/paint.ts';
+import { fineSpanText } from '../../base/span-text.ts';
 import { visibleLine } from '../../base/visible-text.ts';
 import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
 import type { NodeNotice } from '../../cluster/status/notices.ts';
 import type { Problem } from '../../cluster/status/problems.ts';
 import { asTyped } from './own-command.ts';
-import { duration } from './status-table.ts';
 
 /** Output is wrapped to this width, which every terminal has. */
 export const columnsMax = 80;
@@ -57,12 +58,12 @@ const takeOverSecondsMin = 2;
 
 function slowFailover({ takeOverSeconds = 0 }: ClusterSummary): string {
   if (takeOverSeconds < takeOverSecondsMin) return '';
-  return ` Replicas are behind: a failover now would wait about ${duration(1000 * takeOverSeconds)}.`;
+  return ` Replicas are behind: a failover now would wait about ${fineSpanText(1000 * takeOverSeconds)}.`;
 }
 
 export function mayFail(nodes: number): string {
   if (nodes === 0) return 'No further node may fail.';
-  return `${nodes} more node${nodes === 1 ? '' : 's'} may fail.`;
+  return `${counted(nodes, 'more node')} may fail.`;
 }
 
 const dayMs = 86_400_000;
@@ -73,7 +74,7 @@ function sinceText(since: string | null, nowMs: number): string {
   const agoMs = Math.max(0, nowMs - Date.parse(since));
   const time = `${since.slice(11, 16)} UTC`;
   const at = agoMs < dayMs ? time : `${since.slice(0, 10)} ${time}`;
-  return ` since ${at} (${duration(agoMs)})`;
+  return ` since ${at} (${fineSpanText(agoMs)})`;
 }
 
 function renderProblem({ nodes, text, advice, command }: Problem, options: RenderOptions): string {

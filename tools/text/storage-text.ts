@@ -1,4 +1,5 @@
 import { sizeText } from '../../base/size-text.ts';
+import { fineSpanText } from '../../base/span-text.ts';
 import { backupLeaseMs } from '../../cluster/backup-leases.ts';
 import { newestBackups } from '../../cluster/status/backup-status.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
@@ -6,7 +7,6 @@ import { reachedOf } from '../../cluster/status/node-status.ts';
 import { transferText } from '../../cluster/status/transfer-text.ts';
 import { joinReaders } from '../../mysql-bridge/replication/snapshot/core/log-holds.ts';
 import type { ReaderPosition } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import { duration } from './status-table.ts';
 import { wrap } from './status-text.ts';
 import type { Cell } from './table.ts';
 import { renderTable } from './table.ts';
@@ -43,8 +43,8 @@ function rowOf({ node, disk, raft, snapshots }: NodeStatus, nowMs: number): Cell
   const copies =
     newest === undefined
       ? ['0', '-']
-      : [`${held.length}, ${sizeText(bytes)}`, duration(nowMs - Date.parse(newest.takenAt))];
-  const full = disk.fullInHours === null ? '-' : duration(disk.fullInHours * 3_600_000);
+      : [`${held.length}, ${sizeText(bytes)}`, fineSpanText(nowMs - Date.parse(newest.takenAt))];
+  const full = disk.fullInHours === null ? '-' : fineSpanText(disk.fullInHours * 3_600_000);
   const sizes = [disk.mysqlBytes, disk.logBytes].map(sizeText);
   return [[node, ...sizes, String(raft.firstIndex), ...copies, sizeText(disk.freeBytes), full]];
 }
@@ -65,7 +65,7 @@ function copyLines({ node, disk, snapshots }: NodeStatus, nowMs: number): string
   if (taking) lines.push(`${node} is taking a snapshot: ${transferText(taking)}.`);
   if (clonedBy) lines.push(`${clonedBy} is cloning the data of ${node}.`);
   if (setAside) {
-    const age = duration(nowMs - Date.parse(setAside.since));
+    const age = fineSpanText(nowMs - Date.parse(setAside.since));
     lines.push(
       `${node} set aside ${sizeText(setAside.bytes)} of old data ${age} ago, in ${setAside.path}. Delete it when you no longer need it.`,
     );
@@ -93,7 +93,7 @@ function holdText(by: string): string {
 }
 
 function readerLine({ name, index, seenAt, provenAt }: ReaderPosition, nowMs: number): string {
-  const ago = (time: string): string => `${duration(nowMs - Date.parse(time))} ago`;
+  const ago = (time: string): string => `${fineSpanText(nowMs - Date.parse(time))} ago`;
   const seen = `The ${name} was at log index ${index} ${ago(seenAt)}`;
   if (provenAt === undefined) return `${seen}.`;
   return `${seen}; ${provenAt === null ? 'never proven restorable' : `last proven restorable ${ago(provenAt)}`}.`;

@@ -1,7 +1,7 @@
+import { fineSpanText } from '../../base/span-text.ts';
 import { ClusterView } from '../../cluster/status/cluster-view.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import { isVoting } from '../../raft/core/membership.ts';
-import { duration } from './status-table.ts';
 import { renderTable } from './table.ts';
 
 /** The table of zones in `binraft status`; empty unless the leader knows of several. */
@@ -24,5 +24,5 @@ export function renderZones(
 
 function lagText(seconds: number | null): string {
   if (seconds === null) return 'unknown';
-  return seconds < 10 ? `${seconds} s` : duration(1000 * seconds);
+  return seconds < 10 ? `${seconds} s` : fineSpanText(1000 * seconds);
 }

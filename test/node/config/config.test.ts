@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { fineSpanText } from '../../../base/span-text.ts';
 import {
   clusterFingerprint,
   initialMembersFingerprint,
   parseNodeConfig,
 } from '../../../node/config/config.ts';
 import { proxyWorkersOf } from '../../../node/config/config-schema.ts';
-import { duration } from '../../../tools/text/status-table.ts';
 import { renderTable } from '../../../tools/text/table.ts';
 
 const member = {
@@ -109,7 +109,7 @@ test('a table lines up, with numbers to the right and no colours unless asked fo
 });
 
 test('a duration is one number and one unit', () => {
-  expect([850, 12_000, 180_000, 18_000_000, 200_000_000].map(duration)).toEqual([
+  expect([850, 12_000, 180_000, 18_000_000, 200_000_000].map(fineSpanText)).toEqual([
     '850 ms',
     '12 s',
     '3 min',

@@ -1,9 +1,10 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, test } from 'vitest';
 import { withColours } from '../../../base/paint.ts';
+import { fineSpanText } from '../../../base/span-text.ts';
 import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
 import { logIndex } from '../../../raft/core/types.ts';
-import { duration, renderStatus } from '../../../tools/text/status-table.ts';
+import { renderStatus } from '../../../tools/text/status-table.ts';
 import { nodeStatus } from '../../support/node-status.ts';
 
 const nowMs = 90_000;
@@ -102,7 +103,7 @@ test.each([
   [7_200_000, '2 h'],
   [172_800_000, '2 d'],
 ])('%d ms read as %s', (ms, text) => {
-  expect(duration(ms)).toBe(text);
+  expect(fineSpanText(ms)).toBe(text);
 });
 
 test('the lag in seconds has a column while a replica lags', () => {

@@ -1,8 +1,8 @@
 import { escape as quote } from 'mysql2/promise';
+import { counted } from '../../../base/counted.ts';
 import { definitionDifference } from '../core/definition-facts.ts';
 import { FindingList, type ImportFinding } from '../core/findings.ts';
 import { type DetailedDefinition, labelOf } from '../core/stored-definition.ts';
-import { counted } from '../report.ts';
 import type { Snapshot } from '../snapshot/open-snapshot.ts';
 import { TableChangedError, unlockDefinitions } from '../snapshot/table-ranges.ts';
 import { compareRows } from './compare-rows.ts';
