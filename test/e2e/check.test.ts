@@ -116,7 +116,7 @@ test('a follower with a differing row is repaired, and rebuilt if that happens a
     differences: [
       {
         name: 'shop.orders',
-        keys: 'id: behind 443, up to 444',
+        keys: 'id > 443 and id <= 444',
         rows: ['the row with id = 444 has other values'],
         verdict: 'followers-odd',
         odd: [node.id],
@@ -145,7 +145,7 @@ test('a diverged primary is rebuilt only after a transfer has made it a follower
     outcome: 'differ',
     differences: [
       { kind: 'view', name: 'shop.seen', verdict: 'primary-odd', odd: [primary.node] },
-      { name: 'shop.orders', keys: 'id: behind 4, up to 6', verdict: 'primary-odd' },
+      { name: 'shop.orders', keys: 'id > 4 and id <= 6', verdict: 'primary-odd' },
     ],
     rebuilds: [],
   });

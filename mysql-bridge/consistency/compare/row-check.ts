@@ -220,13 +220,15 @@ export class RowCheck {
     }
   }
 
+  /** The range as a condition, such as `id > 443 and id <= 444`. */
   #shown({ after, upTo }: RowRange): string | null {
     if (this.#columns.length === 0) return null;
-    const columns = this.#columns.join(', ');
-    const parts = [
-      ...(after === null ? [] : [`behind ${keyText(after)}`]),
-      ...(upTo === null ? [] : [`up to ${keyText(upTo)}`]),
+    const tuple = (list: string): string => (this.#columns.length > 1 ? `(${list})` : list);
+    const key = tuple(this.#columns.join(', '));
+    const bounds = [
+      ...(after === null ? [] : [`${key} > ${tuple(keyText(after))}`]),
+      ...(upTo === null ? [] : [`${key} <= ${tuple(keyText(upTo))}`]),
     ];
-    return `${columns}: ${parts.length === 0 ? 'all' : parts.join(', ')}`;
+    return bounds.length === 0 ? `any ${key}` : bounds.join(' and ');
   }
 }

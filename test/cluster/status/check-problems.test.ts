@@ -8,7 +8,7 @@ const orders = {
   kind: 'table',
   name: 'shop.orders',
   what: 'rows',
-  keys: 'id: behind 4, up to 6',
+  keys: 'id > 4 and id <= 6',
   seenAt: [7, 8],
 } as const;
 
@@ -37,7 +37,7 @@ test('a diverged primary is a problem until a later comparison finds no differen
     {
       code: 'nodes-differ',
       nodes: ['n1'],
-      text: 'most nodes differ from it in the rows of shop.orders, first at id: behind 4, up to 6',
+      text: 'most nodes differ from it in the rows of shop.orders, first at id > 4 and id <= 6',
       command: 'binraft repair',
     },
   ]);

@@ -33,10 +33,10 @@ test.for([
   [
     'changed',
     (rows: Map<number, string>) => rows.set(3333, 'other'),
-    'id: behind 3332, up to 3333',
+    'id > 3332 and id <= 3333',
   ],
-  ['missing', (rows: Map<number, string>) => rows.delete(3333), 'id: behind 3332, up to 3333'],
-  ['one too many', (rows: Map<number, string>) => rows.set(9999, 'more'), 'id: behind 5000'],
+  ['missing', (rows: Map<number, string>) => rows.delete(3333), 'id > 3332 and id <= 3333'],
+  ['one too many', (rows: Map<number, string>) => rows.set(9999, 'more'), 'id > 5000'],
 ] as const)(
   'a row that is %s on a follower is named, and that server rebuilt',
   async ([, harm, keys]) => {
