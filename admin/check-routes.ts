@@ -83,8 +83,8 @@ function checkLines(run: (watched: Watched) => Promise<CheckReport>, logger: Log
   lines.once('close', () => stop.abort(new Error('nobody waits for the comparison any more')));
   run({
     signal: stop.signal,
-    onProgress: (news) => {
-      progress = news;
+    onProgress: (reported) => {
+      progress = reported;
     },
   })
     .then(

@@ -52,7 +52,7 @@ function orderOf(
   return { first: logIndex(Number(first)), isFollowed: 'follow' in query };
 }
 
-const placeSchema = z.strictObject({
+const positionSchema = z.strictObject({
   // The name is printed on terminals.
   name: z.string().regex(/^[ -~]{1,200}$/),
   index: z.int().nonnegative(),
@@ -63,12 +63,12 @@ const placeSchema = z.strictObject({
 /** `POST /backup`: a backup says how far it is, so that all nodes keep what it needs next. */
 export function backupRoute(lender: Pick<SnapshotLender, 'holdFor'>): Handler {
   return (request, reply) => {
-    const place = placeSchema.safeParse(request.body).data;
-    if (place === undefined) {
+    const position = positionSchema.safeParse(request.body).data;
+    if (position === undefined) {
       const message = 'the body is {"name", "index", "provenAt"}, and perhaps "snapshotIndex"';
       return badRequest(reply, message);
     }
-    lender.holdFor({ ...place, name: `backup ${place.name}` });
+    lender.holdFor({ ...position, name: `backup ${position.name}` });
     return { outcome: 'noted' };
   };
 }

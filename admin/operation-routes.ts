@@ -7,7 +7,7 @@ import type { LocalMember } from '../cluster/local-member.ts';
 import { memberRequestOf } from '../cluster/member-change.ts';
 import type { Operations, RequestSource } from '../cluster/operations.ts';
 import type { Peers } from '../cluster/peers.ts';
-import { statementRequestOf } from '../cluster/status/statement-news.ts';
+import { statementRequestOf } from '../cluster/status/suspect-statement.ts';
 import type { RequestGuard } from './request-guard.ts';
 import { badRequest, forwardedByHeader, type Handler } from './route.ts';
 
@@ -73,16 +73,16 @@ export function restartRoute({ members, operations }: OperationParts): Handler {
 
 export function statementsRoute({ guard, operations }: OperationParts): Handler {
   return (request, reply) => {
-    const news = statementRequestOf(request.body);
-    if (news === null) {
+    const statements = statementRequestOf(request.body);
+    if (statements === null) {
       const message = 'the body is {"allow": DIGEST}, a refused statement as GET /status shows it';
       return badRequest(reply, message);
     }
-    if (news.kind === 'suspects' && !guard.isNode(request)) {
+    if (statements.kind === 'suspects' && !guard.isNode(request)) {
       const message = 'only nodes say which statements are suspects';
       return reply.code(401).send({ code: 'ADMIN_UNAUTHORIZED', message });
     }
-    operations.applyStatementNews(news, sourceOf(request));
+    operations.applyStatementRequest(statements, sourceOf(request));
     return { outcome: 'noted' };
   };
 }
@@ -92,7 +92,7 @@ export function exitReasonRoute({ members, peers }: OperationParts): Handler {
     const reason = exitReasonOf(request.body);
     if (reason === null || !isMember(reason.node, members))
       return badRequest(reply, expected('{"node", "code", "message"}', members));
-    peers.noteExit(reason);
+    peers.recordExit(reason);
     return { outcome: 'noted' };
   };
 }

@@ -7,7 +7,7 @@ import type { Handler } from './route.ts';
 
 // Serves the files of the web page in `page/`. They hold no data: the page asks the JSON routes.
 
-const pageFolder = new URL('page/', import.meta.url);
+const pageDirectory = new URL('page/', import.meta.url);
 /** A checkout has the page as TypeScript. The package has it compiled, like this file. */
 const scriptExtension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
 
@@ -90,7 +90,7 @@ export function pageFileRoute(): Handler {
 /** Null if there is no such file. */
 async function load(file: string): Promise<string | null> {
   const library = libraries.get(file);
-  const url = new URL(library === undefined ? file : import.meta.resolve(library), pageFolder);
+  const url = new URL(library === undefined ? file : import.meta.resolve(library), pageDirectory);
   const text = await readFile(url, 'utf8').catch(() => null);
   return text !== null && file.endsWith('.ts') ? stripTypeScriptTypes(text) : text;
 }

@@ -29,7 +29,7 @@ export function readyRoute(local: LocalMember): Handler {
         reply,
         'role must be primary or replica, staleMs a whole number, and caughtUp and voter can only be true',
       );
-    local.drain?.noteReadyCheck();
+    local.drain?.recordReadyCheck();
     const status = local.status();
     const isReady = isServing(status) && !isOutOfService(status) && meets(status, conditions.data);
     return reply.code(isReady ? 200 : 503).send({ ready: isReady, role: status.mysql.role });

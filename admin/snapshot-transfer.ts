@@ -108,21 +108,21 @@ export async function openRemoteCopy(
 ): Promise<SnapshotCopy> {
   async function* read(query: string): AsyncGenerator<Uint8Array> {
     const silent = new AbortController();
-    const listen = (): (() => void) =>
+    const startTimeout = (): (() => void) =>
       after(clock, silenceMs, () => silent.abort(new Error(`nothing came for ${silenceMs} ms`)));
-    let heard = listen();
+    let cancelTimeout = startTimeout();
     try {
-      const place = `${path}?index=${index}&takenAt=${encodeURIComponent(takenAt)}${query}`;
-      for await (const piece of await get(place, AbortSignal.any([signal, silent.signal]))) {
-        heard();
+      const url = `${path}?index=${index}&takenAt=${encodeURIComponent(takenAt)}${query}`;
+      for await (const piece of await get(url, AbortSignal.any([signal, silent.signal]))) {
+        cancelTimeout();
         yield piece;
-        heard = listen();
+        cancelTimeout = startTimeout();
       }
     } catch (cause) {
       if (cause instanceof OperationalError && !silent.signal.aborted) throw cause;
       throw new SnapshotFetchError(messageOf(silent.signal.reason ?? cause), cause);
     } finally {
-      heard();
+      cancelTimeout();
     }
   }
   const manifest = decodeManifest(await text(read('')));
@@ -147,13 +147,13 @@ interface PackRequest {
 
 /** Fetches small files in packs. The next pack is on its way while the current one is used. */
 class PackReader {
-  readonly #note: SnapshotManifest;
+  readonly #manifest: SnapshotManifest;
   readonly #read: (query: string) => AsyncIterable<Uint8Array>;
   #current: Pack = new Map();
   #next: PackRequest | null = null;
 
   constructor(manifest: SnapshotManifest, read: (query: string) => AsyncIterable<Uint8Array>) {
-    this.#note = manifest;
+    this.#manifest = manifest;
     this.#read = read;
   }
 
@@ -183,8 +183,8 @@ class PackReader {
   /** Null unless several small files begin at this one. */
   #request(from: number): PackRequest | null {
     // A request must begin with a file, not with a directory.
-    const first = this.#note.files.findIndex((one, at) => at >= from && !isDirectory(one));
-    const sizes = first === -1 ? [] : packFrom(this.#note, first);
+    const first = this.#manifest.files.findIndex((one, at) => at >= from && !isDirectory(one));
+    const sizes = first === -1 ? [] : packFrom(this.#manifest, first);
     if (sizes.length < 2) return null;
     const last = first + sizes.length - 1;
     const pack = Array.fromAsync(this.#read(`&file=${first}&from=0&lastFile=${last}`)).then(

@@ -62,7 +62,7 @@ function throughputChart(
 ): EChartsOption | null {
   const measured = samples.filter((sample) => sample.measure === measure);
   const xs = [...new Set(measured.map(({ x }) => x))].sort((left, right) => left - right);
-  const series = plan.contenders.flatMap((contender, place): LineSeriesOption[] => {
+  const series = plan.contenders.flatMap((contender, position): LineSeriesOption[] => {
     const points = xs.flatMap((x) => {
       const rounds = roundValues(
         samples,
@@ -73,7 +73,7 @@ function throughputChart(
       return spread === null ? [] : [{ x: String(x), ...spread }];
     });
     if (points.length === 0) return [];
-    const curve = curveOf(contender, place);
+    const curve = curveOf(contender, position);
     const ranges = points.flatMap(({ x, min, max }) => [
       [x, min],
       [x, max],
@@ -97,7 +97,7 @@ function distributionChart(
   plan: ComparisonPlan,
   samples: readonly TurnSample[],
 ): EChartsOption | null {
-  const series = plan.contenders.flatMap((contender, place) =>
+  const series = plan.contenders.flatMap((contender, position) =>
     curves.flatMap(({ measure, x }, at): LineSeriesOption[] => {
       const values = pooledDistribution(samples, { contender: contender.name, measure, x });
       // A logarithmic axis has no place for 0.
@@ -106,7 +106,7 @@ function distributionChart(
         .map(({ value, share }) => [value, share * 100]);
       if (data.length === 0) return [];
       const name = curves.length === 1 ? contender.name : `${contender.name}: ${measure}`;
-      return [{ ...curveOf(contender, place * curves.length + at), name, data, symbol: 'none' }];
+      return [{ ...curveOf(contender, position * curves.length + at), name, data, symbol: 'none' }];
     }),
   );
   if (series.length === 0) return null;
@@ -131,12 +131,12 @@ function timelineChart(
   samples: readonly TurnSample[],
 ): EChartsOption | null {
   const msOf = (sample: TurnSample): number => statisticOf(sample, p50) ?? 0;
-  const curves = plan.contenders.flatMap((contender, place) => {
+  const curves = plan.contenders.flatMap((contender, position) => {
     const rounds = samplesOf(samples, { contender: contender.name, measure, x: 0 });
     const sample = rounds.toSorted((left, right) => msOf(left) - msOf(right))[rounds.length >> 1];
     if (sample?.timeline === undefined) return [];
     const name = `${contender.name}:\n${plan.table.distribution} of ${numberText(msOf(sample) / 1000)} s`;
-    return [{ curve: { ...curveOf(contender, place), name }, timeline: sample.timeline }];
+    return [{ curve: { ...curveOf(contender, position), name }, timeline: sample.timeline }];
   });
   if (curves.length === 0) return null;
   const max = 10 * Math.ceil(Math.max(...curves.map(({ timeline }) => timeline.length)) / 10);

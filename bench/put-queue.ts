@@ -12,7 +12,7 @@ const chunkBytesMax = 1024 * 1024;
 const uncommittedBytesMax = 8 * 1024 * 1024;
 
 /** The log position of a put's last chunk. */
-export interface PutPlace {
+export interface PutPosition {
   readonly index: number;
   readonly term: Term;
 }
@@ -24,13 +24,13 @@ interface Chunk {
 }
 
 interface Settle {
-  resolve(place: PutPlace): void;
+  resolve(position: PutPosition): void;
   reject(reason: unknown): void;
 }
 
 interface Proposed {
-  readonly piece: Chunk;
-  readonly place: PutPlace;
+  readonly chunk: Chunk;
+  readonly position: PutPosition;
 }
 
 /**
@@ -55,8 +55,8 @@ export class PutQueue {
    * Rejects with RAFT_NOT_LEADER if this member is not the leader, or loses leadership. The outcome
    * of the put is then unknown.
    */
-  put(payload: Uint8Array): Promise<PutPlace> {
-    const { promise, resolve, reject } = Promise.withResolvers<PutPlace>();
+  put(payload: Uint8Array): Promise<PutPosition> {
+    const { promise, resolve, reject } = Promise.withResolvers<PutPosition>();
     for (let from = 0; ; from += chunkBytesMax) {
       const isLast = from + chunkBytesMax >= payload.length;
       const chunk = payload.subarray(from, from + chunkBytesMax);
@@ -80,7 +80,7 @@ export class PutQueue {
   }
 
   #flush(): void {
-    const chunks = this.#takeRoom();
+    const chunks = this.#takeChunksThatFit();
     if (chunks.length === 0) return;
     try {
       const receipt = this.#raft.propose(chunks.map(({ payload }) => payload));
@@ -90,7 +90,7 @@ export class PutQueue {
     }
   }
 
-  #takeRoom(): readonly Chunk[] {
+  #takeChunksThatFit(): readonly Chunk[] {
     let count = 0;
     for (const { payload } of this.#waiting) {
       if (this.#uncommittedBytes + payload.length > uncommittedBytesMax) break;
@@ -102,29 +102,29 @@ export class PutQueue {
 
   #remember(chunks: readonly Chunk[], { firstIndex, term }: ProposalReceipt): void {
     for (const [offset, chunk] of chunks.entries()) {
-      this.#proposed.push({ piece: chunk, place: { index: firstIndex + offset, term } });
+      this.#proposed.push({ chunk, position: { index: firstIndex + offset, term } });
     }
   }
 
   #follow(status: RaftStatus): void {
     const [oldest] = this.#proposed;
     if (oldest === undefined) return;
-    if (status.role !== 'leader' || status.term !== oldest.place.term) {
+    if (status.role !== 'leader' || status.term !== oldest.position.term) {
       this.#rejectAll(new NotLeaderError(status.leaderId), []);
       return;
     }
-    const open = this.#proposed.findIndex(({ place }) => place.index > status.commitIndex);
+    const open = this.#proposed.findIndex(({ position }) => position.index > status.commitIndex);
     const committed = this.#proposed.splice(0, open === -1 ? this.#proposed.length : open);
-    for (const { piece, place } of committed) {
-      this.#uncommittedBytes -= piece.payload.length;
-      piece.settle?.resolve(place);
+    for (const { chunk, position } of committed) {
+      this.#uncommittedBytes -= chunk.payload.length;
+      chunk.settle?.resolve(position);
     }
     if (this.#waiting.length > 0) this.#flushSoon();
   }
 
   /** Rejects both queued and proposed puts, because one put may have chunks in both lists. */
   #rejectAll(reason: unknown, taken: readonly Chunk[]): void {
-    const proposed = this.#proposed.splice(0).map(({ piece }) => piece);
+    const proposed = this.#proposed.splice(0).map(({ chunk }) => chunk);
     const waiting = this.#waiting.splice(0);
     this.#uncommittedBytes = 0;
     for (const { settle } of [...proposed, ...taken, ...waiting]) settle?.reject(reason);

@@ -2,7 +2,7 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { renderCharts } from './charts.ts';
 import type { ComparisonOptions } from './comparisons/comparison.ts';
-import { judge, type Verdict } from './core/bars.ts';
+import { evaluateBars, type Verdict } from './core/bars.ts';
 import type { ComparisonPlan } from './core/comparison.ts';
 import { barTable, summaryTables } from './core/report.ts';
 import { settingDifferences } from './core/settings.ts';
@@ -22,7 +22,7 @@ export interface ResultFile {
 /** Writes `<name>.json` and the charts of a comparison, in place of earlier ones. */
 export async function writeResults(folder: string, file: ResultFile): Promise<readonly Verdict[]> {
   const { comparison, result } = file;
-  const verdicts = judge(comparison.bars, result.samples);
+  const verdicts = evaluateBars(comparison.bars, result.samples);
   await mkdir(folder, { recursive: true });
   await removeEarlier(folder, comparison.name);
   for (const { fileName, content } of renderCharts(comparison, result.samples)) {

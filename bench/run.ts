@@ -26,7 +26,7 @@ import { type ResultFile, writeResults } from './results.ts';
 import { type ComparisonResult, type Progress, runComparison } from './runner.ts';
 import { makeTemplate } from './systems/plain-server.ts';
 import { findTools } from './tools.ts';
-import { makeWorkFolder } from './work-folder.ts';
+import { makeWorkDirectory } from './work-directory.ts';
 
 // `npm run bench` finds the programs, runs the chosen comparisons one at a time, and writes the
 // results.
@@ -128,7 +128,7 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
     ports.map((port) => ({ port, purpose: 'benchmark' })),
   );
   const installation = await findMySql({ ...fetching, mysqld: options.mysqld });
-  await using work = await makeWorkFolder(options.dataDirectory);
+  await using work = await makeWorkDirectory(options.dataDirectory);
   const machine = await describeMachine({ folder: work.path, installation, tools, toolNames });
   const launcher = await deathLauncher();
   const templateData = await makeTemplate({ installation, launcher }, join(work.path, 'template'));
@@ -145,7 +145,7 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
     const own = { ...options, rounds: Math.min(options.rounds, comparison.roundsMax ?? Infinity) };
     const result = await runComparison(comparison, {
       environment: benchEnvironment,
-      workFolder: work.path,
+      workDirectory: work.path,
       rounds: own.rounds,
       signal,
       onProgress: (progress) => showProgress(comparison, own, progress),

@@ -6,11 +6,11 @@ import type { TurnSample } from './core/sample.ts';
 import type { Settings } from './core/settings.ts';
 import type { Environment } from './environment.ts';
 import { BenchError } from './errors.ts';
-import { removeFolder } from './work-folder.ts';
+import { removeDirectory } from './work-directory.ts';
 
 export interface RunOptions {
   readonly environment: Environment;
-  readonly workFolder: string;
+  readonly workDirectory: string;
   readonly rounds: number;
   /** Aborts at Ctrl-C. */
   readonly signal: AbortSignal;
@@ -87,8 +87,8 @@ async function runTurn(
     doing(text: string): void;
   },
 ): Promise<void> {
-  const { environment, workFolder } = options;
-  const folder = join(workFolder, `${contender.name}-${round}`);
+  const { environment, workDirectory } = options;
+  const folder = join(workDirectory, `${contender.name}-${round}`);
   // Timers need whole milliseconds, and planned durations are fractional.
   const timeoutMs = Math.ceil(contender.turnSeconds * 1000 * timeoutFactor) + timeoutExtraMs;
   const late = AbortSignal.timeout(timeoutMs);
@@ -110,7 +110,7 @@ async function runTurn(
     const message = `not done after ${Math.round(timeoutMs / 1000)} s`;
     throw new BenchError('BENCH_TIMEOUT', message, { cause: thrown });
   } finally {
-    await removeFolder(folder);
+    await removeDirectory(folder);
   }
 }
 

@@ -20,7 +20,7 @@ interface ToolKind {
   /** The program's path in an unpacked package; null if it runs only when installed. */
   readonly treePath: string | null;
   /** The directories of the package's private libraries, relative to its root. */
-  readonly privateFolders: readonly string[];
+  readonly privateDirectories: readonly string[];
   readonly versionOption: string;
 }
 
@@ -33,14 +33,14 @@ const kinds: Readonly<Record<ToolName, ToolKind>> = {
     // Its load programs and its client's log-in plug-ins are looked for where the package puts
     // them.
     treePath: null,
-    privateFolders: [],
+    privateDirectories: [],
     versionOption: '--version',
   },
   haproxy: {
     package: 'haproxy',
     program: 'haproxy',
     treePath: 'usr/sbin/haproxy',
-    privateFolders: [],
+    privateDirectories: [],
     versionOption: '-v',
   },
   mysqlrouter: {
@@ -48,7 +48,7 @@ const kinds: Readonly<Record<ToolName, ToolKind>> = {
     package: 'mysql-router',
     program: 'mysqlrouter',
     treePath: 'usr/bin/mysqlrouter',
-    privateFolders: ['usr/lib/mysql-router'],
+    privateDirectories: ['usr/lib/mysql-router'],
     versionOption: '--version',
   },
   etcd: {
@@ -57,14 +57,14 @@ const kinds: Readonly<Record<ToolName, ToolKind>> = {
     // In every Debian release, so that there is no need to fetch it: the message says how to
     // install it.
     treePath: null,
-    privateFolders: [],
+    privateDirectories: [],
     versionOption: '--version',
   },
   cc: {
     package: 'gcc',
     program: 'cc',
     treePath: null,
-    privateFolders: [],
+    privateDirectories: [],
     versionOption: '--version',
   },
 };
@@ -83,7 +83,7 @@ export interface Tools {
 }
 
 /** Daemons are often installed outside the PATH of ordinary users. */
-const usualFolders = '/usr/sbin:/usr/local/sbin';
+const usualDirectories = '/usr/sbin:/usr/local/sbin';
 const askTimeoutMs = 10_000;
 const treeFile = 'binraft-tool.json';
 
@@ -125,7 +125,7 @@ export async function findTools(
 }
 
 async function installedTool(kind: ToolKind, searchPath: string): Promise<Tool | null> {
-  const [path] = await programsOnPath(kind.program, `${searchPath}:${usualFolders}`);
+  const [path] = await programsOnPath(kind.program, `${searchPath}:${usualDirectories}`);
   if (path === undefined) return null;
   const version = await versionOf([path], kind);
   return version === null ? null : { command: [path], version, tree: null };
@@ -136,11 +136,11 @@ async function fetchedTool(kind: ToolKind, options: PackageFetchOptions): Promis
   const { machine, cacheDirectory } = options;
   if (kind.treePath === null || machine.family === null) return null;
   const directory = join(cacheDirectory, 'tools');
-  const place = join(directory, `${kind.package}-${machine.family}-${machine.architecture}`);
+  const destination = join(directory, `${kind.package}-${machine.family}-${machine.architecture}`);
   return await fetchOnce(options, {
     directory,
-    earlier: () => toolInTree(kind, place, machine),
-    fetch: (packages) => fetchTree({ kind, machine, place, packages }),
+    earlier: () => toolInTree(kind, destination, machine),
+    fetch: (packages) => fetchTree({ kind, machine, place: destination, packages }),
   });
 }
 
@@ -150,7 +150,7 @@ async function fetchTree(parts: {
   readonly place: string;
   readonly packages: PackageFetch;
 }): Promise<Tool> {
-  const { kind, machine, place, packages } = parts;
+  const { kind, machine, place: destination, packages } = parts;
   const plan = await packages.fetch([[kind.package]]);
   await packages.verify(
     [...(commandIn(kind, packages.tree, machine) ?? ['false']), kind.versionOption],
@@ -158,11 +158,11 @@ async function fetchTree(parts: {
   );
   const digests = plan.map(({ digest, fileName }) => `${digest} ${fileName}`);
   await writeFile(join(packages.tree, treeFile), `${JSON.stringify(digests, null, 2)}\n`);
-  await rm(place, { recursive: true, force: true });
-  await rename(packages.tree, place);
-  const tool = await toolInTree(kind, place, machine);
+  await rm(destination, { recursive: true, force: true });
+  await rename(packages.tree, destination);
+  const tool = await toolInTree(kind, destination, machine);
   if (tool !== null) return tool;
-  throw new BenchError('BENCH_TOOL_MISSING', `the tree moved to ${place} does not run`);
+  throw new BenchError('BENCH_TOOL_MISSING', `the tree moved to ${destination} does not run`);
 }
 
 /** Null when there is no such tree, or it does not run. */
@@ -175,7 +175,7 @@ async function toolInTree(kind: ToolKind, tree: string, machine: HostSystem): Pr
 }
 
 function commandIn(kind: ToolKind, tree: string, machine: HostSystem): readonly string[] | null {
-  const launcher = treeLauncher(tree, machine.architecture, kind.privateFolders);
+  const launcher = treeLauncher(tree, machine.architecture, kind.privateDirectories);
   const program = join(tree, kind.treePath ?? '');
   return launcher === null || !existsSync(program) ? null : [...launcher, program];
 }

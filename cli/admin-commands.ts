@@ -90,17 +90,17 @@ async function runStatus(
 ): Promise<number> {
   const { terminal, clock } = shell;
   const cluster = await fetchCluster(options.admin);
-  const look = { colours: terminal.hasColours, nowMs: clock.wallMs() };
+  const style = { colours: terminal.hasColours, nowMs: clock.wallMs() };
   // Judged here: the node that was asked may be of an earlier version.
-  const summary = summarize(cluster, look.nowMs);
+  const summary = summarize(cluster, style.nowMs);
   if (options.json) terminal.line(JSON.stringify({ ...cluster, summary }, null, 2));
   else {
-    terminal.line(`${renderHeadline(summary, look)}\n\n${renderStatus(cluster, look)}`);
+    terminal.line(`${renderHeadline(summary, style)}\n\n${renderStatus(cluster, style)}`);
     const sections = [
-      renderZones(cluster, look),
-      renderStorage(cluster, look),
-      renderComparisons(cluster, look.nowMs),
-      renderProblems(summary.problems, look),
+      renderZones(cluster, style),
+      renderStorage(cluster, style),
+      renderComparisons(cluster, style.nowMs),
+      renderProblems(summary.problems, style),
       renderNotices(summary.notices ?? []),
     ];
     for (const section of sections) if (section !== '') terminal.line(`\n${section}`);

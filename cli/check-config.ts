@@ -15,7 +15,7 @@ import { fileFaults } from '../node/config/named-files.ts';
 import { checkDataDirectory, isClaimed } from '../node/directory/data-directory.ts';
 import { dataPath } from '../node/directory/layout.ts';
 import { extraOptions } from '../node/wiring/server-options.ts';
-import { locateMySql, lookForMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
+import { findPresentMySql, locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
 /** An option must be safe for the oldest version of MySQL, and for every later one. */
@@ -68,7 +68,7 @@ async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<rea
   const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
   const misfits = await initialOptionFaults(serverData, options);
   if (misfits.length > 0 || Object.keys(options).length === 0) return misfits;
-  const installation = await lookForMySql(config.mysql.mysqld).catch(() => null);
+  const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
   if (installation === null) {
     terminal.line(
       'warning: mysql.options were not tried, because no MySQL server is installed yet',

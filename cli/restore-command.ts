@@ -42,10 +42,10 @@ export function addRestore(
   program: Command,
   shell: Pick<RestoreShell, 'clock' | 'terminal'>,
 ): void {
-  const moments = ['toTime', 'toGtid', 'beforeGtid', 'before'];
+  const restorePoints = ['toTime', 'toGtid', 'beforeGtid', 'before'];
   const restorePointOption = (flags: string, description: string): Option => {
     const option = new Option(flags, description);
-    return option.conflicts(moments.filter((name) => name !== option.attributeName()));
+    return option.conflicts(restorePoints.filter((name) => name !== option.attributeName()));
   };
   const command = withTarget(program.command('restore'))
     .summary('restore a backup to a point in time')

@@ -18,7 +18,7 @@ export async function previewTransfer(admin: AdminAddress, terminal: Terminal): 
 
 export function renderTransferPreview(
   { nodes }: ClusterSessions,
-  look: { readonly colours: boolean },
+  style: { readonly colours: boolean },
 ): string {
   const sessions = nodes
     .flatMap((node) => (node.kind === 'reached' ? node.report.sessions : []))
@@ -31,7 +31,7 @@ export function renderTransferPreview(
   const moving = sessions.filter(({ endsBecause }) => endsBecause === null).length;
   return [
     `${moving} of ${sessions.length} read-write sessions would move to the new primary.`,
-    ...(rows.length === 0 ? [] : ['', renderTable(headers, rows, look), '']),
+    ...(rows.length === 0 ? [] : ['', renderTable(headers, rows, style), '']),
     ...nodes.flatMap(remarkOn),
     'This was a dry run: nothing was changed.',
   ].join('\n');

@@ -14,8 +14,8 @@ import type { DrainReport } from './drain.ts';
 import type { RestartReport, SnapshotReport, TransferReport } from './local-member.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
-import type { LastWords, NodeStatus } from './status/node-status.ts';
-import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+import type { ExitError, NodeStatus } from './status/node-status.ts';
+import type { StatementRequest, SuspectStatement } from './status/suspect-statement.ts';
 import type { DecisionRequest, ReplayReport } from './stuck-transactions.ts';
 import type { TimelinePart } from './timeline/timeline-event.ts';
 
@@ -44,8 +44,8 @@ export type NodeRequest =
   | { readonly kind: 'take-snapshot'; readonly node: string }
   | { readonly kind: 'log-start'; readonly index: number }
   | { readonly kind: 'clone'; readonly request: CloneRequest }
-  | { readonly kind: 'statements'; readonly news: StatementRequest }
-  | { readonly kind: 'exit-reason'; readonly node: string; readonly reason: LastWords };
+  | { readonly kind: 'statements'; readonly statements: StatementRequest }
+  | { readonly kind: 'exit-reason'; readonly node: string; readonly reason: ExitError };
 
 /** The answer to each kind of request. */
 export interface NodeAnswers {

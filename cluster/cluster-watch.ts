@@ -73,7 +73,7 @@ export class ClusterWatch {
   }
 
   /** Polls at once if there is a new leader, and soon if there is none any more. */
-  noteLeader(leaderId: string | null): void {
+  observeLeader(leaderId: string | null): void {
     if (leaderId === this.#leaderId) return;
     this.#leaderId = leaderId;
     const pause = this.#pause;

@@ -1,4 +1,4 @@
-import { type SuspectStatement, suspectsMax } from './status/statement-news.ts';
+import { type SuspectStatement, suspectsMax } from './status/suspect-statement.ts';
 
 /** One crash during a statement may be chance. A third crash would take the last of three nodes. */
 export const deathsMax = 2;

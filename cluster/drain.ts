@@ -89,7 +89,7 @@ export class NodeDrain {
     this.#listeners.push(listener);
   }
 
-  noteReadyCheck(): void {
+  recordReadyCheck(): void {
     this.#readyCheckedMs = this.#options.clock.monotonicMs();
   }
 

@@ -1,6 +1,6 @@
 import { scaledDeadline } from '../base/deadline.ts';
 import type { AdminPeer, ClusterLink } from './cluster-link.ts';
-import type { LastWords } from './status/node-status.ts';
+import type { ExitError } from './status/node-status.ts';
 
 // A node that exits with an error tells the other members why, so that their status can show it.
 
@@ -8,7 +8,7 @@ const timeoutMs = scaledDeadline(1000);
 const codePattern = /^[A-Z][A-Z_]{0,63}$/;
 const messageLengthMax = 1000;
 
-export interface ExitReason extends LastWords {
+export interface ExitReason extends ExitError {
   readonly node: string;
 }
 

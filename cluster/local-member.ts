@@ -7,7 +7,7 @@ import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { MovedSessions } from './moved-sessions.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { NodeStatus } from './status/node-status.ts';
-import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from './status/suspect-statement.ts';
 import type { ReplayLeader } from './stuck-transactions.ts';
 
 /** How a leadership transfer (switchover) ended. */
@@ -53,7 +53,7 @@ export interface LocalMember {
   /** Verifies pending statements at once, and waits for that at most this long. Needs MySQL. */
   verifyNow?(msMax: number): Promise<void>;
   /** Takes this node out of service. */
-  readonly drain?: Pick<NodeDrain, 'noteReadyCheck' | 'set'>;
+  readonly drain?: Pick<NodeDrain, 'recordReadyCheck' | 'set'>;
   /** Shows, replaces or skips a transaction, which only a leader can. Needs MySQL. */
   readonly replay?: ReplayLeader;
   /** Proposes a membership change, which only a leader can. Never rejects. */
@@ -67,5 +67,5 @@ export interface LocalMember {
   /** The statements that ran when servers died, including a death that has only just happened. */
   suspects(): Promise<readonly SuspectStatement[]>;
   /** Applies what a peer or an operator reports about statements that may crash MySQL. */
-  applyStatementNews(news: StatementRequest): void;
+  applyStatementRequest(statements: StatementRequest): void;
 }

@@ -10,7 +10,7 @@ import { witnessRole } from './status/cluster-summary.ts';
 import { drainRefusal } from './status/drain-refusal.ts';
 import { type ClusterStatus, type NodeStatus, reachedOf } from './status/node-status.ts';
 import { hasSnapshotSpace } from './status/snapshot-space.ts';
-import type { StatementRequest } from './status/statement-news.ts';
+import type { StatementRequest } from './status/suspect-statement.ts';
 import { answerReplay, type DecisionRequest, type ReplayReport } from './stuck-transactions.ts';
 import { transferLeadership } from './transfer.ts';
 
@@ -161,9 +161,9 @@ export class Operations {
   }
 
   /** Applies the report on this node, and sends it to the others unless one of them sent it. */
-  applyStatementNews(news: StatementRequest, { isForwarded }: RequestSource): void {
-    this.#options.local.applyStatementNews(news);
-    if (!isForwarded) this.#peers.tellStatements(news);
+  applyStatementRequest(statements: StatementRequest, { isForwarded }: RequestSource): void {
+    this.#options.local.applyStatementRequest(statements);
+    if (!isForwarded) this.#peers.broadcastStatements(statements);
   }
 
   /** A new node is queried first, so that a wrong address changes nothing. */

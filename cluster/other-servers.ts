@@ -32,7 +32,7 @@ export function otherServers(
       isPrimary: mysql.role === 'primary',
       rebuild: rebuild ?? (mysql.role === 'rebuilding' ? 'under-way' : 'none'),
       appliedIndex: mysql.appliedIndex,
-      standstill,
+      replicationStop: standstill,
       isCompatible: canRunOn({ mysqlVersion: mysql.version }, ownVersion),
       flaw: flawOf(status),
       isVoter: kind === 'voter',

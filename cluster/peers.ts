@@ -10,8 +10,8 @@ import type { ClusterLatency } from './status/latency-report.ts';
 import { isLinkUp } from './status/link-problems.ts';
 import {
   type ClusterStatus,
+  type ExitError,
   type LastSeen,
-  type LastWords,
   type MemberStatus,
   type NodeStatus,
   type ReachedMember,
@@ -19,7 +19,7 @@ import {
   type UnreachableMember,
 } from './status/node-status.ts';
 import type { ClusterSessions } from './status/session-report.ts';
-import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from './status/suspect-statement.ts';
 
 export interface ClusterOptions {
   readonly self: string;
@@ -45,14 +45,14 @@ type MemberAnswer<Kind extends QueryKind> =
 const queryTimeoutMs = scaledDeadline(1500);
 /** Shorter than a query, because the node that asked for the relay is waiting. */
 const relayTimeoutMs = scaledDeadline(1000);
-const newsTimeoutMs = scaledDeadline(60_000);
+const broadcastTimeoutMs = scaledDeadline(60_000);
 
 /** This node's access to all members: queries, broadcasts and their snapshots. */
 export class Peers {
   readonly donors: MemberDonors;
   readonly #options: ClusterOptions;
   readonly #lastSeen = new Map<string, LastSeen>();
-  readonly #exitReasons = new Map<string, LastWords>();
+  readonly #exitReasons = new Map<string, ExitError>();
   /** Removed members that have stopped answering. Queries no longer wait for them. */
   readonly #gone = new Set<string>();
 
@@ -104,11 +104,11 @@ export class Peers {
   }
 
   /** Sends the report to every other member. A member that is down runs no statements to refuse. */
-  tellStatements(news: StatementRequest): void {
+  broadcastStatements(statements: StatementRequest): void {
     const { link, members, self } = this.#options;
-    const options = { timeoutMs: newsTimeoutMs, forwardedBy: self };
+    const options = { timeoutMs: broadcastTimeoutMs, forwardedBy: self };
     for (const member of members) {
-      if (member.id !== self) void link.send(member, { kind: 'statements', news }, options);
+      if (member.id !== self) void link.send(member, { kind: 'statements', statements }, options);
     }
   }
 
@@ -122,7 +122,7 @@ export class Peers {
   }
 
   /** Records why a member exited. Its status shows the reason until it answers again. */
-  noteExit({ node, code, message }: ExitReason): void {
+  recordExit({ node, code, message }: ExitReason): void {
     this.#exitReasons.set(node, { code, message });
     this.#options.logger.warn('node-ended', { node, code, message });
   }

@@ -6,7 +6,7 @@ import type { StatementCrashEvent } from '../proxy/options.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
 import { DeadlyStatements } from './deadly-statements.ts';
 import type { Peers } from './peers.ts';
-import type { StatementRequest, SuspectStatement } from './status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from './status/suspect-statement.ts';
 
 /**
  * A statement that was cut off this shortly before MySQL's exit was noticed counts for the crash.
@@ -26,7 +26,7 @@ export interface StatementWatchOptions {
   /** The proxy's sessions report and refuse statements. */
   readonly proxy: Pick<NodeProxy, 'setSuspects' | 'awaitWorkers'>;
   /** Suspects go to all other nodes, because a client may retry on any of them. */
-  readonly peers: Pick<Peers, 'tellStatements' | 'suspectsOf'>;
+  readonly peers: Pick<Peers, 'broadcastStatements' | 'suspectsOf'>;
   /** Whether this node has given up its server, and waits for the process to end. */
   readonly isFencing: () => boolean;
 }
@@ -78,7 +78,7 @@ export class StatementWatch {
    * Only a hand-over makes a follower campaign without a pre-vote, and shows that the leader was
    * alive a moment ago. To wait for a leader that has fallen silent would prolong the failover.
    */
-  noteRaft({ role, leaderId }: Pick<RaftStatus, 'role' | 'leaderId'>): void {
+  observeRaft({ role, leaderId }: Pick<RaftStatus, 'role' | 'leaderId'>): void {
     const predecessor = this.#followed;
     this.#followed = role === 'follower' ? leaderId : null;
     if (predecessor === null || (role !== 'candidate' && role !== 'leader')) return;
@@ -100,10 +100,10 @@ export class StatementWatch {
   }
 
   /** Receives a report from a session of this node. */
-  hear({ kind, digest }: StatementCrashEvent): void {
+  receive({ kind, digest }: StatementCrashEvent): void {
     if (kind === 'ended') {
       this.#clear(digest);
-      this.#options.peers.tellStatements({ kind: 'allow', digest });
+      this.#options.peers.broadcastStatements({ kind: 'allow', digest });
       return;
     }
     if (this.#cuts.length >= cutsMax) return;
@@ -136,7 +136,7 @@ export class StatementWatch {
     this.#deadly.died([...digests], clock.wallMs());
     const suspects = this.#deadly.all.filter(({ digest }) => digests.has(digest));
     this.#publish();
-    peers.tellStatements({ kind: 'suspects', suspects });
+    peers.broadcastStatements({ kind: 'suspects', suspects });
     logger.warn('server-died-with', { statements: suspects.slice(0, 20) });
     return digests;
   }

@@ -84,12 +84,12 @@ async function applyBatches(batches: AsyncIterable<Batch>): Promise<void> {
     // Without a cursor, a transaction or the copy is not complete. Readers must not see half of it.
     if (batch.cursor === '') continue;
     if (pending.some(({ op }) => op === undefined)) return;
-    const isNews = cursor === '' || pending.length > 0;
+    const hasChanged = cursor === '' || pending.length > 0;
     if (cursor === '') cache.clear();
     for (const event of pending) apply(event);
     cursor = batch.cursor;
     pending = [];
-    if (isNews) process.stdout.write(`${JSON.stringify([...cache.values()])}\n`);
+    if (hasChanged) process.stdout.write(`${JSON.stringify([...cache.values()])}\n`);
   }
 }
 

@@ -67,8 +67,8 @@ export async function recordRun<Site extends NemesisSite>(
     signal,
     checkNodes(run.cluster, timedBy ? settleMsMax : lastResortMs),
   );
-  const faultEvents = events.map(({ nemesis, variant, ...note }) => ({
-    ...note,
+  const faultEvents = events.map(({ nemesis, variant, ...details }) => ({
+    ...details,
     nemesis: `${nemesis}-${variant}`,
   }));
   return {

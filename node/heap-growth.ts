@@ -24,7 +24,7 @@ export function boundHeapGrowth(): void {
 }
 
 /** Gets the size of each write to the log, and lets the heap grow further while they are large. */
-export function noteLogWrite(payloadBytes: number): void {
+export function recordLogWrite(payloadBytes: number): void {
   if (payloadBytes < bulkBatchBytesMin) return;
   if (bulkTimer === null) setHeapGrowth(bulkGrowingPercent);
   bulkTimer ??= setTimeout(() => {

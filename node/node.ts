@@ -105,7 +105,7 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
   const { raft, transport } = storage;
   const { bridge, control, freshness, proxy } = parts;
   const publishView = (): void => {
-    control.watch.noteLeader(raft.status.leaderId);
+    control.watch.observeLeader(raft.status.leaderId);
     proxy.setView({ ...otherNodesView(config, raft, transport), ...routes.view(bridge.state) });
   };
   const routes: PortRoutes = lifetime.own(
@@ -126,6 +126,6 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
   });
   bridge.onState(publishView);
   control.watch.subscribe((cluster) => ranks.update(cluster));
-  control.watch.subscribe((cluster) => parts.flow.notePoll(cluster));
+  control.watch.subscribe((cluster) => parts.flow.observePoll(cluster));
   return publishView;
 }

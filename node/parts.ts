@@ -126,7 +126,7 @@ export class NodeParts {
         killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),
         refresh: () => this.freshness.refresh(),
       },
-      onStatement: (event) => this.#statements.hear(event),
+      onStatement: (event) => this.#statements.receive(event),
     });
     raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
     this.#gate = new NodeGate(this.proxy, (term) => observer?.gateChanged(term));
@@ -150,7 +150,7 @@ export class NodeParts {
       cluster: () => peers.status(),
     });
     this.#statements = lifetime.own(this.#buildStatementWatch());
-    raft.onChange((status) => this.#statements.noteRaft(status));
+    raft.onChange((status) => this.#statements.observeRaft(status));
     const takesCertificates = config.clientAuthorityFile !== null;
     this.#accountWatch = lifetime.own(
       new AccountWatch({ bridge, proxy, takesCertificates, clock, logger }),
@@ -382,7 +382,7 @@ export class NodeParts {
       formats: storage.formats,
       takeSnapshot: () => snapshots?.manager.request() ?? noSnapshots,
       suspects: () => this.#statements.suspects(),
-      applyStatementNews: (event) => this.#statements.take(event),
+      applyStatementRequest: (event) => this.#statements.take(event),
     };
   }
 

@@ -27,7 +27,7 @@ import { readSecrets } from './config/secret-files.ts';
 import { formatOf, raiseFormat } from './directory/data-directory.ts';
 import { openFlagFile } from './directory/flag-file.ts';
 import { dataPath } from './directory/layout.ts';
-import { noteLogWrite } from './heap-growth.ts';
+import { recordLogWrite } from './heap-growth.ts';
 import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
 import { deriveSecretCheck } from './identity/secrets.ts';
@@ -58,7 +58,7 @@ export function systemWorld(clock: Clock): World {
       snapshotBytes: await bytesBelow(dataPath(directory, 'snapshots')),
     }),
     openLogStore: async (options, config) => {
-      const store = await openLevelLogStore({ ...options, onWrite: noteLogWrite });
+      const store = await openLevelLogStore({ ...options, onWrite: recordLogWrite });
       try {
         checkMembers(store.opened, config, readMembersFile(config).listed);
         return store;

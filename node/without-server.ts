@@ -50,7 +50,7 @@ export function localMemberWithoutServer(
     requireTls: () => Promise.resolve(refused),
     takeSnapshot: () => noSnapshots,
     suspects: () => Promise.resolve([]),
-    applyStatementNews: () => undefined,
+    applyStatementRequest: () => undefined,
   };
 }
 

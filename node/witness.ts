@@ -9,7 +9,7 @@ import type { NodeOptions } from './node-options.ts';
 import { type ControlPlane, NodeShell } from './shell.ts';
 import { DiskSpaceWatch } from './status/disk-space-watch.ts';
 import { withAddresses } from './status/node-status-view.ts';
-import { admissionProblem, roomProblem } from './status/own-problems.ts';
+import { admissionProblem, freeSpaceProblem } from './status/own-problems.ts';
 import { PortRoutes } from './status/port-routes.ts';
 import {
   buildRaft,
@@ -118,7 +118,7 @@ class Witness {
         health: raft.leaderId === null ? 'degraded' : 'ok',
         complaints: [],
       },
-      problems: [...admissionProblem(facts), ...roomProblem(facts)],
+      problems: [...admissionProblem(facts), ...freeSpaceProblem(facts)],
       snapshots: {
         isTaking: false,
         held: [],

@@ -44,11 +44,11 @@ export class AccountShare {
   }
 
   /** Returns false if `max` places are taken. */
-  takePlace(max: number): boolean {
+  takeSlot(max: number): boolean {
     return this.#addBelow(Cell.running, max);
   }
 
-  leavePlace(): void {
+  releaseSlot(): void {
     Atomics.sub(this.#cells, Cell.running, 1n);
   }
 

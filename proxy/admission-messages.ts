@@ -14,10 +14,10 @@ export type AdmissionRequest =
   | { readonly kind: 'refresh' }
   | { readonly kind: 'introduce'; readonly connectionId: number; readonly user: string }
   /** A place is free, and the command that has waited longest is in another worker. */
-  | { readonly kind: 'offer-place'; readonly user: string; readonly worker: number };
+  | { readonly kind: 'offer-slot'; readonly user: string; readonly worker: number };
 
 /** A message from the main thread to a worker's admission control. */
 export type AdmissionEvent =
   | { readonly kind: 'accounts'; readonly accounts: readonly SharedAccount[] }
   | { readonly kind: 'fresher' }
-  | { readonly kind: 'place-offered'; readonly user: string };
+  | { readonly kind: 'slot-offered'; readonly user: string };

@@ -108,8 +108,8 @@ export class AdmissionService {
         if (this.#recentUsers.size > recentUsersMax) this.#recentUsers.delete(oldest);
         break;
       }
-      case 'offer-place':
-        post(request.worker, { kind: 'place-offered', user: request.user });
+      case 'offer-slot':
+        post(request.worker, { kind: 'slot-offered', user: request.user });
         break;
       default:
         assertNever(request);

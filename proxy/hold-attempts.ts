@@ -25,7 +25,7 @@ export interface HoldAttempts {
  * commit on one while the other is held, and a request may have a user lock for a moment. Both get
  * past that point if the hold is lifted, so short attempts come before the one that waits.
  */
-export async function holdAtGoodMoment(attempts: HoldAttempts): Promise<HoldOutcome> {
+export async function holdWhenSafe(attempts: HoldAttempts): Promise<HoldOutcome> {
   const { clock, deadlineMs, hold } = attempts;
   const untilMs = clock.monotonicMs() + deadlineMs - shortAttemptMs;
   const timesLocked = new Map<number, number>();

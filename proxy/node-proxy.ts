@@ -6,8 +6,8 @@ import type { AdmissionEvent } from './admission-messages.ts';
 import { AdmissionService } from './admission-service.ts';
 import { claimPorts } from './claim-ports.ts';
 import { CommitRounds } from './commit-rounds.ts';
-import type { Suspect } from './core/suspects.ts';
-import { holdAtGoodMoment } from './hold-attempts.ts';
+import type { SuspectDigest } from './core/suspect-statements.ts';
+import { holdWhenSafe } from './hold-attempts.ts';
 import { HoldingsService } from './holdings-service.ts';
 import { LeadershipRounds } from './leadership-rounds.ts';
 import { awaitLongWork } from './long-work.ts';
@@ -112,8 +112,8 @@ export class NodeProxy implements ProxyContract {
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
       resolveHost: (host) => hostResolver.resolve(host),
     };
-    const post = (worker: number, news: AdmissionEvent): void =>
-      this.#pool?.post(worker, { kind: 'admission', news });
+    const post = (worker: number, event: AdmissionEvent): void =>
+      this.#pool?.post(worker, { kind: 'admission', event });
     const backend = options.admission;
     this.#admission = backend ? new AdmissionService({ ...options, backend, post }) : null;
     this.#barrier = new WorkerBarrier(options.workers);
@@ -267,7 +267,7 @@ export class NodeProxy implements ProxyContract {
   }
 
   /** Sets the statements that may have crashed a server, which sessions refuse or watch. */
-  setSuspects(suspects: readonly Suspect[]): void {
+  setSuspects(suspects: readonly SuspectDigest[]): void {
     this.#pool?.postAll({ kind: 'suspects', suspects });
   }
 
@@ -304,7 +304,7 @@ export class NodeProxy implements ProxyContract {
     this.#holdings.prepare();
     if (!waitsFirst) return await this.#hold.begin(deadlineMs);
     const lockHolders = (): Promise<readonly number[]> => this.#holdings.lockHolders();
-    return await holdAtGoodMoment({ ...wait, hold: this.#hold, lockHolders, isGivenUp });
+    return await holdWhenSafe({ ...wait, hold: this.#hold, lockHolders, isGivenUp });
   }
 
   releaseStatements(outcome: 'aborted' | 'handed-over'): void {
@@ -358,7 +358,7 @@ export class NodeProxy implements ProxyContract {
       case 'admission':
         this.#admission?.receive(worker, message.request);
         break;
-      case 'lull':
+      case 'idle':
         this.#hold.idlePeriod(worker);
         break;
       case 'quiet':

@@ -118,7 +118,7 @@ export interface HoldOptions {
   readonly deadlineMs: number;
   /**
    * Nothing is held until the work that has been running for a while has ended, or the deadline.
-   * Then short attempts come first: see `holdAtGoodMoment`.
+   * Then short attempts come first: see `holdWhenSafe`.
    */
   readonly waitsFirst?: boolean;
 }

@@ -56,7 +56,7 @@ export class StatementHold {
     this.end({ isHandedOver: false });
     const { clock, gate, postAll } = this.#options;
     const workers = [...Array(this.#options.workers).keys()];
-    const stopPolls = clock.every(idlePollMs, () => postAll({ kind: 'look-for-lull' }));
+    const stopPolls = clock.every(idlePollMs, () => postAll({ kind: 'poll-idle' }));
     const stopWaiting = after(clock, Math.min(newcomersMs, deadlineMs / 2), () =>
       this.#holdStatements(hold),
     );

@@ -49,5 +49,7 @@ export function versionMismatches(checkout: string, version: string): readonly s
   };
   return Object.entries(found)
     .filter(([, value]) => value !== version)
-    .map(([place, value]) => `${place} is ${value}; set it to ${version}, as in package.json`);
+    .map(
+      ([location, value]) => `${location} is ${value}; set it to ${version}, as in package.json`,
+    );
 }

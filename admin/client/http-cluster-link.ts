@@ -96,8 +96,11 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isRe
     case 'clone':
       return { path: '/clone', body: request.request, isRepeatable: true };
     case 'statements': {
-      const { news } = request;
-      const body = news.kind === 'allow' ? { allow: news.digest } : { suspects: news.suspects };
+      const { statements } = request;
+      const body =
+        statements.kind === 'allow'
+          ? { allow: statements.digest }
+          : { suspects: statements.suspects };
       return { path: '/statements', body, isRepeatable: true };
     }
     case 'exit-reason':

@@ -61,10 +61,10 @@ function specsOf(ids: readonly string[]): readonly ChartSpec[] {
 interface ChartsOptions {
   readonly store: PageStore;
   readonly ids: readonly string[];
-  readonly staleNote: string | null;
+  readonly staleNotice: string | null;
 }
 
-export function Charts({ store, ids, staleNote }: ChartsOptions): ComponentChildren {
+export function Charts({ store, ids, staleNotice }: ChartsOptions): ComponentChildren {
   const [spanMs, setSpanMs] = useState<number>(spans[1][1]);
   const [pointedMs, onPoint] = useState<number | null>(null);
   const toMs = Math.ceil(store.nowMs / 1000) * 1000;
@@ -89,9 +89,9 @@ export function Charts({ store, ids, staleNote }: ChartsOptions): ComponentChild
   });
   const aside = choice<number>('Time span', spans, spanMs, setSpanMs);
   return section(
-    { title: 'Activity', aside, staleNote },
+    { title: 'Activity', aside, staleNotice },
     h('div', { class: 'charts' }, charts),
-    pointerNote(
+    pointerCaption(
       pointedMs,
       pointedMs === null ? null : nearest(marks, pointedMs, (toMs - fromMs) / marksMax / 2),
     ),
@@ -120,7 +120,7 @@ function caption(
   );
 }
 
-function pointerNote(pointedMs: number | null, mark: ChartMark | null): ComponentChildren {
+function pointerCaption(pointedMs: number | null, mark: ChartMark | null): ComponentChildren {
   const hint = 'Dots mark events of the history. Point below one to read it.';
   const time = pointedMs === null ? hint : `Values at ${clockText(pointedMs)}`;
   const others = mark?.others ? ` (and ${countText(mark.others, 'more event')})` : '';

@@ -99,7 +99,7 @@ function otherPages({ lastStatus }: PageStore, own: string): ComponentChildren {
 
 export function problemList(
   problems: readonly Problem[],
-  staleNote: string | null,
+  staleNotice: string | null,
 ): ComponentChildren {
   if (problems.length === 0) return null;
   const items = problems.map(({ code, level = 'warn', nodes, text, advice, command }) =>
@@ -117,5 +117,5 @@ export function problemList(
       ),
     ),
   );
-  return section({ title: 'Problems', staleNote }, h('ul', null, items));
+  return section({ title: 'Problems', staleNotice }, h('ul', null, items));
 }

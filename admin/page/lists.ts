@@ -10,7 +10,7 @@ import type { PageStore } from './store.ts';
 
 interface ListOptions {
   readonly store: PageStore;
-  readonly staleNote: string | null;
+  readonly staleNotice: string | null;
 }
 
 const rowsAtFirst = 12;
@@ -20,7 +20,7 @@ const filters = [
   ['Warnings and errors', true],
 ] as const;
 
-export function History({ store, staleNote }: ListOptions): ComponentChildren {
+export function History({ store, staleNotice }: ListOptions): ComponentChildren {
   const [isFiltered, setFiltered] = useState(false);
   const [rowsMax, setRowsMax] = useState(rowsAtFirst);
   const events = store.events.filter(({ level }) => !isFiltered || level !== 'info');
@@ -39,7 +39,7 @@ export function History({ store, staleNote }: ListOptions): ComponentChildren {
     moreButton(events.length - rowsMax, 'older event', () => setRowsMax(rowsMax + rowsPerStep)),
   );
   const aside = choice<boolean>('Events to show', filters, isFiltered, setFiltered);
-  return section({ title: 'History', aside, staleNote }, content);
+  return section({ title: 'History', aside, staleNotice }, content);
 }
 
 function eventRow({ id, at, node, term, kind, level, text, by }: TimelineEvent): ComponentChildren {
@@ -69,7 +69,7 @@ const sessionHeaders = ['Account', 'Client', 'Node', 'Port', 'TLS', 'Age', 'ID']
 export function Sessions(
   options: ListOptions & { readonly signIn: () => void },
 ): ComponentChildren {
-  const { store, staleNote, signIn } = options;
+  const { store, staleNotice, signIn } = options;
   const [rowsMax, setRowsMax] = useState(rowsAtFirst);
   const cluster = store.sessions?.value;
   if (cluster === undefined) {
@@ -79,7 +79,7 @@ export function Sessions(
       h('p', { class: 'note' }, 'Only an administrator can see who is connected.'),
       h('button', { type: 'button', onClick: signIn }, 'Sign in'),
     );
-    return section({ title: 'Sessions', staleNote: null }, invitation);
+    return section({ title: 'Sessions', staleNotice: null }, invitation);
   }
   const rows = sessionRows(cluster);
   const table = h(
@@ -109,7 +109,7 @@ export function Sessions(
     sessionRemarks(cluster).map((text) => h('p', { class: 'note' }, text)),
     moreButton(rows.length - rowsMax, 'more session', () => setRowsMax(rowsMax + rowsPerStep)),
   );
-  return section({ title: 'Sessions', staleNote }, content);
+  return section({ title: 'Sessions', staleNotice }, content);
 }
 
 function sessionRows({ nodes }: ClusterSessions): ComponentChildren[] {

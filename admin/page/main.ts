@@ -68,18 +68,18 @@ function header(cluster: SummarizedCluster | undefined): ComponentChildren {
 }
 
 function sections(cluster: SummarizedCluster): ComponentChildren {
-  const staleNote = staleNoteOf(store.cluster);
+  const staleNotice = staleNoticeOf(store.cluster);
   const begin = (action: PageAction): void => setDialog({ action });
   return [
-    problemList(cluster.summary.problems, staleNote),
-    nodeList(cluster, { store, staleNote, begin }),
-    h(Charts, { store, staleNote, ids: cluster.nodes.map(({ id }) => id) }),
-    h(History, { store, staleNote: staleNoteOf(store.history) }),
-    h(Sessions, { store, staleNote: staleNoteOf(store.sessions), signIn }),
+    problemList(cluster.summary.problems, staleNotice),
+    nodeList(cluster, { store, staleNotice, begin }),
+    h(Charts, { store, staleNotice, ids: cluster.nodes.map(({ id }) => id) }),
+    h(History, { store, staleNotice: staleNoticeOf(store.history) }),
+    h(Sessions, { store, staleNotice: staleNoticeOf(store.sessions), signIn }),
   ];
 }
 
-function staleNoteOf(received: Received<unknown> | null): string | null {
+function staleNoticeOf(received: Received<unknown> | null): string | null {
   if (received === null) return 'loading';
   return store.isCurrent(received) ? null : `not current: as of ${clockText(received.atMs)}`;
 }

@@ -9,19 +9,19 @@ import type { PageStore, SummarizedCluster } from './store.ts';
 
 interface NodeListOptions {
   readonly store: PageStore;
-  readonly staleNote: string | null;
+  readonly staleNotice: string | null;
   readonly begin: (action: PageAction) => void;
 }
 
 export function nodeList(cluster: SummarizedCluster, options: NodeListOptions): ComponentChildren {
   const cards = cluster.nodes.map((member) => nodeCard(member, cluster, options));
-  return section({ title: 'Nodes', staleNote: options.staleNote }, h('ul', null, cards));
+  return section({ title: 'Nodes', staleNotice: options.staleNotice }, h('ul', null, cards));
 }
 
 function nodeCard(
   member: MemberStatus,
   { summary }: SummarizedCluster,
-  { store, staleNote, begin }: NodeListOptions,
+  { store, staleNotice, begin }: NodeListOptions,
 ): ComponentChildren {
   const { id } = member;
   const last = store.lastStatus.get(id);
@@ -35,7 +35,7 @@ function nodeCard(
       {
         key: action.label,
         type: 'button',
-        disabled: staleNote !== null,
+        disabled: staleNotice !== null,
         onClick: () => begin(action),
       },
       action.label,

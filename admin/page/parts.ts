@@ -31,22 +31,22 @@ interface SectionOptions {
   /** Shown at the end of the heading's line. */
   readonly aside?: ComponentChildren;
   /** Says how old the content is, if it is not current. The content is then greyed out. */
-  readonly staleNote: string | null;
+  readonly staleNotice: string | null;
 }
 
 export function section(
-  { title, aside, staleNote }: SectionOptions,
+  { title, aside, staleNotice }: SectionOptions,
   ...children: ComponentChildren[]
 ): ComponentChildren {
   const id = title.toLowerCase();
   return h(
     'section',
-    { id, class: staleNote === null ? '' : 'stale', 'aria-labelledby': `${id}-title` },
+    { id, class: staleNotice === null ? '' : 'stale', 'aria-labelledby': `${id}-title` },
     h(
       'div',
       { class: 'section-head' },
       h('h2', { id: `${id}-title` }, title),
-      staleNote !== null && h('span', { class: 'note' }, staleNote),
+      staleNotice !== null && h('span', { class: 'note' }, staleNotice),
       aside,
     ),
     ...children,

@@ -37,7 +37,10 @@ export interface Verdict {
  * Checks each target against the samples. A target whose contender did not run is `not measured`,
  * and never counts as met.
  */
-export function judge(bars: readonly Bar[], samples: readonly TurnSample[]): readonly Verdict[] {
+export function evaluateBars(
+  bars: readonly Bar[],
+  samples: readonly TurnSample[],
+): readonly Verdict[] {
   return bars.map((bar) => {
     const values = valuesOf(bar.subject, samples);
     const value = spreadOf(values);

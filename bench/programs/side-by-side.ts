@@ -21,7 +21,7 @@ const { values } = parseArgs({
   },
 });
 
-const lookMs = 300;
+const samplingMs = 300;
 const smallInsert = 'INSERT INTO side.small VALUES ()';
 const largeInsert = `INSERT INTO side.large
   WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers WHERE n < ${Number(values.rows)})
@@ -79,7 +79,7 @@ async function sideBySide(connect: () => Promise<Connection>): Promise<readonly 
 
 /** A replica's estimate of its catch-up time, once it has seen everything that is committed. */
 async function forecastSeconds(id: string): Promise<number> {
-  await delay(lookMs);
+  await delay(samplingMs);
   return (await cluster.nodeStatus(id)).mysql.takeOverSeconds ?? 0;
 }
 

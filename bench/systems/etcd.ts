@@ -17,7 +17,7 @@ async function startMember(turn: PutTurn, number: number): Promise<StartedMember
   const { mysql: port, group } = turn.ports.server(number);
   const client = `http://127.0.0.1:${port}`;
   const name = `m${number}`;
-  const everybody = Array.from({ length: memberCount }, (_, place) => place + 1).map(
+  const everybody = Array.from({ length: memberCount }, (_, position) => position + 1).map(
     (each) => `m${each}=${peerUrl(turn.ports.server(each).group)}`,
   );
   const { command } = turn.tools.find('etcd');

@@ -37,7 +37,7 @@ export async function startMembers(
   start: (number: number) => Promise<StartedMember>,
 ): Promise<PutSystem> {
   await using started = new AsyncDisposableStack();
-  const numbers = Array.from({ length: count }, (_, place) => place + 1);
+  const numbers = Array.from({ length: count }, (_, position) => position + 1);
   const outcomes = await Promise.allSettled(numbers.map((number) => start(number)));
   for (const outcome of outcomes) {
     if (outcome.status === 'fulfilled') started.use(outcome.value);
@@ -149,8 +149,8 @@ async function leaderOf(members: readonly PutMember[]): Promise<PutLeader | null
   const isAgreed = statuses.every(
     (each) => each?.leaderId === first.leaderId && each.term === first.term,
   );
-  const place = statuses.findIndex((each) => each?.memberId === first.leaderId);
-  const [member, status] = [members[place], statuses[place]];
+  const position = statuses.findIndex((each) => each?.memberId === first.leaderId);
+  const [member, status] = [members[position], statuses[position]];
   if (!isAgreed || member === undefined || status === null || status === undefined) return null;
   return { ...member, status };
 }

@@ -42,7 +42,7 @@ export async function startNodeMember(
   const { number, count, seed } = options;
   const { mysql: port } = turn.ports.server(number);
   const id = `n${number}`;
-  const all = Array.from({ length: count }, (_, place) => place + 1);
+  const all = Array.from({ length: count }, (_, position) => position + 1);
   const settings: BenchMemberSettings = {
     id,
     directory: join(turn.folder, id),

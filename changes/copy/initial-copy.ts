@@ -57,7 +57,7 @@ export async function* copyTables(
   const origin = { gtid: null, timeMs: access.clock.wallMs() };
   let count = 0;
   try {
-    for (const [place, { selectSql, describe, imageOf }] of copy.tables.entries()) {
+    for (const [position, { selectSql, describe, imageOf }] of copy.tables.entries()) {
       const events = request.format.forTable(await describe(copy.session));
       const writer = events('r', origin);
       for await (const rows of copy.session.rows(selectSql)) {
@@ -67,7 +67,7 @@ export async function* copyTables(
         }
         yield* batcher.takeReady();
       }
-      await copy.session.query(`ROLLBACK TO SAVEPOINT ${savepointBefore(place)}`);
+      await copy.session.query(`ROLLBACK TO SAVEPOINT ${savepointBefore(position)}`);
     }
   } catch (thrown) {
     if (!(thrown instanceof ChangesError && thrown.retryable)) throw thrown;
@@ -155,7 +155,10 @@ async function lockDefinitions(
   tables: readonly CopiedTable[],
 ): Promise<void> {
   const statements = tables
-    .map(({ name }, place) => `SAVEPOINT ${savepointBefore(place)}; SELECT 1 FROM ${name} LIMIT 0`)
+    .map(
+      ({ name }, position) =>
+        `SAVEPOINT ${savepointBefore(position)}; SELECT 1 FROM ${name} LIMIT 0`,
+    )
     .toReversed();
   for (let at = 0; at < statements.length; at += tablesPerCommand)
     await session.query(statements.slice(at, at + tablesPerCommand).join(';'));

@@ -51,7 +51,7 @@ export class GrpcConnections {
   }
 
   /** Each call starts the deadline again. Only a watch of the health lasts without a login. */
-  noteCall(peer: string, path: string): void {
+  recordCall(peer: string, path: string): void {
     const socket = this.#sockets.get(peer);
     if (socket === undefined || this.#healthWatches.has(socket)) return;
     if (path === healthWatchPath) {

@@ -82,11 +82,11 @@ export class GrpcService {
     this.#clock = clock;
     this.#connections = new GrpcConnections(settings.identity, clock);
     this.#callers = new Callers(node, this.#connections, clock);
-    const noteCall: ServerInterceptor = ({ path }, call) => {
-      this.#connections.noteCall(call.getPeer(), path);
+    const recordCall: ServerInterceptor = ({ path }, call) => {
+      this.#connections.recordCall(call.getPeer(), path);
       return new ServerInterceptingCall(call);
     };
-    this.#server = new Server({ ...serverOptions, interceptors: [noteCall] });
+    this.#server = new Server({ ...serverOptions, interceptors: [recordCall] });
     const contract = loadContract();
     this.#server.addService(changesDefinition(contract), {
       Follow: (call: ServerWritableStream<FollowRequest, object>) =>

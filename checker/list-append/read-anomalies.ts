@@ -69,7 +69,7 @@ class ReadAnomalyFinder {
         if (isFailed(this.#transactions, writer)) {
           aborted = slot;
         } else if (aborted >= 0 && isOk(this.#transactions, writer)) {
-          this.#noteDirtyUpdate(key, aborted, slot);
+          this.#reportDirtyUpdate(key, aborted, slot);
           aborted = -1;
         }
       }
@@ -91,7 +91,7 @@ class ReadAnomalyFinder {
       const slot = intAt(this.#versions.slotOf, append);
       if (before < 0 || slot < 0 || intAt(appends.transaction, before) !== transaction) continue;
       const slotBefore = intAt(this.#versions.slotOf, before);
-      if (slotBefore < 0 || slotBefore > slot) this.#noteReversed(before, append);
+      if (slotBefore < 0 || slotBefore > slot) this.#reportReversed(before, append);
     }
   }
 
@@ -100,10 +100,10 @@ class ReadAnomalyFinder {
     const isIncompatible = intAt(this.#versions.versionOf, step) === incompatible;
     const faults = isIncompatible ? this.#faultsOf(key, list) : itemAt(this.#faultsOfKey, key);
     const shows = (length: number): boolean => length > 0 && length <= list.length;
-    if (shows(faults.garbage)) this.#noteGarbage(transaction, step, faults.garbage);
-    if (shows(faults.aborted)) this.#noteAborted(transaction, step, faults.aborted);
-    if (shows(faults.duplicate)) this.#noteDuplicate(transaction, step, faults.duplicate);
-    if (isIncompatible) this.#noteIncompatible(transaction, step, list);
+    if (shows(faults.garbage)) this.#reportGarbage(transaction, step, faults.garbage);
+    if (shows(faults.aborted)) this.#reportAborted(transaction, step, faults.aborted);
+    if (shows(faults.duplicate)) this.#reportDuplicate(transaction, step, faults.duplicate);
+    if (isIncompatible) this.#reportIncompatible(transaction, step, list);
     this.#inspectEnd(transaction, step, list);
   }
 
@@ -114,7 +114,7 @@ class ReadAnomalyFinder {
     if (append < 0 || !isIntermediate(appends, append)) return;
     const writer = intAt(appends.transaction, append);
     if (writer === transaction || isFailed(this.#transactions, writer)) return;
-    this.#note('G1b', list.length, () => {
+    this.#report('G1b', list.length, () => {
       const key = intAt(this.#transactions.keyOf, step);
       return this.#anomaly({
         name: 'G1b',
@@ -153,8 +153,8 @@ class ReadAnomalyFinder {
     return faults;
   }
 
-  #noteGarbage(transaction: number, step: number, length: number): void {
-    this.#note('garbage-read', length, () => {
+  #reportGarbage(transaction: number, step: number, length: number): void {
+    this.#report('garbage-read', length, () => {
       const list = this.#listOf(step);
       return this.#anomaly({
         name: 'garbage-read',
@@ -166,8 +166,8 @@ class ReadAnomalyFinder {
     });
   }
 
-  #noteAborted(transaction: number, step: number, length: number): void {
-    this.#note('G1a', length, () => {
+  #reportAborted(transaction: number, step: number, length: number): void {
+    this.#report('G1a', length, () => {
       const list = this.#listOf(step);
       const key = intAt(this.#transactions.keyOf, step);
       const element = itemAt(list, length - 1);
@@ -183,8 +183,8 @@ class ReadAnomalyFinder {
     });
   }
 
-  #noteDuplicate(transaction: number, step: number, length: number): void {
-    this.#note('duplicate-elements', length, () => {
+  #reportDuplicate(transaction: number, step: number, length: number): void {
+    this.#report('duplicate-elements', length, () => {
       const list = this.#listOf(step);
       const key = intAt(this.#transactions.keyOf, step);
       const element = itemAt(list, length - 1);
@@ -201,8 +201,8 @@ class ReadAnomalyFinder {
     });
   }
 
-  #noteIncompatible(transaction: number, step: number, list: List): void {
-    this.#note('incompatible-order', list.length, () => {
+  #reportIncompatible(transaction: number, step: number, list: List): void {
+    this.#report('incompatible-order', list.length, () => {
       const key = intAt(this.#transactions.keyOf, step);
       const longestStep = intAt(this.#versions.longestOf, key);
       const longest = longestListOf(this.#transactions, this.#versions, key);
@@ -218,11 +218,11 @@ class ReadAnomalyFinder {
     });
   }
 
-  #noteReversed(first: number, second: number): void {
+  #reportReversed(first: number, second: number): void {
     const { appends } = this.#transactions;
     const key = intAt(appends.key, second);
     const longest = longestListOf(this.#transactions, this.#versions, key);
-    this.#note('incompatible-order', longest.length, () => {
+    this.#report('incompatible-order', longest.length, () => {
       const writer = intAt(appends.transaction, second);
       const reader = this.#transactionOf(intAt(this.#versions.longestOf, key));
       const [one, other] = [first, second].map((append) =>
@@ -238,8 +238,8 @@ class ReadAnomalyFinder {
     });
   }
 
-  #noteDirtyUpdate(key: number, aborted: number, slot: number): void {
-    this.#note('dirty-update', slot - aborted, () => {
+  #reportDirtyUpdate(key: number, aborted: number, slot: number): void {
+    this.#report('dirty-update', slot - aborted, () => {
       const { appends } = this.#transactions;
       const elementAt = (position: number): string =>
         elementText(itemAt(appends.element, intAt(this.#versions.appendAt, position)));
@@ -254,7 +254,7 @@ class ReadAnomalyFinder {
     });
   }
 
-  #note(name: AnomalyName, size: number, build: () => Anomaly): void {
+  #report(name: AnomalyName, size: number, build: () => Anomaly): void {
     this.#collector.add(name, size, build);
   }
 

@@ -157,7 +157,7 @@ function findHappened(
 ): Uint8Array {
   const { appends, keyOf, listOf } = transactions;
   const happened = new Uint8Array(transactions.operations.length);
-  const noteSeen = (append: number): void => {
+  const recordSeen = (append: number): void => {
     if (append < 0) return;
     const transaction = intAt(appends.transaction, append);
     if (!isFailed(transactions, transaction)) happened[transaction] = 1;
@@ -165,10 +165,10 @@ function findHappened(
   for (let number = 0; number < happened.length; number += 1) {
     if (isOk(transactions, number)) happened[number] = 1;
   }
-  for (const append of appendAt) noteSeen(append);
+  for (const append of appendAt) recordSeen(append);
   for (const [step, list] of listOf.entries()) {
     if (list === null || intAt(versionOf, step) !== incompatible) continue;
-    for (const element of list) noteSeen(appends.find(intAt(keyOf, step), element));
+    for (const element of list) recordSeen(appends.find(intAt(keyOf, step), element));
   }
   return happened;
 }

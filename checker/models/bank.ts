@@ -88,7 +88,7 @@ function compare(
     explanation: `all accounts together held ${balances.total}, not ${total} as ${isGiven ? 'was given' : 'in the first read'}: this read is not as of one moment, or money came or went`,
     operations: [
       ...(isGiven ? [] : [reference.read]),
-      ...suspects(operations, read, balances.total - total),
+      ...possibleCauses(operations, read, balances.total - total),
       read,
     ],
   }));
@@ -125,7 +125,7 @@ function balancesOf(read: Operation): Balances {
  * Transfers that may have been half visible to a read: open at the same time, of the amount that is
  * too much or missing.
  */
-function suspects(
+function possibleCauses(
   operations: readonly Operation[],
   read: Operation,
   difference: bigint,

@@ -7,7 +7,7 @@ import { AnomalyList, outcomeCounts, requireKnown } from './operations.ts';
 const addsShownMax = 8;
 
 interface Change {
-  readonly place: number;
+  readonly position: number;
   readonly lower: number;
   readonly upper: number;
 }
@@ -33,12 +33,14 @@ export function createCounter(): Model {
 
 function checkCounter(operations: readonly Operation[]): Verdict {
   const adds = operations.filter(({ f, outcome }) => f === 'add' && outcome !== 'fail');
-  const asked = new PrefixSums(adds.map((add) => ({ place: add.callAt, ...split(amountOf(add)) })));
+  const asked = new PrefixSums(
+    adds.map((add) => ({ position: add.callAt, ...split(amountOf(add)) })),
+  );
   const acknowledged = new PrefixSums(
     adds
       .filter(({ outcome }) => outcome === 'ok')
-      .map((add) => ({ place: add.endAt, ...split(amountOf(add)) }))
-      .sort((one, other) => one.place - other.place),
+      .map((add) => ({ position: add.endAt, ...split(amountOf(add)) }))
+      .sort((one, other) => one.position - other.position),
   );
   const anomalies = new AnomalyList();
   let readCount = 0;
@@ -97,16 +99,16 @@ class PrefixSums {
     this.#changes = changes.map((change) => {
       lower += change.lower;
       upper += change.upper;
-      return { place: change.place, lower, upper };
+      return { position: change.position, lower, upper };
     });
   }
 
-  before(place: number): { readonly lower: number; readonly upper: number } {
+  before(position: number): { readonly lower: number; readonly upper: number } {
     let low = 0;
     let high = this.#changes.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#changes[middle]?.place ?? place) < place) low = middle + 1;
+      if ((this.#changes[middle]?.position ?? position) < position) low = middle + 1;
       else high = middle;
     }
     return this.#changes[low - 1] ?? { lower: 0, upper: 0 };

@@ -121,9 +121,9 @@ class PrefixCheck {
     >();
     for (const { operation, lane, position, element } of this.#placements()) {
       const key = valueKey(element);
-      const place = laneKey(lane, position);
-      const known = elementAt.get(place);
-      if (known === undefined) elementAt.set(place, { operation, element: key });
+      const slot = laneKey(lane, position);
+      const known = elementAt.get(slot);
+      if (known === undefined) elementAt.set(slot, { operation, element: key });
       else if (known.element !== key) {
         this.#anomalies.add('diverged', () => ({
           explanation: `two elements were seen at position ${position} of lane ${formatValue(lane, 60)}: there is more than one order of commits`,
@@ -238,9 +238,9 @@ class EndedAppends {
       .sort((one, other) => one.operation.endAt - other.operation.endAt);
   }
 
-  newest(place: number): ReadonlyMap<ValueKey, Acknowledged> {
+  newest(slot: number): ReadonlyMap<ValueKey, Acknowledged> {
     for (let append = this.#byEnd[this.#next]; append !== undefined; ) {
-      if (append.operation.endAt >= place) break;
+      if (append.operation.endAt >= slot) break;
       const lane = valueKey(append.lane);
       if (append.position > (this.#newest.get(lane)?.position ?? 0)) this.#newest.set(lane, append);
       this.#next += 1;

@@ -102,8 +102,9 @@ export class DeclaredMembers {
   #changeOf({ kind }: MemberStep, node: string): MemberChange {
     const id = nodeId(node);
     if (kind === 'remove') return { kind, id };
-    const place = this.#options.members.find((member) => member.id === node);
-    const address = place === undefined ? null : { host: place.host, port: place.raftPort };
+    const configured = this.#options.members.find((member) => member.id === node);
+    const address =
+      configured === undefined ? null : { host: configured.host, port: configured.raftPort };
     const promotion = kind === 'suspend' ? null : 'voter';
     return {
       kind: kind === 'add' ? 'add' : 'update',

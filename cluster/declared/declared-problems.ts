@@ -1,6 +1,6 @@
 import type { ClusterView } from '../status/cluster-view.ts';
+import { commandContextOf } from '../status/command-context.ts';
 import { type Problem, type ProblemCode, problemOf } from '../status/problems.ts';
-import { placeOf } from '../status/status-place.ts';
 import { awaitsBootstrap } from './bootstrap.ts';
 import { planMembers } from './member-plan.ts';
 
@@ -13,7 +13,7 @@ export function withDeclaredProblems(view: ClusterView, problems: readonly Probl
   const [first] = declaring;
   if (first === undefined) return [...problems];
   const found = (code: ProblemCode, nodes: readonly string[], text: string): Problem =>
-    problemOf({ code, nodes, text }, placeOf(first));
+    problemOf({ code, nodes, text }, commandContextOf(first));
   if (awaitsBootstrap(view)) {
     const nodes = declaring.map(({ node }) => node);
     const others = problems.filter(({ code }) => code !== 'not-admitted');

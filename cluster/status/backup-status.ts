@@ -1,8 +1,8 @@
 import { quoteForShell } from '../../base/shell-quote.ts';
 import type { WatchedBackup } from './backup-report.ts';
+import { commandContextOf } from './command-context.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type Problem, type ProblemCode, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 /** A backup that follows is a second or two behind, and a takeover takes some 15 seconds. */
 const lagMsMax = 60_000;
@@ -40,7 +40,7 @@ export function backupProblems(statuses: readonly NodeStatus[]): Problem[] {
     const problem = (code: ProblemCode, text: string): Problem =>
       problemOf(
         { code, nodes: [status.node], text: `the backup ${target} ${text}` },
-        placeOf(status),
+        commandContextOf(status),
       );
     const problems: Problem[] = [];
     if (isLate(backup))
@@ -62,12 +62,12 @@ function restartRemedy(
 ): Pick<Problem, 'advice' | 'command'> | null {
   if (backup.report === null || !hasStopped(backup)) return null;
   const { target, runsOn } = backup.report;
-  const place = target.startsWith(`${runsOn}:`) ? target.slice(runsOn.length + 1) : target;
+  const path = target.startsWith(`${runsOn}:`) ? target.slice(runsOn.length + 1) : target;
   const isMember = runsOn === node || raft.peers.some(({ id }) => id === runsOn);
-  if (isMember && place === target) return null;
+  if (isMember && path === target) return null;
   return {
     advice: `Newer commits are not backed up. Start the backup again on ${runsOn}, with the options that it had:`,
-    command: `binraft backup ${quoteForShell(place)} --follow`,
+    command: `binraft backup ${quoteForShell(path)} --follow`,
   };
 }
 

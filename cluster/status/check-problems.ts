@@ -13,10 +13,10 @@ export function checkProblems(statuses: readonly NodeStatus[]): Problem[] {
   const newest = reports.toSorted((left, right) => right.endedAt.localeCompare(left.endedAt))[0];
   if (newest === undefined) return [];
   const { differences, notCompared, rebuilds, repairs = [], nodes } = newest;
-  const cared = [...repairs, ...rebuilds.filter(({ refusal }) => refusal === null)];
-  const isCared = ({ odd, verdict }: CheckDifference): boolean =>
-    verdict === 'followers-odd' && odd.every((id) => cared.some(({ node }) => node === id));
-  const open = differences.filter((difference) => !isCared(difference));
+  const handled = [...repairs, ...rebuilds.filter(({ refusal }) => refusal === null)];
+  const isHandled = ({ odd, verdict }: CheckDifference): boolean =>
+    verdict === 'followers-odd' && odd.every((id) => handled.some(({ node }) => node === id));
+  const open = differences.filter((difference) => !isHandled(difference));
   return [
     ...open.map(({ odd, what, name, keys, rows = [], verdict }) => {
       const where = keys === null ? '' : `, first at ${keys}`;

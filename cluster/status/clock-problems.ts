@@ -1,7 +1,7 @@
 import { spanText } from '../../base/span-text.ts';
+import { commandContextOf } from './command-context.ts';
 import type { ClusterStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 /** Clocks that NTP keeps differ by far less. */
 const differenceMsMax = 2000;
@@ -25,6 +25,8 @@ export function clockProblems({ nodes }: Pick<ClusterStatus, 'nodes'>): Problem[
     const differenceMs = aheadMs - middle.aheadMs;
     const direction = differenceMs > 0 ? 'ahead of' : 'behind';
     const text = `its clock is ${spanText(Math.abs(differenceMs))} ${direction} the clock of ${middle.status.node}`;
-    return [problemOf({ code: 'wrong-clock', nodes: [status.node], text }, placeOf(status))];
+    return [
+      problemOf({ code: 'wrong-clock', nodes: [status.node], text }, commandContextOf(status)),
+    ];
   });
 }

@@ -3,6 +3,7 @@ import { backupProblems } from './backup-status.ts';
 import { checkProblems } from './check-problems.ts';
 import { clockProblems } from './clock-problems.ts';
 import { ClusterView, hasWorkingServer } from './cluster-view.ts';
+import { commandContextOf } from './command-context.ts';
 import { slowDiskProblems } from './disk-speed.ts';
 import { dnsProblems } from './dns-problems.ts';
 import { flowNotice } from './flow-notice.ts';
@@ -14,7 +15,6 @@ import { optionProblems } from './option-problems.ts';
 import { type Problem, problemOf, withRemedyForRefusal, worstFirst } from './problems.ts';
 import { secretProblems } from './secret-problems.ts';
 import { activityNotice, isServerBusy } from './server-progress.ts';
-import { placeOf } from './status-place.ts';
 import { unreachableProblem } from './unreachable-problem.ts';
 import { upgradeProblems } from './upgrade-problems.ts';
 import { criticalZones, evenVotersProblem, majorityProblem } from './voter-problems.ts';
@@ -134,31 +134,31 @@ function leaderProblems(leaders: readonly NodeStatus[]): Problem[] {
   const terms = leaders.map(({ node, raft }) => `${node} in term ${raft.term}`).join(', ');
   const text = `${leaders.length} nodes lead: ${terms}. This is normal for a moment after a failover. If it lasts, it is split brain: two clusters, each accepting writes that the other does not have`;
   const found = { code: 'two-leaders', nodes: leaders.map(({ node }) => node), text } as const;
-  return [problemOf(found, placeOf(second))];
+  return [problemOf(found, commandContextOf(second))];
 }
 
 function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
   const { node, mysql, problems, raft } = status;
   const nodes = [node];
-  const place = placeOf(status);
+  const context = commandContextOf(status);
   if (raft.isRemoved) {
     const text = 'it is not a member of the cluster: it was removed, or never added';
-    return [problemOf({ code: 'removed', nodes, text }, place)];
+    return [problemOf({ code: 'removed', nodes, text }, context)];
   }
   // An earlier version reports only `complaints`.
   const found =
     problems ?? mysql.complaints.map((said) => ({ code: 'other' as const, text: said }));
   if (found.length > 0) {
     return found.map((own) => {
-      const problem = problemOf({ ...own, nodes }, place);
-      return needsDecision(problem, status) ? withRemedyForRefusal(problem, place) : problem;
+      const problem = problemOf({ ...own, nodes }, context);
+      return needsDecision(problem, status) ? withRemedyForRefusal(problem, context) : problem;
     });
   }
   const lastedMs = (status.clockMs ?? nowMs) - Date.parse(mysql.since);
   if (mysql.health === 'ok' || raft.leaderId === null || lastedMs < passingMsMax) return [];
   if (isServerBusy(status) && activityNotice(status).length > 0) return [];
   const text = `its MySQL has been ${mysql.role} for ${Math.round(lastedMs / 1000)} s: ${mysql.reason}`;
-  return [problemOf({ code: 'stands-still', nodes, text }, place)];
+  return [problemOf({ code: 'stands-still', nodes, text }, context)];
 }
 
 /** A leader that is stuck has no primary that a reseed could come from. */
@@ -192,7 +192,7 @@ function refusalProblems(statuses: readonly NodeStatus[]): Problem[] {
           nodes: [node],
           text: `${by.join(' and ')} refuse${by.length === 1 ? 's' : ''} it: ${reason}`,
         },
-        placeOf(status),
+        commandContextOf(status),
       );
     });
   });
@@ -201,5 +201,5 @@ function refusalProblems(statuses: readonly NodeStatus[]): Problem[] {
 function drainProblem(status: NodeStatus): Problem[] {
   if (status.drain !== 'drained' || status.raft.isRemoved) return [];
   const text = 'it is drained: it takes no client sessions, and leads only if no other node can';
-  return [problemOf({ code: 'drained', nodes: [status.node], text }, placeOf(status))];
+  return [problemOf({ code: 'drained', nodes: [status.node], text }, commandContextOf(status))];
 }

@@ -1,6 +1,6 @@
+import { commandContextOf } from './command-context.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 /** A disk that syncs faster than this is never slow, however fast the others are. */
 const slowMsMin = 50;
@@ -23,7 +23,7 @@ export function slowDiskProblems(statuses: readonly NodeStatus[]): Problem[] {
       .filter((other) => other !== status && other.diskSync)
       .map((other) => `${syncText(other)} on ${other.node}`);
     const text = `its disk is slow: a sync takes ${syncText(status)}, compared with ${others.join(' and ')}`;
-    return problemOf({ code: 'slow-disk', nodes: [status.node], text }, placeOf(status));
+    return problemOf({ code: 'slow-disk', nodes: [status.node], text }, commandContextOf(status));
   });
 }
 

@@ -1,6 +1,6 @@
+import { commandContextOf } from './command-context.ts';
 import type { DnsFault, NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 /**
  * One problem for all nodes that cannot resolve a running member. The name of a container vanishes
@@ -18,7 +18,10 @@ export function dnsProblems(reached: readonly NodeStatus[]): Problem[] {
     : 'Connections fail where no earlier address is known';
   const text = `${dnsFaultText(faults)}. ${effect}`;
   return [
-    problemOf({ code: 'dns', nodes: affected.map(({ node }) => node), text }, placeOf(first)),
+    problemOf(
+      { code: 'dns', nodes: affected.map(({ node }) => node), text },
+      commandContextOf(first),
+    ),
   ];
 }
 

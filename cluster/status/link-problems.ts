@@ -1,6 +1,6 @@
+import { commandContextOf } from './command-context.ts';
 import { type ClusterStatus, type NodeStatus, reachedOf } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 // Each node opens its own Raft connection to each other node, so the two ends of a link together
 // show which direction is broken. Pure.
@@ -66,5 +66,5 @@ function hears(listener: NodeStatus, caller: NodeStatus): boolean {
 }
 
 function linkCut(from: NodeStatus, to: NodeStatus, text: string): Problem {
-  return problemOf({ code: 'link-cut', nodes: [from.node, to.node], text }, placeOf(from));
+  return problemOf({ code: 'link-cut', nodes: [from.node, to.node], text }, commandContextOf(from));
 }

@@ -14,7 +14,7 @@ import type { WatchedBackup } from './backup-report.ts';
 import type { DatabaseMove } from './move-status.ts';
 import type { NodeFiles } from './node-files.ts';
 import type { OwnProblem } from './problems.ts';
-import type { SuspectStatement } from './statement-news.ts';
+import type { SuspectStatement } from './suspect-statement.ts';
 
 /**
  * What `GET /status` answers and `binraft status --json` prints, one per node. Stable: fields are
@@ -315,11 +315,11 @@ export interface UnreachableMember {
   /** When the node that was asked last reached it; absent when it never did. */
   readonly lastSeen?: LastSeen;
   /** The error with which it exited; absent if it reported none. */
-  readonly lastWords?: LastWords;
+  readonly lastWords?: ExitError;
 }
 
 /** The error with which a node exited, as it reported it to the others. */
-export interface LastWords {
+export interface ExitError {
   /** A code of docs/reference/errors.md, such as `PORT_TAKEN`. */
   readonly code: string;
   readonly message: string;

@@ -1,7 +1,7 @@
+import { commandContextOf } from './command-context.ts';
 import type { NodeStatus } from './node-status.ts';
 import { outliers } from './outliers.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 /**
  * Reports nodes that differ from the majority in `mysql.options` that must be equal. If there is no
@@ -18,7 +18,10 @@ export function optionProblems(statuses: readonly NodeStatus[]): Problem[] {
   }
   return [...odd].map(([status, texts]) => {
     const text = `its mysql.options differ from those of other nodes, so its data may diverge: ${texts.join(', ')}`;
-    return problemOf({ code: 'other-options', nodes: [status.node], text }, placeOf(status));
+    return problemOf(
+      { code: 'other-options', nodes: [status.node], text },
+      commandContextOf(status),
+    );
   });
 }
 

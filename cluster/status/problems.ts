@@ -84,7 +84,7 @@ export interface Problem {
 }
 
 /** What a suggested command needs to know about a node. */
-export interface Place {
+export interface CommandContext {
   readonly pid: number | null;
   /** `HOST:PORT` of its admin port. */
   readonly admin: string | null;
@@ -93,20 +93,20 @@ export interface Place {
 
 interface Remedy {
   readonly advice: string;
-  readonly command: (place: Place, nodes: readonly string[]) => string;
+  readonly command: (context: CommandContext, nodes: readonly string[]) => string;
 }
 
 const ask =
   (command: string) =>
-  ({ admin }: Place): string =>
+  ({ admin }: CommandContext): string =>
     `binraft ${command}${admin === null ? '' : ` --admin ${admin}`}`;
-const restart = ({ pid }: Place): string => `kill ${pid ?? 'PID'}`;
-const readServerLog = ({ files }: Place): string =>
+const restart = ({ pid }: CommandContext): string => `kill ${pid ?? 'PID'}`;
+const readServerLog = ({ files }: CommandContext): string =>
   `tail -n 20 ${quoteForShell(files?.mysqldLog ?? 'mysql/log/mysqld.log')}`;
-const runDoctor = ({ files }: Place): string =>
+const runDoctor = ({ files }: CommandContext): string =>
   `binraft doctor --config ${quoteForShell(files?.config ?? 'node.yaml')}`;
 /** The log and MySQL may have disks of their own. */
-const showFreeSpace = ({ files }: Place): string => {
+const showFreeSpace = ({ files }: CommandContext): string => {
   const data = quoteForShell(files?.data ?? '.');
   return `df -h ${data} ${data}/*/`;
 };
@@ -150,7 +150,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   drained: {
     advice: 'When the maintenance is over, put it back into service:',
-    command: (place, [node]) => ask(`undrain ${node}`)(place),
+    command: (context, [node]) => ask(`undrain ${node}`)(context),
   },
   'wrong-clock': {
     advice: 'NOW() jumps by this much after a failover. Synchronize the clock with NTP:',
@@ -313,16 +313,16 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   other: { advice: 'Read the MySQL error log:', command: readServerLog },
 };
 
-const unknownPlace: Place = { pid: null, admin: null, files: null };
+const unknownContext: CommandContext = { pid: null, admin: null, files: null };
 
 /** Adds the advice and the next command to a problem. */
 export function problemOf(
   found: { readonly code: ProblemCode; readonly nodes: readonly string[]; readonly text: string },
-  place: Place = unknownPlace,
+  context: CommandContext = unknownContext,
 ): Problem {
   // A later version may know codes that this one does not.
   const { advice, command } = remedies[found.code] ?? remedies.other;
-  return { ...found, level: levelOf(found.code), advice, command: command(place, found.nodes) };
+  return { ...found, level: levelOf(found.code), advice, command: command(context, found.nodes) };
 }
 
 function levelOf(code: ProblemCode): NonNullable<Problem['level']> {
@@ -338,15 +338,19 @@ export function worstFirst(left: Problem, right: Problem): number {
 }
 
 /** Replaces the advice for a replica that refuses a transaction, and that nothing will repair. */
-export function withRemedyForRefusal(problem: Problem, place: Place): Problem {
+export function withRemedyForRefusal(problem: Problem, context: CommandContext): Problem {
   const advice = 'To see the transaction, and how to replace or skip it:';
-  return { ...problem, advice, command: ask('replay')(place) };
+  return { ...problem, advice, command: ask('replay')(context) };
 }
 
 /** Replaces the advice to start an unreachable node, for one that may be running. */
-export function withRemedyForSilence(problem: Problem, place: Place, isAlive: boolean): Problem {
+export function withRemedyForSilence(
+  problem: Problem,
+  context: CommandContext,
+  isAlive: boolean,
+): Problem {
   const advice = isAlive
     ? 'Do not start it a second time. To check its process and the network on its host:'
     : 'Its host may be down, its process frozen, or the network broken. To check all three on its host:';
-  return { ...problem, advice, command: runDoctor(place) };
+  return { ...problem, advice, command: runDoctor(context) };
 }

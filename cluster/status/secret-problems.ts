@@ -1,7 +1,7 @@
+import { commandContextOf } from './command-context.ts';
 import type { NodeStatus, UnreachableMember } from './node-status.ts';
 import { outliers } from './outliers.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 /** Reports nodes whose cluster secrets differ, or are in the middle of a change. Pure. */
 export function secretProblems(
@@ -19,7 +19,10 @@ export function secretProblems(
       .map((status) => {
         const file = status.files?.clusterSecret ?? 'its cluster secret';
         const text = `it has another cluster secret than the other nodes: ${file}`;
-        return problemOf({ code: 'other-secret', nodes: [status.node], text }, placeOf(status));
+        return problemOf(
+          { code: 'other-secret', nodes: [status.node], text },
+          commandContextOf(status),
+        );
       }),
   ];
 }
@@ -45,5 +48,5 @@ function changeProblem(
             `the cluster secret is being changed: keep the old one until ${silent} answers`,
           ];
   const found = { code: 'secret-change', nodes: nodes.map(({ node }) => node), text } as const;
-  return problemOf(found, placeOf(nodes[0] ?? holder));
+  return problemOf(found, commandContextOf(nodes[0] ?? holder));
 }

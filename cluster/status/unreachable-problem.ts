@@ -17,7 +17,7 @@ export function unreachableProblem(
   { id, address, reason, lastSeen, lastWords }: UnreachableMember,
   reached: readonly NodeStatus[],
 ): Problem {
-  const place = { pid: null, admin: address, files: lastSeen?.files ?? null };
+  const context = { pid: null, admin: address, files: lastSeen?.files ?? null };
   const nodes = [id];
   const unresolved = reached
     .flatMap(({ dnsFaults = [] }) => dnsFaults)
@@ -25,28 +25,28 @@ export function unreachableProblem(
   // The last known address of a name may belong to a node of another cluster by now.
   if (otherAuthority.test(reason) && unresolved.length === 0) {
     const text = 'it has another cluster secret than the other nodes';
-    return problemOf({ code: 'other-secret', nodes, text }, place);
+    return problemOf({ code: 'other-secret', nodes, text }, context);
   }
   if (lastWords !== undefined) {
     const text = `it exited with ${lastWords.code}: ${lastWords.message}`;
     const advice = 'Correct the cause. Then start the node, unless it has restarted by itself:';
-    return { ...problemOf({ code: 'unreachable', nodes, text }, place), advice };
+    return { ...problemOf({ code: 'unreachable', nodes, text }, context), advice };
   }
   if (unresolved.length > 0) {
     const text = `it does not answer, and ${dnsFaultText(unresolved)}`;
     const advice =
       'The name of a container resolves only while it runs. If the node is running, repair DNS. To check its host:';
     return {
-      ...withRemedyForSilence(problemOf({ code: 'unreachable', nodes, text }), place, false),
+      ...withRemedyForSilence(problemOf({ code: 'unreachable', nodes, text }), context, false),
       advice,
     };
   }
   const where = reason.includes(address) ? '' : ` at ${address}`;
   const sign = signOfLife(id, reached);
   const text = `it does not answer${where}: ${reason}${sign === null ? '' : `. ${sign}`}`;
-  const problem = problemOf({ code: 'unreachable', nodes, text }, place);
+  const problem = problemOf({ code: 'unreachable', nodes, text }, context);
   const hasExited = sign === null && reason.includes('ECONNREFUSED');
-  return hasExited ? problem : withRemedyForSilence(problem, place, sign !== null);
+  return hasExited ? problem : withRemedyForSilence(problem, context, sign !== null);
 }
 
 function signOfLife(id: string, reached: readonly NodeStatus[]): string | null {

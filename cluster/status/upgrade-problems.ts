@@ -1,7 +1,7 @@
 import { hasDiskIds } from '../../raft/core/membership.ts';
+import { commandContextOf } from './command-context.ts';
 import type { NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 /** Reports an upgrade that `binraft upgrade --finish` has not ended yet. Pure. */
 export function upgradeProblems(statuses: readonly NodeStatus[]): Problem[] {
@@ -18,5 +18,5 @@ export function upgradeProblems(statuses: readonly NodeStatus[]): Problem[] {
     .map(({ node }) => `; ${node} was rebuilt, and cannot vote until the upgrade is finished`);
   const text = `the upgrade to ${member.version} is not finished: every node can still go back to the version that it came from${voteless.join('')}`;
   const nodes = upgraded.map(({ node }) => node);
-  return [problemOf({ code: 'upgrade-unfinished', nodes, text }, placeOf(member))];
+  return [problemOf({ code: 'upgrade-unfinished', nodes, text }, commandContextOf(member))];
 }

@@ -1,6 +1,6 @@
 import type { ClusterView } from './cluster-view.ts';
+import { commandContextOf } from './command-context.ts';
 import { type Problem, problemOf } from './problems.ts';
-import { placeOf } from './status-place.ts';
 
 // What the number and the placement of the voters mean for the cluster. Pure.
 
@@ -11,7 +11,7 @@ export function evenVotersProblem({ leader, membership }: ClusterView): Problem[
   const voters = incoming.filter(({ kind }) => kind !== 'learner').length;
   if (leader === null || isChanging || voters % 2 === 1) return [];
   const text = `it leads ${voters} voting nodes, of which ${voters / 2 + 1} must be up. An even number of voters survives no more failures than ${voters - 1} would`;
-  return [problemOf({ code: 'even-voters', nodes: [leader.node], text }, placeOf(leader))];
+  return [problemOf({ code: 'even-voters', nodes: [leader.node], text }, commandContextOf(leader))];
 }
 
 /**
@@ -29,7 +29,7 @@ export function majorityProblem(view: ClusterView): Problem[] {
   const isLed = view.leader !== null || view.followerOfSilentLeader !== null;
   if (newest === undefined || isLed || spare >= 0) return [];
   const text = `no leader can be elected here, because only ${there} of ${voters} voting nodes ${there === 1 ? 'answers and has its' : 'answer and have their'} data`;
-  return [problemOf({ code: 'no-majority', nodes: ids, text }, placeOf(newest))];
+  return [problemOf({ code: 'no-majority', nodes: ids, text }, commandContextOf(newest))];
 }
 
 /** The zones whose loss would stop writes; null if that cannot be told for lack of zones. */

@@ -108,8 +108,8 @@ class Load implements RunningLoad {
     const logs = [...this.#slots.map((_, client) => client), clientsMax - 1].map((client) =>
       this.#logFile(client),
     );
-    const timed = faultEvents.map(({ atMs, ...note }) => ({
-      ...note,
+    const timed = faultEvents.map(({ atMs, ...details }) => ({
+      ...details,
       timeNanos: Math.round((atMs - this.originMs) * nanosPerMs),
     }));
     const { streamFiles, ...files } = await mergeLogs(logs, timed, this.#options.out);

@@ -171,10 +171,10 @@ async function disconnectUnlessDone(
   { afterMs, leave }: Disconnect,
 ): Promise<void> {
   let isOver = false;
-  const note = (): void => {
+  const record = (): void => {
     isOver = true;
   };
-  commit.then(note, note);
+  commit.then(record, record);
   await delay(afterMs);
   if (isOver) return;
   leave();

@@ -10,7 +10,7 @@ const emptied = ['log', 'mysql', 'snapshots'] as const;
 const deleted = [
   'ledger',
   'logStarts',
-  'rebuildNote',
+  'rebuildHistory',
   'verification',
   'check',
   'members',

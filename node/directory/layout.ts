@@ -24,7 +24,7 @@ export const dataLayout = {
   /** Uncommitted transactions that were cut from the binlog after a crash. */
   cutBinlogs: 'cut-binlogs',
   /** The difference for which a consistency check last had this node rebuilt. */
-  rebuildNote: 'built-anew-for.json',
+  rebuildHistory: 'built-anew-for.json',
   /** How far DDL and account statements are verified, and whether a reseed is pending. */
   verification: 'verification.json',
   /** The progress of the background consistency check. */

@@ -38,7 +38,7 @@ export class DiskSyncWatch {
   get times(): DiskSyncTimes | null {
     if (!this.#hasFullWindow) return null;
     const sorted = this.#samples.map(({ syncMs }) => syncMs).sort((left, right) => left - right);
-    const at = (place: number): number => Math.round(10 * (sorted[place] ?? 0)) / 10;
+    const at = (position: number): number => Math.round(10 * (sorted[position] ?? 0)) / 10;
     return { minMs: at(0), medianMs: at(Math.floor(sorted.length / 2)) };
   }
 
@@ -50,7 +50,7 @@ export class DiskSyncWatch {
   #add(nowMs: number, syncMs: number): void {
     const all = [...this.#samples, { atMs: nowMs, syncMs }];
     this.#samples = all.filter(
-      ({ atMs }, place) => nowMs - atMs < windowMs || place >= all.length - samplesMin,
+      ({ atMs }, position) => nowMs - atMs < windowMs || position >= all.length - samplesMin,
     );
     this.#hasFullWindow ||= this.#samples.length < all.length;
   }

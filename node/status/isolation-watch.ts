@@ -42,7 +42,7 @@ export class IsolationWatch {
   }
 
   /** Call this before `loss` is read, after each change of Raft's status. */
-  noteLeader(leaderId: string | null): void {
+  observeLeader(leaderId: string | null): void {
     if (leaderId !== null) {
       this.#hadLeader = true;
       this.#loss = null;
@@ -100,6 +100,6 @@ export function isCutOff(
   const voters = [...peers, { id, kind: memberKind ?? 'learner' }].filter(
     ({ kind }) => kind !== 'learner',
   );
-  const heard = voters.filter((voter) => reached.some(({ node }) => node === voter.id));
-  return 2 * heard.length <= voters.length;
+  const reachedVoters = voters.filter((voter) => reached.some(({ node }) => node === voter.id));
+  return 2 * reachedVoters.length <= voters.length;
 }

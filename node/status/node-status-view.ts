@@ -9,7 +9,7 @@ import type {
   WritesSeen,
   ZoneStatus,
 } from '../../cluster/status/node-status.ts';
-import type { SuspectStatement } from '../../cluster/status/statement-news.ts';
+import type { SuspectStatement } from '../../cluster/status/suspect-statement.ts';
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
 import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
@@ -112,10 +112,15 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
 }
 
 /** The log has no address for the members that a cluster began with: `node.yaml` has them. */
-export function withAddresses(status: RaftStatus, places: readonly MemberConfig[]): RaftStatus {
+export function withAddresses(
+  status: RaftStatus,
+  configuredMembers: readonly MemberConfig[],
+): RaftStatus {
   const placed = (member: Member): Member => {
-    const place = places.find(({ id }) => id === member.id);
-    return place ? { ...member, address: { host: place.host, port: place.raftPort } } : member;
+    const configured = configuredMembers.find(({ id }) => id === member.id);
+    return configured
+      ? { ...member, address: { host: configured.host, port: configured.raftPort } }
+      : member;
   };
   const { incoming, outgoing } = status.membership;
   return {
@@ -155,7 +160,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
     since: new Date(status.sinceMs).toISOString(),
     health: status.isStopping ? 'down' : healthOf(status, complaints, raft.status),
     complaints,
-    standstill: status.standstill,
+    standstill: status.replicationStop,
     rebuild: status.rebuild,
     repair: status.repair,
     version,

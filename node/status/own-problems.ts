@@ -24,7 +24,10 @@ const codes: Readonly<Record<string, ProblemCode>> = {
   PORT_TAKEN: 'port-taken',
 };
 
-type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'standstill' | 'state'> & {
+type Facts = Pick<
+  BridgeStatus,
+  'complaints' | 'diskFault' | 'failure' | 'replicationStop' | 'state'
+> & {
   readonly repair?: BridgeStatus['repair'];
   /** Why the account for applications is missing; null if it exists or is not configured. */
   readonly missingAccount: string | null;
@@ -53,15 +56,15 @@ type Facts = Pick<BridgeStatus, 'complaints' | 'diskFault' | 'failure' | 'stands
 /** The problems that a node detects in itself, without duplicates. Pure. */
 export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
   const facts = withoutRebuildNotices(all);
-  const { diskFault, complaints, missingAccount, standstill } = facts;
+  const { diskFault, complaints, missingAccount, replicationStop } = facts;
   // A transient error needs no operator.
-  const isWaiting = standstill === null || standstill.kind === 'passing';
+  const isWaiting = replicationStop === null || replicationStop.kind === 'passing';
   const problems: OwnProblem[] = [...admissionProblem(facts), ...failureProblem(facts, nowMs)];
   if (diskFault !== null && problems.every(({ code }) => code !== 'disk-full')) {
     problems.push({ code: isFull(diskFault) ? 'disk-full' : 'disk-fault', text: diskFault });
   }
   problems.push(...damageProblem(facts));
-  if (problems.every(({ code }) => code !== 'disk-full')) problems.push(...roomProblem(facts));
+  if (problems.every(({ code }) => code !== 'disk-full')) problems.push(...freeSpaceProblem(facts));
   problems.push(...snapshotProblem(facts), ...verificationProblems(facts));
   const waiting = isWaiting ? 'applier-waits' : 'stands-still';
   const complaintCode = facts.verification?.reseed ? 'seeding' : waiting;
@@ -96,8 +99,8 @@ function damageProblem({ repair }: Facts): readonly OwnProblem[] {
 
 /** A complaint about replication already says more than the lag does. */
 function lagProblem(facts: Facts): readonly OwnProblem[] {
-  const { overdueMs = 0, complaints, standstill, heldBy } = facts;
-  if (overdueMs < overdueMsMax || complaints.length > 0 || standstill !== null) return [];
+  const { overdueMs = 0, complaints, replicationStop, heldBy } = facts;
+  if (overdueMs < overdueMsMax || complaints.length > 0 || replicationStop !== null) return [];
   const cause = heldBy ? `: ${heldBy}` : '';
   const text = `its MySQL is ${Math.floor(overdueMs / 1000)} s behind the primary${cause}`;
   return [{ code: 'behind', text }];
@@ -118,10 +121,14 @@ export function admissionProblem({ waitsFor }: Pick<Facts, 'waitsFor'>): readonl
   return [{ code: 'not-admitted', text }];
 }
 
-function verificationProblems({ verification, state, standstill }: Facts): readonly OwnProblem[] {
+function verificationProblems({
+  verification,
+  state,
+  replicationStop,
+}: Facts): readonly OwnProblem[] {
   if (verification === undefined) return [];
   const { findings, reseed, unverifiedSeconds, unverifiedStatements } = verification;
-  const isFollowing = state.kind === 'replica' && standstill === null && reseed === null;
+  const isFollowing = state.kind === 'replica' && replicationStop === null && reseed === null;
   if (!isFollowing || unverifiedSeconds < unverifiedSecondsMax) return findings;
   const text = `DDL or account statements that are not verified against the primary yet: ${unverifiedStatements}, the oldest for ${unverifiedSeconds} s`;
   return [{ code: 'not-compared', text }];
@@ -153,7 +160,7 @@ function snapshotProblem(facts: Facts): readonly OwnProblem[] {
   return [{ code: 'no-snapshot', text: fault === null ? what : `${what}: ${fault}` }];
 }
 
-export function roomProblem({ disk }: Pick<Facts, 'disk'>): readonly OwnProblem[] {
+export function freeSpaceProblem({ disk }: Pick<Facts, 'disk'>): readonly OwnProblem[] {
   if (disk === null) return [];
   const hours = disk.fullInHours ?? Number.POSITIVE_INFINITY;
   const isSoon = hours <= fullInHoursMax;

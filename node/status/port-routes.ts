@@ -37,15 +37,15 @@ export class PortRoutes {
       clock,
       logger,
     });
-    control.watch.subscribe((cluster) => this.#noteCluster(cluster));
-    freshness?.onChange(() => this.#noteLag(freshness.lagMs));
+    control.watch.subscribe((cluster) => this.#observeCluster(cluster));
+    freshness?.onChange(() => this.#observeLag(freshness.lagMs));
   }
 
   /** Where the two ports lead now, while the local server has this role. */
   view(role: RoleState): ProxyView {
     const { control, raft, shell } = this.#options;
     const { config } = shell;
-    this.#isolation.noteLeader(raft.status.leaderId);
+    this.#isolation.observeLeader(raft.status.leaderId);
     return proxyView({
       self: config.node,
       members: config.members,
@@ -63,7 +63,7 @@ export class PortRoutes {
     this.#isolation.close();
   }
 
-  #noteCluster({ nodes }: ClusterStatus): void {
+  #observeCluster({ nodes }: ClusterStatus): void {
     const lagMaxMs = this.#options.shell.config.proxy.replicaLagMaxMs;
     this.#fitness = new Map(
       nodes.map((member) => [
@@ -74,7 +74,7 @@ export class PortRoutes {
     this.#options.onChange();
   }
 
-  #noteLag(lagMs: number | null): void {
+  #observeLag(lagMs: number | null): void {
     const isFit = lagMs !== null && lagMs <= this.#options.shell.config.proxy.replicaLagMaxMs;
     if (isFit === this.#isLocalFit) return;
     this.#isLocalFit = isFit;

@@ -42,7 +42,7 @@ export class NodeFlow {
   }
 
   /** Call this with the result of each poll of all members. */
-  notePoll(cluster: ClusterStatus): void {
+  observePoll(cluster: ClusterStatus): void {
     for (const status of reachedOf(cluster)) {
       if (mayLead(status)) this.#unfit.delete(status.node);
       else this.#unfit.add(status.node);

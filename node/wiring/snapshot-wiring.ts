@@ -116,7 +116,7 @@ export class NodeSnapshots {
       wantSeed: (request) => source().wantSeed(request),
       hasSeed: () => source().hasSeed(),
       isVerified: (copy) => source().isVerified(copy),
-      inPlaceOf: (condemned) => source().inPlaceOf(condemned),
+      replacementData: (cause) => source().replacementData(cause),
       discard: (copy) => source().discard(copy),
       cloneSpaceFault: () => source().cloneSpaceFault(),
       canDeleteData: () => source().canDeleteData(),

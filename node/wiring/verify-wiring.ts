@@ -25,7 +25,7 @@ export function repairFiles({ stateFile }: World, dataDirectory: string): Repair
   if (stateFile === undefined) return null;
   return {
     saved: new VerificationState(stateFile(dataPath(dataDirectory, 'verification'))),
-    rebuilds: new RebuildHistory(stateFile(dataPath(dataDirectory, 'rebuildNote'))),
+    rebuilds: new RebuildHistory(stateFile(dataPath(dataDirectory, 'rebuildHistory'))),
   };
 }
 

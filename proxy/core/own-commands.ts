@@ -52,7 +52,7 @@ export class OwnCommands {
     const server = this.#machine.server();
     const { done, value } = answer === undefined ? steps.next() : steps.next(answer);
     if (!done) this.#onAnswer = (next, later): void => this.run(steps, command, later, next);
-    if (typeof value === 'string') commands.variables.note(latin1(value), 'other');
+    if (typeof value === 'string') commands.variables.record(latin1(value), 'other');
     server.response.begin(done ? this.#machine.shape() : queryRule.shape);
     if (value !== null && typeof value !== 'string') this.#machine.answer(value.bytes, gate);
     else if (!done && value !== null) server.send(guard.query(value));

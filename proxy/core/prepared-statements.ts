@@ -154,7 +154,7 @@ export class PreparedStatements {
   }
 
   /** The session has run this statement. Several statements in one command count as `other`. */
-  noteStatement(text: Uint8Array, kind: StatementKind): void {
+  recordStatement(text: Uint8Array, kind: StatementKind): void {
     if (kind !== 'set' && kind !== 'other') return;
     const sql = fromLatin1(text);
     if (kind === 'other' && !this.#hasSetNames && !setStatement.test(sql)) return;
@@ -164,7 +164,7 @@ export class PreparedStatements {
   }
 
   /** The command that has just begun does not reach the server as the client sent it. */
-  noteScripted(): void {
+  recordScripted(): void {
     this.#isScripted = true;
   }
 
@@ -202,7 +202,7 @@ export class PreparedStatements {
   refused(run: Run): void {
     const statement = this.#executedBy(run);
     if (statement === undefined) return;
-    const sent = this.#noteTypes(run, statement);
+    const sent = this.#recordTypes(run, statement);
     statement.lacksTypes ||= sent.kind === 'sent';
     statement.isSpoiled ||= statement.hasLongData || sent.kind === 'unreadable';
   }
@@ -283,14 +283,14 @@ export class PreparedStatements {
   }
 
   #execution(run: Run, statement: Prepared): Run {
-    const sent = this.#noteTypes(run, statement);
+    const sent = this.#recordTypes(run, statement);
     const { types, lacksTypes } = statement;
     statement.lacksTypes = false;
     const isNeeded = sent.kind === 'omitted' && lacksTypes && types instanceof Uint8Array;
     return isNeeded ? withTypes(run, sent.flagAt, types) : run;
   }
 
-  #noteTypes(run: Run, statement: Prepared): SentTypes {
+  #recordTypes(run: Run, statement: Prepared): SentTypes {
     const sent = sentTypesOf(run, statement.parameters, this.#hasAttributes);
     const { types } = statement;
     if (sent.kind === 'unreadable') statement.types = 'unreadable';

@@ -2,7 +2,7 @@ import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/formats/protoco
 import type { ProxyClientError } from './client-error.ts';
 import type { SessionEffect } from './session-types.ts';
 import { statementDigest } from './statement-digest.ts';
-import { refusalOf, type Suspects } from './suspects.ts';
+import { refusalOf, type SuspectStatements } from './suspect-statements.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /** The number of prepared statements whose text is kept. Older ones cannot be reported. */
@@ -24,12 +24,12 @@ const nothing: SqlText = { text: null, hasEscapes: true };
  * is reported if the server is lost meanwhile, or if a suspected statement completes.
  */
 export class RunningStatement {
-  readonly #suspects: Suspects;
+  readonly #suspects: SuspectStatements;
   #sql = nothing;
   #isPreparing = false;
   readonly #prepared = new Map<number, SqlText>();
 
-  constructor(suspects: Suspects) {
+  constructor(suspects: SuspectStatements) {
     this.#suspects = suspects;
   }
 

@@ -81,7 +81,7 @@ export class SessionCommands {
   begin(run: Run, text: Uint8Array | null, before: ResponseStream): boolean {
     const kind = this.prepared.begin(run, text);
     this.latest = { kind, inTransaction: before.inTransaction };
-    if (text !== null) this.variables.note(text, kind);
+    if (text !== null) this.variables.record(text, kind);
     this.#isWhole = run.isLast;
     this.#code = run.code;
     this.#text = text;
@@ -93,7 +93,7 @@ export class SessionCommands {
     const text = this.#text ?? this.prepared.namedPacket;
     const { kind } = this.latest;
     if (kind !== 'none' && text !== null) {
-      this.prepared.noteStatement(text, response.isSeries ? 'other' : kind);
+      this.prepared.recordStatement(text, response.isSeries ? 'other' : kind);
       this.#unreported.answered({ kind, text, isWhole: this.#isWhole }, response);
     }
     this.prepared.answered(response, packet);

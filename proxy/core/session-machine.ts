@@ -409,7 +409,7 @@ export class SessionMachine {
   #beginAnswered(run: Run, rule: CommandRule, gate: GateView): void {
     const text = this.#guard.textOf(run);
     const isStep = this.#commands.begin(run, text, this.#response);
-    if (this.#guard.needsScript) this.#commands.prepared.noteScripted();
+    if (this.#guard.needsScript) this.#commands.prepared.recordScripted();
     if (this.#commands.needsFormerServer(run)) {
       this.#end.fail({ code: 'PROXY_NOT_EXECUTED' });
       return;

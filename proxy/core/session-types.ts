@@ -5,7 +5,7 @@ import type { LoginName } from './login/login-packet.ts';
 import type { LoginVerifier } from './login/login-script.ts';
 import type { LogVerdict } from './outcome.ts';
 import type { StatementKind } from './statement-kind.ts';
-import type { Suspects } from './suspects.ts';
+import type { SuspectStatements } from './suspect-statements.ts';
 import type { Confirming, StepAnswer } from './transaction-steps.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
@@ -223,5 +223,5 @@ export interface SessionMachineOptions {
   /** See `KillContext`. KILL passes as it is when this is left out. */
   readonly movedIdsOf?: (id: number) => readonly number[];
   /** The statements that may have crashed a server. The set changes during the session. */
-  readonly suspects: Suspects;
+  readonly suspects: SuspectStatements;
 }

@@ -32,15 +32,15 @@ export class AccountQueue {
   }
 
   /** Returns false if no place is free, or if another command has waited longer. */
-  takePlace(session: HeldSession): boolean {
+  takeSlot(session: HeldSession): boolean {
     const next = this.share.nextWorker;
     const isNext = next === null || (next === this.#options.worker && this.#first === session);
-    return isNext && this.share.takePlace(this.#placesMax);
+    return isNext && this.share.takeSlot(this.#slotsMax);
   }
 
-  leavePlace(): void {
-    this.share.leavePlace();
-    this.offerPlace();
+  releaseSlot(): void {
+    this.share.releaseSlot();
+    this.offerSlot();
   }
 
   /** Does nothing for a session that is in the queue already. */
@@ -58,19 +58,19 @@ export class AccountQueue {
    * Offers a free place to the command that has waited longest. That happens after the current
    * step of a session, so that steps never nest.
    */
-  offerPlace(): void {
+  offerSlot(): void {
     if (this.#isOfferPlanned || this.share.waiting === 0) return;
     this.#isOfferPlanned = true;
     queueMicrotask(() => {
       this.#isOfferPlanned = false;
       const next = this.share.nextWorker;
-      if (next === null || this.share.running >= this.#placesMax) return;
+      if (next === null || this.share.running >= this.#slotsMax) return;
       if (next === this.#options.worker) this.#first?.retry();
       else this.#options.offerTo(next);
     });
   }
 
-  get #placesMax(): number {
+  get #slotsMax(): number {
     return this.settings.running ?? Number.POSITIVE_INFINITY;
   }
 
@@ -82,6 +82,6 @@ export class AccountQueue {
   #changed(change: 1 | -1): void {
     this.share.setOldestWaiter(this.#options.worker, this.#waiting.values().next().value ?? null);
     this.share.countWaiting(change);
-    this.offerPlace();
+    this.offerSlot();
   }
 }

@@ -48,7 +48,7 @@ export class SessionAdmission implements Admission {
   #arrivedAtMs: number | null = null;
   #queue: AccountQueue | null = null;
   /** The account in which this session holds a place, that is, a slot of its `running` limit. */
-  #place: AccountQueue | null = null;
+  #slot: AccountQueue | null = null;
   #statement: TimedStatement | null = null;
   #isCutDecided = false;
 
@@ -79,14 +79,14 @@ export class SessionAdmission implements Admission {
     this.#transaction.answered(answer, kind);
     if (this.#staleness.answered(answer)) this.#transaction.doubt();
     if (this.#transaction.isAdmitted) return;
-    this.#place?.leavePlace();
-    this.#place = null;
+    this.#slot?.releaseSlot();
+    this.#slot = null;
   }
 
   /** Whether a drill wants the connection cut in place of the answer that has just come. */
   cutsAnswer(): boolean {
-    if (this.#place === null || this.#isCutDecided) return false;
-    const share = this.#place.settings.drill?.cutAfterCommit;
+    if (this.#slot === null || this.#isCutDecided) return false;
+    const share = this.#slot.settings.drill?.cutAfterCommit;
     const { connectionId, user } = this.#session.login();
     if (share === undefined || connectionId === null) return false;
     const { admission } = this.#host;
@@ -116,11 +116,11 @@ export class SessionAdmission implements Admission {
   release(): void {
     this.#decided('pass');
     this.#isIntroduced = false;
-    const place = this.#place;
-    this.#place = null;
+    const slot = this.#slot;
+    this.#slot = null;
     const { running, statementTimeoutMs } = this.#endStatement()?.account.settings ?? {};
-    if (running === undefined && statementTimeoutMs === undefined) place?.leavePlace();
-    else this.#killQuery(() => place?.leavePlace());
+    if (running === undefined && statementTimeoutMs === undefined) slot?.releaseSlot();
+    else this.#killQuery(() => slot?.releaseSlot());
   }
 
   #decide(run: Run, text: Uint8Array | null, kind: () => StatementKind): Decision {
@@ -172,7 +172,7 @@ export class SessionAdmission implements Admission {
       settings: this.#settingsOf(account),
       freshAsOfMs: isReplica ? gate.freshAsOfMs : Number.POSITIVE_INFINITY,
       isBreakerBlocking: account?.share.isBreakerBlocking ?? false,
-      takePlace: () => account === undefined || this.#takePlace(account),
+      takeSlot: () => account === undefined || this.#takeSlot(account),
     });
     if (step.kind === 'pass') return this.#decided('pass');
     if (step.kind === 'refuse') {
@@ -180,7 +180,7 @@ export class SessionAdmission implements Admission {
       return this.#decided(step.error);
     }
     if (step.cause === 'freshness') admission.awaitFreshness(this.#session);
-    this.#waitIn(step.cause === 'place' ? (account ?? null) : null);
+    this.#waitIn(step.cause === 'slot' ? (account ?? null) : null);
     return 'wait';
   }
 
@@ -190,15 +190,15 @@ export class SessionAdmission implements Admission {
     return staleMs === undefined ? settings : { ...settings, staleMs };
   }
 
-  #takePlace(account: AccountQueue): boolean {
-    if (this.#place === null && account.takePlace(this.#session)) this.#place = account;
-    return this.#place !== null;
+  #takeSlot(account: AccountQueue): boolean {
+    if (this.#slot === null && account.takeSlot(this.#session)) this.#slot = account;
+    return this.#slot !== null;
   }
 
   /** A transaction that began before its account had settings counts from its next statement. */
   #enter(account: AccountQueue, weight: CommandWeight): void {
-    if (this.#place === null) account.share.takePlace(Number.POSITIVE_INFINITY);
-    this.#place ??= account;
+    if (this.#slot === null) account.share.takeSlot(Number.POSITIVE_INFINITY);
+    this.#slot ??= account;
     if (weight === 'work') this.#time(account);
   }
 

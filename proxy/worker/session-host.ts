@@ -3,7 +3,7 @@ import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { MoveQueue } from '../core/move/move-queue.ts';
 import type { SessionMachineOptions } from '../core/session-types.ts';
-import type { Suspects } from '../core/suspects.ts';
+import type { SuspectStatements } from '../core/suspect-statements.ts';
 import type { Confirming } from '../core/transaction-steps.ts';
 import type { Survey } from '../holdings-service.ts';
 import type { PortName, ProxyLimits } from '../options.ts';
@@ -35,7 +35,7 @@ export interface SessionHost {
   readonly administrator: string | undefined;
   readonly serverSettings: Readonly<Record<string, string>> | undefined;
   readonly confirming: (user: string) => Confirming;
-  readonly suspects: Suspects;
+  readonly suspects: SuspectStatements;
   readonly admission: WorkerAdmission;
   /** Reports that the server survived a statement that was suspected of crashing servers. */
   suspectEnded(digest: string): void;

@@ -8,7 +8,7 @@ import { localhost } from '../core/login/account-hosts.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
 import { MoveQueue } from '../core/move/move-queue.ts';
 import { ReplicaChoice } from '../core/replica-choice.ts';
-import { Suspects } from '../core/suspects.ts';
+import { SuspectStatements } from '../core/suspect-statements.ts';
 import type { Survey } from '../holdings-service.ts';
 import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
 import type { ProxyView, SessionList } from '../proxy-api.ts';
@@ -59,7 +59,7 @@ export class SessionTable implements SessionHost {
   readonly reservedUsers: readonly string[];
   readonly administrator: string | undefined;
   readonly serverSettings: SessionHost['serverSettings'];
-  readonly suspects: Suspects = new Suspects();
+  readonly suspects: SuspectStatements = new SuspectStatements();
   readonly main: MainRequests;
   readonly admission: WorkerAdmission;
   readonly movedIds: SharedMovedIds;
@@ -236,8 +236,8 @@ export class SessionTable implements SessionHost {
         if (this.gate.epoch('gate') === 0) this.#rounds.clear();
         this.#forEach((session) => session.reconsider());
         break;
-      case 'look-for-lull':
-        if (this.idleWatch.poll(this.#turnsEver)) this.#post({ kind: 'lull' });
+      case 'poll-idle':
+        if (this.idleWatch.poll(this.#turnsEver)) this.#post({ kind: 'idle' });
         break;
       case 'hold':
         this.#mustReportQuiet = true;
@@ -259,7 +259,7 @@ export class SessionTable implements SessionHost {
         this.main.take(message);
         break;
       case 'admission':
-        this.admission.receive(message.news);
+        this.admission.receive(message.event);
         break;
       case 'account-hosts':
         this.#sourceHosts.accountHosts = message.hosts;

@@ -85,8 +85,8 @@ export class WorkerAdmission {
       case 'fresher':
         this.#retryStale();
         break;
-      case 'place-offered':
-        this.#accounts.get(event.user)?.offerPlace();
+      case 'slot-offered':
+        this.#accounts.get(event.user)?.offerSlot();
         break;
       default:
         assertNever(event);
@@ -95,7 +95,7 @@ export class WorkerAdmission {
 
   #queueOf({ user, settings, buffer }: SharedAccount): AccountQueue {
     const { post, worker } = this.#options;
-    const offerTo = (next: number): void => post({ kind: 'offer-place', user, worker: next });
+    const offerTo = (next: number): void => post({ kind: 'offer-slot', user, worker: next });
     const queue =
       this.#accounts.get(user) ??
       new AccountQueue({ share: new AccountShare(buffer), worker, offerTo });

@@ -2,7 +2,7 @@ import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { AdmissionEvent, AdmissionRequest } from '../admission-messages.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
-import type { Suspect } from '../core/suspects.ts';
+import type { SuspectDigest } from '../core/suspect-statements.ts';
 import type {
   ConfirmationLists,
   ListenAddress,
@@ -49,21 +49,21 @@ export type ToWorker =
   /** A round was confirmed, and this worker had announced that it waits. */
   | { readonly kind: 'confirmed' }
   /** Polls for an idle period (a "lull"), while new sessions are held for a switchover. */
-  | { readonly kind: 'look-for-lull' }
+  | { readonly kind: 'poll-idle' }
   | { readonly kind: 'hold' }
   | { readonly kind: 'report-blocking' }
   | { readonly kind: 'list-sessions' }
   /** See `WorkerBarrier`. */
   | { readonly kind: 'barrier' }
   | { readonly kind: 'hold-ended'; readonly isHandedOver: boolean }
-  | { readonly kind: 'suspects'; readonly suspects: readonly Suspect[] }
+  | { readonly kind: 'suspects'; readonly suspects: readonly SuspectDigest[] }
   | MainAnswer
   /** The certificates apply to new connections. */
   | { readonly kind: 'certificates'; readonly certificates: ProxyCertificates }
   | { readonly kind: 'passwords'; readonly passwords: ReadonlyMap<string, string> }
   /** Host parts of the local server's accounts. */
   | { readonly kind: 'account-hosts'; readonly hosts: readonly string[] }
-  | { readonly kind: 'admission'; readonly news: AdmissionEvent }
+  | { readonly kind: 'admission'; readonly event: AdmissionEvent }
   | { readonly kind: 'drain'; readonly stage: DrainStage }
   | { readonly kind: 'end-read-only' }
   | { readonly kind: 'end-readers'; readonly connectionIds: readonly number[] }
@@ -79,7 +79,7 @@ export type FromWorker =
   /**
    * An idle period while new sessions are held: no command has begun for a while, and none runs.
    */
-  | { readonly kind: 'lull' }
+  | { readonly kind: 'idle' }
   /** While statements are held: none runs here, and no transaction is open. */
   | { readonly kind: 'quiet' }
   | { readonly kind: 'barrier' }

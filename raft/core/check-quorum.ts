@@ -12,12 +12,12 @@ import type { RaftState } from './state.ts';
  */
 export function tickCheckQuorum(state: RaftState, leader: LeaderState): boolean {
   const { self } = state.config;
-  const isHeard = hasQuorum(state.voters, (voter) => {
+  const hasContact = hasQuorum(state.voters, (voter) => {
     if (voter === self) return true;
     if (!isCounted(state, leader, voter)) return false;
-    const heardAt = progressOf(leader, voter).respondedAtTick ?? leader.sinceTick;
-    return state.tick - heardAt < state.electionTimeoutTicks;
+    const respondedAt = progressOf(leader, voter).respondedAtTick ?? leader.sinceTick;
+    return state.tick - respondedAt < state.electionTimeoutTicks;
   });
-  if (!isHeard) becomeFollower(state, { term: state.term, leaderId: null });
-  return isHeard;
+  if (!hasContact) becomeFollower(state, { term: state.term, leaderId: null });
+  return hasContact;
 }

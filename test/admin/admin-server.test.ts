@@ -10,7 +10,7 @@ import type { LocalMember, TransferReport } from '../../cluster/local-member.ts'
 import type { MemberReport, MemberRequest } from '../../cluster/member-change.ts';
 import type { LatencyReport } from '../../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import type { StatementRequest, SuspectStatement } from '../../cluster/status/statement-news.ts';
+import type { StatementRequest, SuspectStatement } from '../../cluster/status/suspect-statement.ts';
 import type { SnapshotRequestResult } from '../../mysql-bridge/replication/snapshot/snapshot-schedule.ts';
 import type { ListedSession, SessionList } from '../../proxy/index.ts';
 import { nodeId, term } from '../../raft/core/types.ts';
@@ -76,7 +76,7 @@ class FakeHost implements LocalMember {
     return Promise.resolve([]);
   }
 
-  applyStatementNews(request: StatementRequest): void {
+  applyStatementRequest(request: StatementRequest): void {
     this.heeded.push(request);
   }
 

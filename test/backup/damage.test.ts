@@ -82,7 +82,7 @@ test.each([
       const gtid = formatGtid(gtidOf(last));
       const plan = await planRestore(backup, { kind: 'to-gtid', gtid }, {});
       const range = { first: logIndex(start + 1), last: logIndex(last) };
-      const read = await Array.fromAsync(readLog(new BackupLog(plan.archive, range.last), range));
+      const read = await Array.fromAsync(readLog(new BackupLog(plan.backup, range.last), range));
       expect(encodeFrames(read.flat())).toEqual(encodeFrames(entries.slice(start, last)));
     });
     await fc.assert(property, { numRuns: 1, seed, unbiased: true });

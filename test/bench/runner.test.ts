@@ -26,7 +26,7 @@ function comparisonOf(runs: Readonly<Record<string, (turn: Turn) => Promise<void
   };
 }
 
-function optionsIn(workFolder: string, changes: Partial<RunOptions> = {}): RunOptions {
+function optionsIn(workDirectory: string, changes: Partial<RunOptions> = {}): RunOptions {
   return {
     environment: {
       clock: new SystemClock(),
@@ -47,7 +47,7 @@ function optionsIn(workFolder: string, changes: Partial<RunOptions> = {}): RunOp
       ports: benchPorts(20_000),
       templateData: '',
     },
-    workFolder,
+    workDirectory,
     rounds: 2,
     signal: new AbortController().signal,
     onProgress: () => undefined,

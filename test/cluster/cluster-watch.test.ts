@@ -46,7 +46,7 @@ test('the watch polls more often without writes, at once for a new leader, and n
   isServing = false;
   await pass(clock, 1000);
   expect(looks).toHaveLength(2);
-  watch.noteLeader('n2');
+  watch.observeLeader('n2');
   await pass(clock, 0);
   expect(looks).toHaveLength(3);
 
@@ -63,18 +63,18 @@ test('an election causes one poll at its end, or an earlier one if it takes long
   watch.subscribe(() => {
     polls += 1;
   });
-  watch.noteLeader('n1');
+  watch.observeLeader('n1');
   const running = watch.run();
   await pass(clock, 0);
 
-  watch.noteLeader(null);
+  watch.observeLeader(null);
   await pass(clock, 100);
   expect(polls).toBe(1);
-  watch.noteLeader('n2');
+  watch.observeLeader('n2');
   await pass(clock, 0);
   await pass(clock, 1000);
   expect(polls).toBe(2);
-  watch.noteLeader(null);
+  watch.observeLeader(null);
   await pass(clock, 200);
   expect(polls).toBe(3);
 

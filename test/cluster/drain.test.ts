@@ -46,7 +46,7 @@ function drainOf(node: {
 
 test('a stop hands over at once, and ends sessions when load balancers have had notice', async () => {
   const { drain, steps, pass } = drainOf({ sessions: 3 });
-  drain.noteReadyCheck();
+  drain.recordReadyCheck();
 
   const stopped = drain.stop();
   await pass(3999);
@@ -62,7 +62,7 @@ test.each([
   ['whose /ready nothing requests', 3, false],
 ])('a node %s stops without notice', async (_what, sessions, isChecked) => {
   const { drain, steps } = drainOf({ sessions });
-  if (isChecked) drain.noteReadyCheck();
+  if (isChecked) drain.recordReadyCheck();
 
   await drain.stop();
 
@@ -93,7 +93,7 @@ test('only a stop ends the sessions of other nodes that block its switchover', a
 
 test('an undrain during the notice keeps the sessions', async () => {
   const { drain, steps, pass } = drainOf({ sessions: 3 });
-  drain.noteReadyCheck();
+  drain.recordReadyCheck();
   const draining = drain.set(true);
   await pass(1000);
 

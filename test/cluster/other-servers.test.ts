@@ -40,7 +40,13 @@ test('all members with MySQL are listed, including unreachable ones and older ve
   expect(others).toMatchObject([
     {
       id: 'n2',
-      server: { isUp: true, isPrimary: false, rebuild: 'none', appliedIndex: 7, standstill: null },
+      server: {
+        isUp: true,
+        isPrimary: false,
+        rebuild: 'none',
+        appliedIndex: 7,
+        replicationStop: null,
+      },
     },
     {
       id: 'n3',
@@ -49,7 +55,7 @@ test('all members with MySQL are listed, including unreachable ones and older ve
         isPrimary: false,
         rebuild: 'under-way',
         appliedIndex: 0,
-        standstill: null,
+        replicationStop: null,
       },
     },
     { id: 'n4', server: null },

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../../base/logger.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import { StatementWatch } from '../../cluster/statement-watch.ts';
-import type { StatementRequest } from '../../cluster/status/statement-news.ts';
-import type { Suspect } from '../../proxy/core/suspects.ts';
+import type { StatementRequest } from '../../cluster/status/suspect-statement.ts';
+import type { SuspectDigest } from '../../proxy/core/suspect-statements.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { settle } from '../mysql-bridge/replication/role/bridge-fakes.ts';
 import { FakeClock } from '../support/fake-clock.ts';
@@ -15,7 +15,7 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
   const local = { isFencing: false, workersAnswer: Promise.resolve() };
   const clock = new FakeClock();
   const reported: StatementRequest[] = [];
-  const published: (readonly Suspect[])[] = [];
+  const published: (readonly SuspectDigest[])[] = [];
   let crashed: () => void = () => undefined;
   const watch = new StatementWatch({
     clock,
@@ -31,10 +31,10 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
       awaitWorkers: () => local.workersAnswer,
     },
     isFencing: () => local.isFencing,
-    peers: { tellStatements: (news) => void reported.push(news), suspectsOf },
+    peers: { broadcastStatements: (news) => void reported.push(news), suspectsOf },
   });
   const die = async (): Promise<void> => {
-    watch.hear({ kind: 'cut', digest });
+    watch.receive({ kind: 'cut', digest });
     crashed();
     clock.advance(1000);
     await settle();
@@ -55,7 +55,7 @@ test('a statement that ran at two crashes is refused, and each crash is reported
 test('a suspect that completes on any server is cleared on all nodes', async () => {
   const { die, told, published, watch } = node();
   await die();
-  watch.hear({ kind: 'ended', digest });
+  watch.receive({ kind: 'ended', digest });
   expect(published.at(-1)).toEqual([]);
   expect(told.at(-1)).toEqual({ kind: 'allow', digest });
 });
@@ -64,7 +64,7 @@ test('a statement that is reported after the crash is broadcast before another n
   const { clock, exit, told, watch } = node();
   exit();
   for (const _ of ['one session', 'another']) {
-    watch.hear({ kind: 'cut', digest });
+    watch.receive({ kind: 'cut', digest });
     clock.advance(10);
     await settle();
     expect(told).toMatchObject([{ suspects: [{ digest, deaths: 1 }] }]);
@@ -79,12 +79,12 @@ test('a successor learns of a death that the old leader counts only after the ha
   Object.assign(old.local, { isFencing: true, workersAnswer: workers.promise });
   let mayServe = false;
 
-  successor.watch.noteRaft({ role: 'follower', leaderId: nodeId('n1') });
-  successor.watch.noteRaft({ role: 'candidate', leaderId: null });
+  successor.watch.observeRaft({ role: 'follower', leaderId: nodeId('n1') });
+  successor.watch.observeRaft({ role: 'candidate', leaderId: null });
   void successor.watch.inherited.then(() => {
     mayServe = true;
   });
-  const lateSteps = [() => old.watch.hear({ kind: 'cut', digest }), workers.resolve, old.exit];
+  const lateSteps = [() => old.watch.receive({ kind: 'cut', digest }), workers.resolve, old.exit];
   for (const step of lateSteps) {
     old.clock.advance(100);
     await settle();
@@ -99,7 +99,7 @@ test('a successor learns of a death that the old leader counts only after the ha
 
 test('a server that does not end holds up the answer for a second, and a switchover not at all', async () => {
   const { watch, local, clock } = node();
-  watch.hear({ kind: 'cut', digest });
+  watch.receive({ kind: 'cut', digest });
   expect(await watch.suspects()).toEqual([]);
 
   local.isFencing = true;
@@ -112,9 +112,9 @@ test('a server that does not end holds up the answer for a second, and a switcho
 test('a node that is elected because its leader fell silent does not wait for that leader', async () => {
   const { watch } = node(() => Promise.reject(new Error('the silent leader was asked')));
 
-  watch.noteRaft({ role: 'follower', leaderId: nodeId('n1') });
+  watch.observeRaft({ role: 'follower', leaderId: nodeId('n1') });
   for (const role of ['pre-candidate', 'candidate', 'leader'] as const)
-    watch.noteRaft({ role, leaderId: null });
+    watch.observeRaft({ role, leaderId: null });
 
   await expect(watch.inherited).resolves.toBeUndefined();
 });

@@ -16,9 +16,9 @@ import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { assert } from '../../base/assert.ts';
 import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
+import { commandContextOf } from '../../cluster/status/command-context.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import { type ProblemCode, problemCodes, problemOf } from '../../cluster/status/problems.ts';
-import { placeOf } from '../../cluster/status/status-place.ts';
 import { asTyped } from '../../tools/text/own-command.ts';
 import { columnsMax } from '../../tools/text/status-text.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
@@ -283,7 +283,8 @@ test('the command for a lost majority shows a plan once all nodes are stopped', 
 });
 
 async function commandFor(code: ProblemCode, id: string): Promise<string> {
-  return problemOf({ code, nodes: [id], text: '' }, placeOf(await cluster.nodeStatus(id))).command;
+  return problemOf({ code, nodes: [id], text: '' }, commandContextOf(await cluster.nodeStatus(id)))
+    .command;
 }
 
 /**

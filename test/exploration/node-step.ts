@@ -131,7 +131,7 @@ export class NodeStep {
       case 'set-electable':
         node.isElectable = effect.isElectable;
         return;
-      case 'condemn':
+      case 'mark-for-rebuild':
         // The write takes no time: a crash before it is like one before the decision to rebuild.
         node.isCondemned = true;
         this.feedMarkWritten();
@@ -167,7 +167,7 @@ export class NodeStep {
   }
 
   feedMarkWritten(): void {
-    this.feed({ kind: 'condemned', reason: 'the mark is there', gtids: '' });
+    this.feed({ kind: 'mark-written', reason: 'the mark is there', gtids: '' });
   }
 
   #taskOf(task: RoleTask): Task {

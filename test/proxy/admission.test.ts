@@ -43,8 +43,8 @@ class Worker extends TableUnderTest {
     await settle();
   }
 
-  tell(news: AdmissionEvent): void {
-    this.table.receive({ kind: 'admission', news });
+  tell(event: AdmissionEvent): void {
+    this.table.receive({ kind: 'admission', event });
   }
 
   reader(): Pair {
@@ -98,7 +98,7 @@ test('a place is offered to another worker whose command has waited longer', asy
   await worker.answer(first);
 
   expect(wasSent(second)).toBe(false);
-  expect(worker.requests).toEqual([{ kind: 'offer-place', user: 'app', worker: 1 }]);
+  expect(worker.requests).toEqual([{ kind: 'offer-slot', user: 'app', worker: 1 }]);
 });
 
 test('a command that gets no place in time is not executed, and its session stays', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { holdAtGoodMoment } from '../../proxy/hold-attempts.ts';
+import { holdWhenSafe } from '../../proxy/hold-attempts.ts';
 
 /** The situation of an attempt: an open transaction, an aborted switchover, or lock holders. */
 type Situation = 'blocked' | 'given up' | readonly number[];
@@ -18,7 +18,7 @@ test.each<[string, Situation[], string]>([
   const steps: string[] = [];
   let situation: Situation = [];
 
-  const outcome = await holdAtGoodMoment({
+  const outcome = await holdWhenSafe({
     clock: Object.assign(new SystemClock(), { delay: async () => undefined }),
     deadlineMs,
     hold: {

@@ -66,7 +66,7 @@ test('the outcome stays unknown if the former leader does not answer', () => {
 function poll(worker: TableUnderTest, times: number): void {
   for (let time = 0; time < times; time += 1) {
     worker.pass(1);
-    worker.table.receive({ kind: 'look-for-lull' });
+    worker.table.receive({ kind: 'poll-idle' });
   }
 }
 
@@ -81,11 +81,11 @@ test('while new sessions are held, running requests finish, and pools get no ses
   expect(pooled.server.take()).toHaveLength(0);
 
   poll(worker, 30);
-  expect(worker.posted).not.toContainEqual({ kind: 'lull' });
+  expect(worker.posted).not.toContainEqual({ kind: 'idle' });
   request.server.say(new Response(modern).ok().bytes);
   worker.confirm();
   poll(worker, 30);
-  expect(worker.posted.filter(({ kind }) => kind === 'lull')).toHaveLength(1);
+  expect(worker.posted.filter(({ kind }) => kind === 'idle')).toHaveLength(1);
 
   worker.table.receive({ kind: 'hold-ended', isHandedOver: true });
   expect(pooled.client.take()).toHaveLength(0);
@@ -147,9 +147,9 @@ test('simultaneous polls count as one, because the sockets were not read in betw
   const worker = new TableUnderTest(here);
   const session = worker.login({ driver: 'Node-MySQL-2' });
   worker.pass(1);
-  for (let time = 0; time < 50; time += 1) worker.table.receive({ kind: 'look-for-lull' });
+  for (let time = 0; time < 50; time += 1) worker.table.receive({ kind: 'poll-idle' });
   expect(session.client.isEnded).toBe(false);
-  expect(worker.posted).not.toContainEqual({ kind: 'lull' });
+  expect(worker.posted).not.toContainEqual({ kind: 'idle' });
 });
 
 test('a driver that does not notice a closed session gets "not executed" for its next command', () => {

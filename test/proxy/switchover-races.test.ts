@@ -77,9 +77,9 @@ test('a login that is under way gets time to finish', () => {
   const findsIdlePeriod = () => {
     for (let poll = 0; poll < 30; poll += 1) {
       worker.pass(1);
-      worker.table.receive({ kind: 'look-for-lull' });
+      worker.table.receive({ kind: 'poll-idle' });
     }
-    return worker.posted.some(({ kind }) => kind === 'lull');
+    return worker.posted.some(({ kind }) => kind === 'idle');
   };
 
   expect(findsIdlePeriod()).toBe(false);

@@ -1,12 +1,12 @@
 import { join, resolve } from 'node:path';
-import { lookForMySql } from '../../tools/install/locate-mysql.ts';
+import { findPresentMySql } from '../../tools/install/locate-mysql.ts';
 import { condaEnvironment } from '../support/conda.ts';
 
 /** Makes this process and its children test a series such as 8.4, or the mysqld at a path. */
 export async function chooseMysql(which: string): Promise<void> {
   const isSeries = /^\d+(?:\.\d+)+$/.test(which);
   const mysqld = isSeries ? mysqldOfSeries(which) : resolve(which);
-  process.stdout.write(`Testing with MySQL ${(await lookForMySql(mysqld))?.version}\n`);
+  process.stdout.write(`Testing with MySQL ${(await findPresentMySql(mysqld))?.version}\n`);
   process.env['BINRAFT_MYSQLD'] = mysqld;
 }
 

@@ -30,7 +30,7 @@ export interface BackupLeaseOptions {
 /** The progress that a backup process reports with its lease. */
 export interface BackupProgress {
   /** Null until the backup is open. */
-  readonly archive: StoredBackup | null;
+  readonly backup: StoredBackup | null;
   readonly completeUntil: string | null;
   readonly failure: string | null;
   readonly nowMs: number;
@@ -79,7 +79,7 @@ export class BackupLease {
     const readWriter = async (): Promise<string | null> => (await writerOf(store)) || null;
     if (this.#replaces === undefined) this.#replaces = await readWriter();
     for (;;) {
-      const progress = { archive: null, completeUntil: null, failure: null, nowMs: 0 };
+      const progress = { backup: null, completeUntil: null, failure: null, nowMs: 0 };
       for (const node of sorted) {
         const answer = await this.#send(node, this.#reportOf('claiming', progress));
         if (answer?.outcome === 'held') return answer.holder;
@@ -128,7 +128,7 @@ export class BackupLease {
   }
 
   #reportOf(state: BackupReport['state'], progress: BackupProgress): BackupReport {
-    const { archive, completeUntil, failure, nowMs } = progress;
+    const { backup, completeUntil, failure, nowMs } = progress;
     const { node, isFollowed } = this.#options;
     return {
       writer: this.writer,
@@ -137,11 +137,11 @@ export class BackupLease {
       runsOn: node ?? hostname(),
       state,
       isFollowed,
-      index: archive?.segments.at(-1)?.last ?? 0,
+      index: backup?.segments.at(-1)?.last ?? 0,
       completeUntil,
-      provenAt: archive?.identity.provenAt ?? null,
-      proofFailure: printable(archive?.identity.proofFailure ?? null),
-      gap: printable(archive && gapOf(archive, nowMs)),
+      provenAt: backup?.identity.provenAt ?? null,
+      proofFailure: printable(backup?.identity.proofFailure ?? null),
+      gap: printable(backup && gapOf(backup, nowMs)),
       failure: printable(failure),
     };
   }

@@ -244,7 +244,7 @@ export class BackupMaintenance {
     try {
       await reportBackupPosition(node, this.retainedPosition);
       const total = bytesOf(manifest);
-      const archived = await backUpSnapshot(writer.backup.store, copy, (bytes) =>
+      const stored = await backUpSnapshot(writer.backup.store, copy, (bytes) =>
         this.#shell.terminal.progress(
           `copying a snapshot of ${node.id}`,
           bytes / total,
@@ -252,10 +252,9 @@ export class BackupMaintenance {
         ),
       );
       await writer.updateIdentity(({ snapshots }) => ({
-        snapshots: [
-          ...snapshots.filter((one) => !isSameSnapshot(one, archived)),
-          archived,
-        ].toSorted((left, right) => left.index - right.index),
+        snapshots: [...snapshots.filter((one) => !isSameSnapshot(one, stored)), stored].toSorted(
+          (left, right) => left.index - right.index,
+        ),
       }));
       this.#copying = undefined;
       this.#isRequested = false;

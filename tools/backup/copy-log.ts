@@ -114,7 +114,7 @@ export class LogCopy {
 
   get #progress(): BackupProgress {
     return {
-      archive: this.#open?.writer.backup ?? null,
+      backup: this.#open?.writer.backup ?? null,
       completeUntil: this.#completeUntil,
       failure: this.#failure,
       nowMs: this.#shell.clock.wallMs(),
@@ -127,7 +127,7 @@ export class LogCopy {
     let wanted: number | undefined;
     while (!signal.aborted) {
       const nodes = await this.#findNodes().catch((thrown: unknown) =>
-        this.#noteFailures([this.#throwIfPermanent(thrown)]),
+        this.#recordFailures([this.#throwIfPermanent(thrown)]),
       );
       // A node that is cut off would get the lease from itself, and stop a backup that works.
       const isCutOff =
@@ -155,7 +155,7 @@ export class LogCopy {
     }
     if (index !== this.#holderIndex) this.#progressedAtMs = clock.monotonicMs();
     this.#holderIndex = index;
-    this.#noteFailures([running]);
+    this.#recordFailures([running]);
     return false;
   }
 
@@ -203,8 +203,8 @@ export class LogCopy {
   async #backupUpTo(index: number, signal: AbortSignal): Promise<StoredBackup> {
     for (;;) {
       signal.throwIfAborted();
-      const archive = this.#open?.writer.backup;
-      if (archive !== undefined && (archive.segments.at(-1)?.last ?? 0) >= index) return archive;
+      const backup = this.#open?.writer.backup;
+      if (backup !== undefined && (backup.segments.at(-1)?.last ?? 0) >= index) return backup;
       if (this.#options.isFollowed) await this.#shell.clock.delay(retryMs, { signal });
       else await this.#copy(signal);
     }
@@ -291,7 +291,7 @@ export class LogCopy {
     } catch (thrown) {
       failures.unshift(this.#throwIfPermanent(thrown));
     }
-    this.#noteFailures(failures);
+    this.#recordFailures(failures);
     return false;
   }
 
@@ -306,7 +306,7 @@ export class LogCopy {
   }
 
   /** Says why nothing is copied. Throws when there is no point in waiting any longer. */
-  #noteFailures(failures: readonly unknown[]): undefined {
+  #recordFailures(failures: readonly unknown[]): undefined {
     const isUnauthorized = failures.every((each) => codeOf(each) === 'ADMIN_UNAUTHORIZED');
     const failure = failures.find((each) => codeOf(each) !== 'ADMIN_UNAUTHORIZED') ?? failures[0];
     if (!this.#wasAuthorized && failures.length > 0 && isUnauthorized) throw failure;

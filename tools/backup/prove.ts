@@ -58,12 +58,12 @@ async function prove(
   const remove = (): Promise<void> => rm(location.directory, { recursive: true, force: true });
   const quiet = { ...shell, terminal: { ...terminal, line: () => undefined } };
   const last = views.at(-1)?.point.index ?? 0;
-  const archive = await subject.backupUpTo(last, signal);
+  const backup = await subject.backupUpTo(last, signal);
   let starts: RestoreSource['starts'] | undefined;
   await remove();
   try {
     for (const view of views) {
-      const source = await backupSource(archive, logIndex(view.point.index));
+      const source = await backupSource(backup, logIndex(view.point.index));
       if (!source.wanted.equals(GtidSet.parse(view.point.gtids)))
         throw new Difference('the GTID set', view);
       // A restore would start from this snapshot, so no older one may stand in for it.

@@ -10,7 +10,7 @@ import { timeText } from '../text/time-text.ts';
 export function restoreWarnings({ identity, segments }: StoredBackup): readonly string[] {
   const { proofFailure, snapshots, suspicions } = identity;
   const barriers = barriersOf(suspicions).filter(({ first, last }) =>
-    segments.some((piece) => first <= piece.last && piece.first <= last),
+    segments.some((segment) => first <= segment.last && segment.first <= last),
   );
   const warnings = barriers.map(({ first, last }) => {
     const next = snapshots.find(({ index }) => index >= last);

@@ -39,15 +39,15 @@ export async function runList(
   { isJson }: { readonly isJson: boolean },
   { terminal }: { readonly terminal: Terminal },
 ): Promise<void> {
-  const archive = await openBackup(store);
-  const listing = listingOf(archive);
+  const backup = await openBackup(store);
+  const listing = listingOf(backup);
   terminal.line(isJson ? JSON.stringify(listing, null, 2) : listingText(listing, terminal));
   if (!isJson && listing.spans.length > 0)
-    terminal.line(`\nThe data was not read.\n${restoreAdvice(archive)}`);
+    terminal.line(`\nThe data was not read.\n${restoreAdvice(backup)}`);
 }
 
-function listingOf(archive: StoredBackup): BackupListing {
-  const { store, identity, segments, faults, rebuilt } = archive;
+function listingOf(backup: StoredBackup): BackupListing {
+  const { store, identity, segments, faults, rebuilt } = backup;
   const settings = identity.serverSettings.at(-1);
   return {
     target: store.location,
@@ -67,7 +67,7 @@ function listingOf(archive: StoredBackup): BackupListing {
       ...faults.map(({ what }) => what),
       ...rebuilt.map((name) => `${name} is damaged or missing`),
     ],
-    warnings: restoreWarnings(archive),
+    warnings: restoreWarnings(backup),
   };
 }
 

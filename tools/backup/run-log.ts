@@ -36,13 +36,13 @@ export async function runLog(
   search: LogSearch,
   { terminal }: { readonly terminal: Terminal },
 ): Promise<void> {
-  let archive = await openBackup(store);
-  const { newest, count } = await findMatches(archive, search).catch(async (thrown: unknown) => {
+  let backup = await openBackup(store);
+  const { newest, count } = await findMatches(backup, search).catch(async (thrown: unknown) => {
     if (codeOf(thrown) !== 'BACKUP_DAMAGED') throw thrown;
-    archive = await intactLog(archive, () => undefined);
-    return await findMatches(archive, search);
+    backup = await intactLog(backup, () => undefined);
+    return await findMatches(backup, search);
   });
-  const faults = archive.faults.map(({ what }) => what);
+  const faults = backup.faults.map(({ what }) => what);
   if (search.isJson) {
     const transactions = newest.map(({ gtid, commitMs, statement, changes }) => ({
       gtid,
@@ -61,18 +61,18 @@ export async function runLog(
   for (const what of faults) terminal.line(`Warning: ${what}; its transactions are not listed.`);
 }
 
-async function findMatches(archive: StoredBackup, search: LogSearch): Promise<Matches> {
+async function findMatches(backup: StoredBackup, search: LogSearch): Promise<Matches> {
   const sinceMs = search.sinceMs ?? Number.NEGATIVE_INFINITY;
   const untilMs = search.untilMs ?? Number.POSITIVE_INFINITY;
-  const from = archive.segments.find(
+  const from = backup.segments.find(
     ({ latestCommit }) => Date.parse(latestCommit ?? '') >= sinceMs,
   );
-  const end = archive.segments.findLast(
+  const end = backup.segments.findLast(
     ({ earliestCommit }) => Date.parse(earliestCommit ?? '') <= untilMs,
   );
   const newest: BackupTransaction[] = [];
   let count = 0;
-  for await (const one of transactionsOf(archive, from)) {
+  for await (const one of transactionsOf(backup, from)) {
     if (one.firstIndex > (end?.last ?? 0)) break;
     const match = sinceMs <= one.commitMs && one.commitMs <= untilMs ? narrowed(one, search) : null;
     if (match === null) continue;

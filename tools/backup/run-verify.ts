@@ -14,8 +14,8 @@ export async function runVerify(
   store: ObjectStore,
   { terminal }: { readonly terminal: Terminal },
 ): Promise<number> {
-  const archive = await openBackup(store);
-  const report = await verifyStoredBackup(archive, (share) => terminal.progress('reading', share));
+  const backup = await openBackup(store);
+  const report = await verifyStoredBackup(backup, (share) => terminal.progress('reading', share));
   for (const fault of report.faults) terminal.line(faultText(fault));
   for (const text of report.damagedSnapshots) terminal.line(text);
   for (const name of report.rebuilt)
@@ -24,7 +24,7 @@ export async function runVerify(
     );
   const { pieces, bytes, spans, faults, damagedSnapshots } = report;
   const isWhole = faults.length + damagedSnapshots.length + report.rebuilt.length === 0;
-  const size = `${counted(archive.identity.snapshots.length, 'snapshot')}, ${counted(pieces, 'piece')} of the log, ${(bytes / 1e6).toFixed(1)} MB`;
+  const size = `${counted(backup.identity.snapshots.length, 'snapshot')}, ${counted(pieces, 'piece')} of the log, ${(bytes / 1e6).toFixed(1)} MB`;
   terminal.line(`${isWhole ? 'The backup is whole' : 'THE BACKUP IS DAMAGED'}: ${size}.`);
   if (spans.length === 0) terminal.line('No time is covered by intact data.');
   for (const { since, end } of spans) {
@@ -34,9 +34,9 @@ export async function runVerify(
       `It covers the time ${since === null ? '' : `from about ${timeText(since)} `}until ${until === null ? 'its end' : timeText(until)}: ${transactions}.`,
     );
   }
-  for (const warning of restoreWarnings(archive)) terminal.line(`Warning: ${warning}`);
+  for (const warning of restoreWarnings(backup)) terminal.line(`Warning: ${warning}`);
   if (spans.length > 0)
-    terminal.line(`Checksums and continuity were checked.\n${restoreAdvice(archive)}`);
+    terminal.line(`Checksums and continuity were checked.\n${restoreAdvice(backup)}`);
   return isWhole && spans.length > 0 ? 0 : 1;
 }
 

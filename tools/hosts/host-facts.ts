@@ -16,7 +16,7 @@ import { freeBytesMin } from '../../node/directory/data-directory.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { packageVersion } from '../../node/version.ts';
 import { isWitness } from '../../node/wiring/raft-wiring.ts';
-import { lookForMySql } from '../install/locate-mysql.ts';
+import { findPresentMySql } from '../install/locate-mysql.ts';
 import type { DiskFact, HostFacts, HostNeeds, MySqlFact, PortsFact } from './evaluate-host.ts';
 import { usableMemoryBytes } from './memory-limit.ts';
 import { type HostCapacity, sizesOf } from './sizing.ts';
@@ -62,7 +62,7 @@ export async function readHostFacts(
 
 async function readMySql(mysqld: string): Promise<MySqlFact> {
   try {
-    const found = await lookForMySql(mysqld);
+    const found = await findPresentMySql(mysqld);
     return found === null ? { kind: 'fetchable' } : { kind: 'found', version: found.version };
   } catch (thrown) {
     return { kind: 'missing', reason: messageOf(thrown) };

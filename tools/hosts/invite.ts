@@ -13,7 +13,7 @@ import { usualMember } from '../../node/member-book.ts';
 import { checkPortsFree } from '../../node/ports.ts';
 import { packageVersion } from '../../node/version.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
-import { lookForMySql } from '../install/locate-mysql.ts';
+import { findPresentMySql } from '../install/locate-mysql.ts';
 import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { PortGreeter } from './greeting.ts';
@@ -53,7 +53,7 @@ export async function runInvite(
   const self = ownMember(config);
   const missing = new Set(guests.map(({ id }) => id));
   const allJoined = Promise.withResolvers<void>();
-  const mysqlVersion = await lookForMySql(config.mysql.mysqld).then(
+  const mysqlVersion = await findPresentMySql(config.mysql.mysqld).then(
     (found) => found?.version ?? null,
     () => null,
   );

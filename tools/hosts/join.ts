@@ -12,7 +12,7 @@ import { configOf } from '../../node/config/config.ts';
 import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
 import { packageVersion } from '../../node/version.ts';
 import { ownMember } from '../../node/wiring/raft-wiring.ts';
-import { lookForMySql } from '../install/locate-mysql.ts';
+import { findPresentMySql } from '../install/locate-mysql.ts';
 import { asTyped } from '../text/own-command.ts';
 import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -211,7 +211,7 @@ async function checkInviter(
   seen: Welcome & FilesMessage & { readonly clockAheadMs: number },
   config: NodeConfig,
 ): Promise<readonly Finding[]> {
-  const own = await lookForMySql(config.mysql.mysqld);
+  const own = await findPresentMySql(config.mysql.mysqld);
   const facts = {
     id: inviter.id,
     resolved: await resolveHost(inviter.host),

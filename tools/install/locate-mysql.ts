@@ -29,7 +29,7 @@ export function locateMySql(
 }
 
 /** The server that a start would run; null when it would fetch one. Fetches nothing. */
-export function lookForMySql(mysqld: string): Promise<MySqlInstallation | null> {
+export function findPresentMySql(mysqld: string): Promise<MySqlInstallation | null> {
   return presentMySql({ ...searchOptions(mysqld), logger: silentLogger });
 }
 

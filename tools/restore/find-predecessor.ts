@@ -7,8 +7,8 @@ import { readMembersFile } from '../../node/config/members-file.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
-import type { SurvivingNode } from './read-folder.ts';
 import type { MySqlOptions } from './restore-options.ts';
+import type { SurvivingNode } from './surviving-node.ts';
 
 type Survivor = Pick<SurvivingNode, 'directory' | 'identity'>;
 /** The surviving nodes, with the most recent data first. */

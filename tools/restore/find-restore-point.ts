@@ -31,20 +31,20 @@ const matchesMax = 50;
 
 /** The last log index to restore. Rejects with RESTORE_MOMENT_UNKNOWN or BACKUP_DAMAGED. */
 export async function findRestorePoint(
-  archive: StoredBackup,
+  backup: StoredBackup,
   wanted: WantedRestorePoint,
 ): Promise<LogIndex> {
   switch (wanted.kind) {
     case 'end':
-      return endOfLog(archive);
+      return endOfLog(backup);
     case 'to-time':
-      return await findTime(archive, wanted.ms);
+      return await findTime(backup, wanted.ms);
     case 'to-gtid':
-      return (await findGtid(archive, wanted.gtid)).finalIndex;
+      return (await findGtid(backup, wanted.gtid)).finalIndex;
     case 'before-gtid':
-      return before(await findGtid(archive, wanted.gtid));
+      return before(await findGtid(backup, wanted.gtid));
     case 'before':
-      return before(await findStatement(archive, wanted.statement));
+      return before(await findStatement(backup, wanted.statement));
     default:
       return assertNever(wanted);
   }
@@ -52,17 +52,17 @@ export async function findRestorePoint(
 
 /** Damage after `last` is tolerated, and makes `next` null. */
 export async function neighboursOf(
-  archive: StoredBackup,
+  backup: StoredBackup,
   last: number,
 ): Promise<RestorePointNeighbours> {
   const segments =
-    stretchesOf(archive.segments).find((one) => last <= (one.at(-1)?.last ?? 0)) ?? [];
+    stretchesOf(backup.segments).find((one) => last <= (one.at(-1)?.last ?? 0)) ?? [];
   const from = segments.findLast(
     (segment) => segment.last <= last && segment.latestCommit !== null,
   );
   let previous: BackupTransaction | null = null;
   try {
-    for await (const one of transactionsOf({ ...archive, segments }, from ?? segments[0])) {
+    for await (const one of transactionsOf({ ...backup, segments }, from ?? segments[0])) {
       if (one.finalIndex > last) return { previous, next: one };
       previous = one;
     }
@@ -86,7 +86,7 @@ async function findTime(whole: StoredBackup, ms: number): Promise<LogIndex> {
       `${timeText(ms)} is after the end of the backup${end === null ? '' : `, ${timeText(end)}`}: leave out --to-time to restore all of it`,
     );
   }
-  const archive = { ...whole, segments };
+  const backup = { ...whole, segments };
   const since = spanOf(segments, whole.identity)?.since ?? null;
   if (since !== null && ms < Date.parse(since))
     throw unknown(
@@ -94,17 +94,17 @@ async function findTime(whole: StoredBackup, ms: number): Promise<LogIndex> {
     );
   const isLater = ({ latestCommit }: SegmentManifest): boolean =>
     latestCommit !== null && Date.parse(latestCommit) > ms;
-  for await (const one of transactionsOf(archive, segments.find(isLater)))
+  for await (const one of transactionsOf(backup, segments.find(isLater)))
     if (one.commitMs > ms) return before(one);
-  return endOfLog(archive);
+  return endOfLog(backup);
 }
 
-async function findGtid(archive: StoredBackup, wanted: string): Promise<BackupTransaction> {
+async function findGtid(backup: StoredBackup, wanted: string): Promise<BackupTransaction> {
   const only = gtidIn(wanted);
   const hasIt = ({ committed }: SegmentManifest): boolean =>
     only.isSubsetOf(GtidSet.parse(committed));
   const text = only.toString();
-  for await (const one of transactionsOf(archive, archive.segments.find(hasIt)))
+  for await (const one of transactionsOf(backup, backup.segments.find(hasIt)))
     if (one.gtid === text) return one;
   throw unknown(`the backup has no transaction ${text}`);
 }
@@ -119,10 +119,10 @@ function gtidIn(text: string): GtidSet {
   throw unknown(`${text} is not one GTID, such as 3E11FA47-71CA-11E1-9E33-C80AA9429562:23`);
 }
 
-async function findStatement(archive: StoredBackup, wanted: string): Promise<BackupTransaction> {
+async function findStatement(backup: StoredBackup, wanted: string): Promise<BackupTransaction> {
   const matches = statementMatcher(wanted);
   const found: BackupTransaction[] = [];
-  for await (const one of transactionsOf(archive, archive.segments[0]))
+  for await (const one of transactionsOf(backup, backup.segments[0]))
     if (one.statement !== null && matches(one.statement) && found.push(one) > matchesMax)
       found.shift();
   const [only, ...others] = found;

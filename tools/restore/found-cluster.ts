@@ -219,10 +219,14 @@ export function founderIn(
 }
 
 /** The data is moved to where a clone arrives, and the node's first start moves it into place. */
-async function moveToIncoming(server: string, place: string, head: ManifestHead): Promise<void> {
-  const data = join(place, 'data');
-  await rm(place, { recursive: true, force: true });
-  await mkdir(place, { recursive: true, mode: 0o700 });
+async function moveToIncoming(
+  server: string,
+  destination: string,
+  head: ManifestHead,
+): Promise<void> {
+  const data = join(destination, 'data');
+  await rm(destination, { recursive: true, force: true });
+  await mkdir(destination, { recursive: true, mode: 0o700 });
   await rename(dataDirectoryOf(server), data);
   for (const entry of await readdir(data, { withFileTypes: true }))
     if (isServerOwnFile(entry)) await rm(join(data, entry.name));
@@ -233,8 +237,8 @@ async function moveToIncoming(server: string, place: string, head: ManifestHead)
     rootPassword,
     files: await syncAndVerifyFiles(data, () => undefined),
   };
-  await replaceFile(join(place, manifestName), encodeManifest(note));
-  for (const folder of [place, dirname(place)]) await syncDirectory(folder);
+  await replaceFile(join(destination, manifestName), encodeManifest(note));
+  for (const folder of [destination, dirname(destination)]) await syncDirectory(folder);
 }
 
 function taken(reason: string): BackupError {

@@ -16,7 +16,7 @@ import { effectText } from './transaction-text.ts';
 /** The restore point, and the snapshot and log that lead to it. */
 export interface RestorePlan extends RestorePointNeighbours {
   /** The backup, without the damaged parts that were found. */
-  readonly archive: StoredBackup;
+  readonly backup: StoredBackup;
   readonly last: number;
   readonly source: RestoreSource;
 }
@@ -27,17 +27,17 @@ export interface RestorePlan extends RestorePointNeighbours {
  * restored instead.
  */
 export async function planRestore(
-  archive: StoredBackup,
+  backup: StoredBackup,
   point: WantedRestorePoint,
   options: MySqlOptions,
 ): Promise<RestorePlan> {
   try {
-    return await planIn(archive, point, options);
+    return await planIn(backup, point, options);
   } catch (thrown) {
-    const mayBeDamage = codeOf(thrown) === 'BACKUP_DAMAGED' || archive.faults.length > 0;
+    const mayBeDamage = codeOf(thrown) === 'BACKUP_DAMAGED' || backup.faults.length > 0;
     if (!(thrown instanceof BackupError && mayBeDamage)) throw thrown;
   }
-  const intact = await intactLog(archive, () => undefined);
+  const intact = await intactLog(backup, () => undefined);
   try {
     return await planIn(intact, point, options);
   } catch (thrown) {
@@ -47,42 +47,42 @@ export async function planRestore(
       messageOf(thrown),
       await advice(intact),
     ];
-    throw new BackupError('BACKUP_DAMAGED', `${archive.store.location}: ${lines.join('\n')}`);
+    throw new BackupError('BACKUP_DAMAGED', `${backup.store.location}: ${lines.join('\n')}`);
   }
 }
 
 async function planIn(
-  archive: StoredBackup,
+  backup: StoredBackup,
   point: WantedRestorePoint,
   options: MySqlOptions,
 ): Promise<RestorePlan> {
   // Restoring to the end of the intact part would silently lose the rest.
-  if (point.kind === 'end' && archive.faults.some(({ to }) => to === null))
+  if (point.kind === 'end' && backup.faults.some(({ to }) => to === null))
     throw new BackupError('BACKUP_DAMAGED', 'The end of the log is lost.');
-  if (archive.segments.length === 0)
+  if (backup.segments.length === 0)
     throw new BackupError(
       'RESTORE_MOMENT_UNKNOWN',
-      `the backup in ${archive.store.location} has nothing yet`,
+      `the backup in ${backup.store.location} has nothing yet`,
     );
-  const last = await findRestorePoint(archive, point);
-  const source = await backupSource(archive, last, options);
-  return { archive, last, source, ...(await neighboursOf(archive, last)) };
+  const last = await findRestorePoint(backup, point);
+  const source = await backupSource(backup, last, options);
+  return { backup, last, source, ...(await neighboursOf(backup, last)) };
 }
 
-async function advice(archive: StoredBackup): Promise<string> {
-  const spans = stretchesOf(archive.segments).flatMap((one) => spanOf(one, archive.identity) ?? []);
+async function advice(backup: StoredBackup): Promise<string> {
+  const spans = stretchesOf(backup.segments).flatMap((one) => spanOf(one, backup.identity) ?? []);
   const end = spans.at(-1)?.end;
-  const { previous = null } = end === undefined ? {} : await neighboursOf(archive, end.last);
+  const { previous = null } = end === undefined ? {} : await neighboursOf(backup, end.last);
   if (previous === null) return 'No intact transaction can be restored.';
   return `Everything up to ${timeText(previous.commitMs)} is intact. To restore it, give --to-gtid ${previous.gtid}`;
 }
 
 /** Says what was understood, where the restore stops, and what it starts from. */
 export function planText(plan: RestorePlan, point: WantedRestorePoint): string {
-  const { archive, previous, next, source } = plan;
+  const { backup, previous, next, source } = plan;
   const [start = null] = source.starts;
   const facts: readonly (readonly [string, string])[] = [
-    ['Restore point', restorePointText(point, archive)],
+    ['Restore point', restorePointText(point, backup)],
     ['Last included', transactionText(previous, 'nothing after the start')],
     ['Stops before', transactionText(next, 'nothing: the backup has no next transaction')],
     [
@@ -119,8 +119,8 @@ function transactionText(transaction: BackupTransaction | null, otherwise: strin
   return `${effectText(transaction)}\n${timeText(transaction.commitMs)}, GTID ${transaction.gtid}`;
 }
 
-function warningsOf({ archive, last, source }: RestorePlan): readonly string[] {
-  const { identity, faults, rebuilt } = archive;
+function warningsOf({ backup, last, source }: RestorePlan): readonly string[] {
+  const { identity, faults, rebuilt } = backup;
   const [start = null] = source.starts;
   const changes = identity.serverSettings.flatMap((settings, at) => {
     const earlier = identity.serverSettings[at - 1];

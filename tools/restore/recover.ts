@@ -40,11 +40,11 @@ import { renderTable } from '../text/table.ts';
 import { findPredecessor, findServerOptions } from './find-predecessor.ts';
 import { foundCluster, founderIn } from './found-cluster.ts';
 import type { StartCopy } from './install-start.ts';
-import type { SurvivingNode } from './read-folder.ts';
-import { logOf, readFolder } from './read-folder.ts';
 import { type RestoreShell, type RestoreSource, seriesText, withDecisions } from './restoration.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { optionSourcesText, withOptionsOf } from './restore-options.ts';
+import type { SurvivingNode } from './surviving-node.ts';
+import { logOf, readSurvivingNode } from './surviving-node.ts';
 import { checkServerStopped, findSurvivorData, type SurvivorData } from './survivor-data.ts';
 
 const dialTimeoutMs = scaledDeadline(2000);
@@ -77,7 +77,7 @@ export async function runRecover(
   await using closers = new AsyncDisposableStack();
   const nodes: SurvivingNode[] = [];
   for (const folder of new Set(folders))
-    nodes.push(closers.use(await readFolder(folder, shell.clock)));
+    nodes.push(closers.use(await readSurvivingNode(folder, shell.clock)));
   // As in an election: the newest log has all that any of the others knows to be committed.
   nodes.sort(
     (one, other) =>
@@ -272,10 +272,10 @@ function dataText({ node, bytes, flaw }: SurvivorData): string {
 function retirementText(predecessor: Predecessor | null): string {
   if (predecessor === null)
     return 'The secret of the old cluster was not found, so the new cluster cannot shut down old nodes that return. A majority of them would accept writes (split brain). Give a node.yaml of the old cluster with --config.';
-  const places = predecessor.members.map(
+  const addresses = predecessor.members.map(
     ({ id, host, adminPort }) => `${id} (${addressText(host, adminPort)})`,
   );
-  return `The new cluster will permanently shut down every old node that it reaches: ${places.join(', ')}. It leaves them running while they have a leader, unless you add --retire-serving. Keep them powered off: a majority that keeps running accepts writes (split brain).`;
+  return `The new cluster will permanently shut down every old node that it reaches: ${addresses.join(', ')}. It leaves them running while they have a leader, unless you add --retire-serving. Keep them powered off: a majority that keeps running accepts writes (split brain).`;
 }
 
 function refused(message: string): BackupError {

@@ -77,11 +77,11 @@ export interface Restoration extends AsyncDisposable {
 
 /** Rejects with RESTORE_MOMENT_UNKNOWN if no snapshot and log of the backup lead to `last`. */
 export async function backupSource(
-  archive: StoredBackup,
+  backup: StoredBackup,
   last: LogIndex,
   given: MySqlOptions = {},
 ): Promise<RestoreSource> {
-  const { store, identity, segments } = archive;
+  const { store, identity, segments } = backup;
   const starts = startsFor(last, segments, identity);
   if (starts.length === 0 && oldestStartFor(last, identity.suspicions) > 0) {
     const message = `that moment follows a statement that cannot be replayed, and the backup has no snapshot between the two: restore a time before the statement or after the next snapshot (docs/operating/verification.md)`;
@@ -94,13 +94,13 @@ export async function backupSource(
   const settings = settingsAt(identity.serverSettings, last);
   return {
     starts,
-    decisions: await decisionsAfter(archive, last),
+    decisions: await decisionsAfter(backup, last),
     clusterId: identity.clusterId,
     options: { known: settings?.options ?? null, origin: 'the backup', given },
     mysqlSeries: settings?.mysqlSeries ?? null,
-    wanted: last === 0 ? new GtidSet() : (await ledgerAt(archive, last)).committed.clone(),
+    wanted: last === 0 ? new GtidSet() : (await ledgerAt(backup, last)).committed.clone(),
     open: (start) => openBackupSnapshot(store, start),
-    logFrom: (first) => new BackupLog(archive, last, first),
+    logFrom: (first) => new BackupLog(backup, last, first),
   };
 }
 

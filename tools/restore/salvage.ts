@@ -20,7 +20,7 @@ import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { shortPath } from '../text/shell-words.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { binlogFileHead } from './binlog-file-head.ts';
-import { logOf, readFolder } from './read-folder.ts';
+import { logOf, readSurvivingNode } from './surviving-node.ts';
 import { startOfLog } from './survivor-data.ts';
 import { transactionTable } from './transaction-text.ts';
 
@@ -52,7 +52,7 @@ export async function runSalvage(
   { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
 ): Promise<void> {
   if (existsSync(into)) throw refused(`${shortPath(into)} exists: give --into a new file`);
-  await using node = await readFolder(directory, clock);
+  await using node = await readSurvivingNode(directory, clock);
   const name = node.identity.node;
   const log = logOf(node, node.store.opened.firstIndex);
   const start = await startOfLog(node);

@@ -23,7 +23,7 @@ import { seriesOfData } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { logIndex, term } from '../../raft/core/types.ts';
 import type { StartCopy } from './install-start.ts';
-import { logOf, type SurvivingNode } from './read-folder.ts';
+import { logOf, type SurvivingNode } from './surviving-node.ts';
 
 // A node's own MySQL data stands in for a snapshot at the beginning of its log, because the node
 // compacts only what that data has on disk.
@@ -77,7 +77,7 @@ async function dataOf(node: SurvivingNode, newest: SurvivingNode): Promise<Survi
     return `has data that the log of ${newest.identity.node} does not continue`;
   const start = await startOfLog(base);
   if (start === null) return `lacks the record of what came before its log`;
-  const note: SnapshotManifest = {
+  const manifest: SnapshotManifest = {
     ...start,
     version: 2,
     mysqlVersion: `${series}.0`,
@@ -89,7 +89,7 @@ async function dataOf(node: SurvivingNode, newest: SurvivingNode): Promise<Survi
   };
   const bytes = await bytesOfTables(data);
   return {
-    ...storedCopy(note, data),
+    ...storedCopy(manifest, data),
     node,
     bytes,
     flaw: known.reseed?.reason ?? null,

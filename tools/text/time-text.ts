@@ -53,7 +53,7 @@ export function parseTime(typed: string, nowMs: number): number {
   // Date.parse turns 31 November into 1 December.
   if (Number.isNaN(clockMs) || new Date(clockMs).toISOString() !== iso)
     throw new RangeError('there is no such day or time');
-  return momentOf(clockMs, zone);
+  return epochMsOf(clockMs, zone);
 }
 
 /** `2027-01-31 04:00:00.000 +01:00`, in the zone of this host. `parseTime` reads it back. */
@@ -99,7 +99,7 @@ function clockOf({
 }
 
 /** When the clocks of the zone showed `clockMs`, which is counted as UTC. */
-function momentOf(clockMs: number, zone: TimeZone): number {
+function epochMsOf(clockMs: number, zone: TimeZone): number {
   const offsets = new Set([zone(clockMs - dayMs), zone(clockMs + dayMs)]);
   const [only, other] = [...offsets]
     .filter((offset) => zone(clockMs - offset) === offset)

@@ -94,7 +94,7 @@ export class CommitFlowControl implements IntakeFlow {
       this.#count(commit, nowMs);
       return true;
     }
-    this.#noteSlowed(throttle.replica);
+    this.#recordSlowed(throttle.replica);
     this.#isDelaying = true;
     this.#refusedAtMs = nowMs;
     this.#wake = wake;
@@ -112,7 +112,7 @@ export class CommitFlowControl implements IntakeFlow {
     this.#delayedMs += this.#delayedUntilMs - arrivedMs;
   }
 
-  #noteSlowed(replica: string): void {
+  #recordSlowed(replica: string): void {
     if (this.#slowedFor === null) this.#options.logger.warn('flow-control-started', { replica });
     this.#slowedFor = replica;
   }

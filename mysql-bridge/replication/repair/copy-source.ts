@@ -15,11 +15,11 @@ export interface CopySource {
   distrustAfter(index: number): Promise<void>;
   /** From now on no server is built by replaying these entries. */
   forbidReplay(barrier: ReplayBarrier): Promise<void>;
-  /** Obtains a copy of the primary itself, which `inPlaceOf` then prefers. Null ends that. */
+  /** Obtains a copy of the primary itself, which `replacementData` then prefers. Null ends that. */
   wantSeed(request: SeedRequest | null): void;
   hasSeed(): boolean;
   /** Returns the data from which a rebuild would start now, or why it must wait for a copy. */
-  inPlaceOf(fault: Pick<RebuildCause, 'isFresh'> | null): Promise<RebuildStart>;
+  replacementData(fault: Pick<RebuildCause, 'isFresh'> | null): Promise<RebuildStart>;
   /** Whether the copy was read and found intact. The first call begins to read it. */
   isVerified(copy: SnapshotCopy): boolean;
   /** Stops using a copy whose files are damaged. */

@@ -84,12 +84,16 @@ export class Repairs {
    * Reports a transaction that keeps failing, or null once it is applied or retried in another
    * form.
    */
-  stuck(standstill: ReplicationStop | null): void {
-    if (standstill === null) {
+  stuck(replicationStop: ReplicationStop | null): void {
+    if (replicationStop === null) {
       this.#step({ kind: 'gone', cause: 'stuck' });
       return;
     }
-    const cause = { kind: 'stuck', standstill, isCuredByCopy: isCuredByCopy(standstill) } as const;
+    const cause = {
+      kind: 'stuck',
+      replicationStop,
+      isCuredByCopy: isCuredByCopy(replicationStop),
+    } as const;
     this.#step({ kind: 'found', cause });
   }
 
@@ -171,7 +175,7 @@ export class Repairs {
     if (mark?.isInCopies === true) await copies?.distrust(mark.atMs);
     for (;;) {
       const { start, facts } = await this.#factsWhenMarked(mark);
-      const effects = this.#step({ kind: 'look', facts });
+      const effects = this.#step({ kind: 'poll', facts });
       signal.throwIfAborted();
       for (const effect of effects) await this.#carryOut(effect);
       if (start.kind === 'ready' && this.#hasTurn && facts.spaceFault === null) return start.copy;
@@ -191,7 +195,7 @@ export class Repairs {
     // The server is older than the log's start, so its rebuild need not wait for other nodes.
     const waitsForNone = isOutdated || this.#hasTurn;
     const others = waitsForNone ? [] : await otherServers();
-    const start = (await copies?.inPlaceOf(mark)) ?? wholeLog;
+    const start = (await copies?.replacementData(mark)) ?? wholeLog;
     const facts = { ...(await this.#facts(others, start)), isOutdated };
     // Whether data may be deleted to make space always depends on the other servers.
     if (!waitsForNone || facts.spaceFault === null) return { start, facts };
@@ -231,7 +235,7 @@ export class Repairs {
       try {
         const effects = await this.#poll();
         for (const effect of effects) await this.#carryOut(effect);
-        if (effects.at(-1)?.kind === 'look-again') continue;
+        if (effects.at(-1)?.kind === 'poll-again') continue;
       } catch (thrown) {
         endOnAssertion(thrown);
         logger.warn('rebuild-not-asked', { reason: messageOf(thrown) });
@@ -247,14 +251,14 @@ export class Repairs {
     const facts = await this.#facts(await this.#parts.otherServers(), await this.#copyAtHand());
     // The copy was chosen for the cause at the start of this poll.
     if (this.#closing.signal.aborted || cause !== this.#machine.status.cause) return [];
-    return this.#step({ kind: 'look', facts });
+    return this.#step({ kind: 'poll', facts });
   }
 
   async #copyAtHand(): Promise<CopyAtHand> {
     const { copies } = this.#parts;
     const { cause, state } = this.#machine.status;
     if (copies === undefined) return wholeLog;
-    const start = await copies.inPlaceOf({ isFresh: cause === 'damaged' });
+    const start = await copies.replacementData({ isFresh: cause === 'damaged' });
     // Reading a whole copy is not worth it for a repair that may never begin.
     const isWanted = cause === 'overruled' ? copies.hasSeed() : state !== 'given-up';
     if (!isWanted) return { kind: 'wait', reason: null };
@@ -298,14 +302,14 @@ export class Repairs {
       case 'hand-over':
         await this.#server.transfer(effect.target);
         return;
-      case 'condemn':
-        return await this.#markForRebuild(effect.condemnation);
+      case 'mark-for-rebuild':
+        return await this.#markForRebuild(effect.rebuildCause);
       case 'delete-data':
         await this.#replay.write('');
         await copies?.deleteData();
         logger.warn('data-deleted');
         return;
-      case 'look-again':
+      case 'poll-again':
         return;
       default:
         return assertNever(effect);

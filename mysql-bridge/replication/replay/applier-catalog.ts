@@ -93,11 +93,11 @@ export class ApplierCatalog {
     };
     if (this.#tables.size >= cachedTablesMax) this.#tables.clear();
     this.#tables.set(table.id, table);
-    this.#noteSpatial(table);
+    this.#recordSpatial(table);
     return table;
   }
 
-  #noteSpatial(table: FedTable): void {
+  #recordSpatial(table: FedTable): void {
     // As in a table map: each name has its length before it, and a zero byte after it.
     const mapped = [table.schema, table.name]
       .map((name) => Buffer.from(name).toString('latin1'))

@@ -97,7 +97,7 @@ export class ApplierFeed implements EventFeed {
     const plain = plainTransaction(joined([events]), (map) => catalog.cached(map));
     if (plain === null) return false;
     const zone = loggedZoneOf(plain.begin.statusVariables);
-    if (zone !== null) hints.note(plain.begin.threadId, zone);
+    if (zone !== null) hints.record(plain.begin.threadId, zone);
     this.#write(plain.events);
     return true;
   }

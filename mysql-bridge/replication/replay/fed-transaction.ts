@@ -151,7 +151,7 @@ export class FedTransaction {
     }
     if (this.#rewriter === null) {
       const zone = loggedZoneOf(statusVariables);
-      if (zone !== null) this.#parts.hints.note(threadId, zone);
+      if (zone !== null) this.#parts.hints.record(threadId, zone);
       this.#begin = { statusVariables, threadId };
       this.#areSettingsLogged = zone !== null;
       this.#rewriter = new RowRewriter(event, this.#form);
@@ -215,7 +215,7 @@ export class FedTransaction {
     const name = table.definition?.name ?? '';
     const tried = this.#form.careful?.form.zone ?? null;
     const zone = tried ?? (await finder.likelyZone(threadId, name));
-    if (this.#areSettingsLogged || tried !== null) hints.note(name, zone);
+    if (this.#areSettingsLogged || tried !== null) hints.record(name, zone);
     return loggedSettingsOf(statusVariables, zone);
   }
 

@@ -76,7 +76,7 @@ export class Replay {
       carefulTryOf: (gtid) =>
         this.#careful.size === 0 ? null : (this.#careful.get(formatGtid(gtid)) ?? null),
       onFault: (gtid) => {
-        if (!signal.aborted) this.#noteFault(formatGtid(gtid));
+        if (!signal.aborted) this.#recordFault(formatGtid(gtid));
       },
       isUnread: (gtid) => this.#faults.count >= faultsMax && this.#faults.gtid === formatGtid(gtid),
       decisionOf: (gtid, index) => this.#decisionOf(gtid, index),
@@ -110,7 +110,7 @@ export class Replay {
     return true;
   }
 
-  #noteFault(gtid: string): void {
+  #recordFault(gtid: string): void {
     this.#faults = { gtid, count: gtid === this.#faults.gtid ? this.#faults.count + 1 : 1 };
   }
 

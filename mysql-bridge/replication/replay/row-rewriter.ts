@@ -127,7 +127,7 @@ export class RowRewriter {
   /** Returns what must precede an event that is sent unread, with the flags of `flagsFor`. */
   pass(head: RowsHead, settings: RowSettings | null): readonly Uint8Array[] {
     this.#statement.logged?.forget(head.table.id);
-    this.#statement.unlogged?.note(head, false);
+    this.#statement.unlogged?.record(head, false);
     const events = this.#open(this.flagsFor(head), settings);
     if (endsStatement(head)) {
       this.#isMapped = false;
@@ -142,7 +142,7 @@ export class RowRewriter {
     const sent = { ...read, flags: this.flagsFor(read) & ~RowsFlag.endOfStatement };
     const fateOf = this.#fatesOf(read);
     const startsEvent = orderOf(sent, rows, this.#careful !== null);
-    const cascade = this.#noteChoices(sent);
+    const cascade = this.#recordChoices(sent);
     const isRowByRow = cascade !== null || this.#isBySql(sent);
     let first = 0;
     for (let row = 0; row < rows.count; row += 1) {
@@ -174,7 +174,7 @@ export class RowRewriter {
     const { rows, table } = read;
     const [logged, unlogged] = [this.#logged(read), this.#unlogged(read)];
     const event = { ...keyed(read), uniqueKeys: uniqueKeysOf(table), rows };
-    unlogged?.note(read, unlogged.needs(read));
+    unlogged?.record(read, unlogged.needs(read));
     if (logged?.needs(event) === true) return (row) => logged.take(event, row);
     if (unlogged?.needs(read) === true) return (row) => unlogged.take(table, rows, row);
     return () => 'as-logged';
@@ -234,7 +234,7 @@ export class RowRewriter {
   }
 
   /** Returns what a cascade of this statement may have done to these rows, in a careful form. */
-  #noteChoices(sent: RowsHead): PossibleCascade | null {
+  #recordChoices(sent: RowsHead): PossibleCascade | null {
     if (this.#careful === null) return null;
     const { choices } = this.#careful;
     const { definition, computed } = sent.table;

@@ -60,7 +60,7 @@ export class UnloggedCascades {
   }
 
   /** Takes every row event. Unread rows may bring a key back, as may a third table's cascade. */
-  note({ type, table }: RowsHead, isRead: boolean): void {
+  record({ type, table }: RowsHead, isRead: boolean): void {
     if (type === EventType.deleteRows || this.#assumesStale) return;
     for (const link of this.#links) {
       const mayCascade = type !== EventType.writeRows && hasOtherCascades(link);
@@ -77,8 +77,8 @@ export class UnloggedCascades {
       if (this.#assumesStale) lost.clear();
       else if (after !== undefined) lost.delete(textAt(after, foreignKey.columns));
     }
-    const noteChange = this.#assumesStale ? follow : remember;
-    for (const link of this.#links) if (link.parent.id === id) noteChange(link, before, after);
+    const recordChange = this.#assumesStale ? follow : remember;
+    for (const link of this.#links) if (link.parent.id === id) recordChange(link, before, after);
     return fate;
   }
 }

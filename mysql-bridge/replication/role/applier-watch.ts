@@ -51,7 +51,7 @@ export class ApplierWatch {
   }
 
   /** Call this several times a second, whether the index has changed or not. */
-  noteApplied(appliedIndex: number): void {
+  recordApplied(appliedIndex: number): void {
     const { backlog, clock } = this.#options;
     void backlog.readBackTo(appliedIndex);
     this.#pace.poll(appliedIndex, backlog.costs, clock.monotonicMs());
@@ -69,7 +69,7 @@ export class ApplierWatch {
     this.#askedMs = nowMs;
     const holdMs = this.#options.readerHoldMs;
     const overdue = this.#holds.observe(await admin.blockingSessions(), { nowMs, holdMs });
-    if (this.#holds.all.length > 0) this.#pace.noteBlocked(nowMs);
+    if (this.#holds.all.length > 0) this.#pace.recordBlocked(nowMs);
     if (overdue.length === 0) return;
     this.#options.logger.warn('sessions-in-the-way-ended', { why: 'readerHoldMs', overdue });
     const connectionIds = overdue.map(({ connectionId }) => connectionId);

@@ -40,7 +40,7 @@ export interface BridgeStatus {
   readonly failure: ServerFailure | null;
   readonly lastCrash: ServerCrash | null;
   /** The transaction at which replication has stopped; null if it has not. */
-  readonly standstill: ReplicationStop | null;
+  readonly replicationStop: ReplicationStop | null;
   readonly rebuild: RebuildStage;
   readonly repair: RepairStatus;
   readonly gtidExecuted: string;

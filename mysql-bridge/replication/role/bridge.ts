@@ -136,7 +136,7 @@ export class Bridge {
       diskFault: this.#watch.diskFault,
       failure: this.#failure,
       lastCrash: this.#lastCrash,
-      standstill: this.#watch.replicationStop,
+      replicationStop: this.#watch.replicationStop,
       rebuild: this.repairs.current.stage,
       repair: this.repairs.current.status,
       gtidExecuted: this.#server.executed.toString(),
@@ -359,8 +359,8 @@ export class Bridge {
         this.#electable.byRole = effect.isElectable;
         this.#reportElectable();
         return;
-      case 'condemn':
-        this.#markForRebuild(effect.condemnation);
+      case 'mark-for-rebuild':
+        this.#markForRebuild(effect.rebuildCause);
         return;
       case 'cancel-task':
         this.#cancels.get(effect.taskId)?.abort();
@@ -386,7 +386,7 @@ export class Bridge {
   #markForRebuild(cause: RebuildCause): void {
     this.#marks.markForRebuild(cause).then(
       () => this.#tasks.feedMarkWritten(cause),
-      (thrown) => this.#feed({ kind: 'condemn-failed', reason: messageOf(thrown) }),
+      (thrown) => this.#feed({ kind: 'mark-failed', reason: messageOf(thrown) }),
     );
   }
 

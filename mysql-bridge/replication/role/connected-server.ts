@@ -206,7 +206,7 @@ export class ConnectedServer {
     // Discard the result if the server was restarted meanwhile.
     if (admin === null || admin !== this.#seen.admin) return;
     this.#seen = { ...this.#seen, appliedIndex };
-    this.applier.noteApplied(appliedIndex);
+    this.applier.recordApplied(appliedIndex);
     this.#parts.raft.setApplied(appliedIndex, { isLagging: this.applier.takeOverMs > laggingMs });
     await this.applier.pollReaders(admin);
   }

@@ -10,8 +10,8 @@ import { rebuildCauseOf } from './core/role-types.ts';
  * The node is stopping, and the rebuild mark is not on disk. The next start would check the server
  * again, and might miss the fault.
  */
-export class CondemnError extends OperationalError {
-  override readonly name = 'CondemnError';
+export class RebuildMarkError extends OperationalError {
+  override readonly name = 'RebuildMarkError';
 
   constructor(finding: RebuildCause, cause: unknown) {
     const message = `the mark of a condemned server could not be written: ${messageOf(cause)}; free or mend the disk, and before the next start move its data folder away, because ${finding.reason}`;
@@ -60,7 +60,7 @@ export class RebuildMarkWriter {
     try {
       await this.#write(pending);
     } catch (thrown) {
-      throw new CondemnError(pending, thrown);
+      throw new RebuildMarkError(pending, thrown);
     }
   }
 

@@ -145,7 +145,7 @@ export class RoleTasks {
     } catch (thrown) {
       if (codeOf(thrown) === 'MYSQL_SERVER_CONDEMNED') {
         const reason = messageOf(thrown);
-        this.#events.feed({ kind: 'condemned', reason, gtids: '', isFound: true });
+        this.#events.feed({ kind: 'mark-written', reason, gtids: '', isFound: true });
       }
       throw thrown;
     }
@@ -255,7 +255,7 @@ export class RoleTasks {
 
   /** Reports that the rebuild mark is on disk. */
   feedMarkWritten({ reason, gtids }: RebuildCause): void {
-    this.#events.feed({ kind: 'condemned', reason, gtids });
+    this.#events.feed({ kind: 'mark-written', reason, gtids });
   }
 
   async #follow(): Promise<void> {

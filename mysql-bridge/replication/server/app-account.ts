@@ -259,9 +259,9 @@ async function attributeClauseOf({ password, isAdministrator }: AppAccount): Pro
 async function isMarkOf(mark: string, { account, matches }: EnsureOptions): Promise<boolean> {
   const { user, password } = account;
   if (isDeepStrictEqual(matches.get(user), { mark, password })) return true;
-  const [salt = '', noted = ''] = mark.split('.');
+  const [salt = '', storedDigest = ''] = mark.split('.');
   const digest = await digestOf(password, Buffer.from(salt, 'base64url'), digestBytes);
-  const expected = Buffer.from(noted, 'base64url');
+  const expected = Buffer.from(storedDigest, 'base64url');
   const isMatch = expected.length === digestBytes && timingSafeEqual(expected, digest);
   if (isMatch) matches.set(user, { mark, password });
   return isMatch;

@@ -258,8 +258,8 @@ export class MysqldProcess implements MySqlServer {
   }
 
   async replay(): Promise<{ readonly gtids: string; readonly isComplete: boolean } | null> {
-    const note = await readRebuildTarget(this.#options.directory);
-    return note && { gtids: note.gtids, isComplete: await isComplete(this.dataDirectory) };
+    const target = await readRebuildTarget(this.#options.directory);
+    return target && { gtids: target.gtids, isComplete: await isComplete(this.dataDirectory) };
   }
 
   async markComplete(): Promise<void> {

@@ -25,8 +25,8 @@ export async function pluginOptions(mysqld: string): Promise<readonly string[]> 
   if (status !== 0 || builtIn === undefined || stdout.includes('rpl-semi-sync-source-enabled'))
     return [];
   const base = join(realpathSync(mysqld), '../..');
-  const options = directories.flatMap(([option, file, places]) => {
-    const found = places.find((place) => existsSync(join(base, place, file)));
+  const options = directories.flatMap(([option, file, subdirectories]) => {
+    const found = subdirectories.find((subdirectory) => existsSync(join(base, subdirectory, file)));
     return found === undefined ? [] : [`--${option}=${join(base, found)}`];
   });
   if (options.some((option) => option.startsWith('--plugin-dir='))) return options;

@@ -117,8 +117,8 @@ export class SqlConnection {
       opened = await this.#openSession(this.#target, { timeoutMs, onEnd });
       return opened;
     } catch (error) {
-      const place = endpoint.kind === 'socket' ? endpoint.path : `127.0.0.1:${endpoint.port}`;
-      throw notRunning(`no connection to mysqld at ${place}: ${messageOf(error)}`, error);
+      const address = endpoint.kind === 'socket' ? endpoint.path : `127.0.0.1:${endpoint.port}`;
+      throw notRunning(`no connection to mysqld at ${address}: ${messageOf(error)}`, error);
     }
   }
 

@@ -22,7 +22,7 @@ export interface LimitsManagerOptions {
   readonly logger: Logger;
 }
 
-interface SuspectChange extends Omit<ReceivedTransaction, 'firstPayload'> {
+interface PossibleLimitsChange extends Omit<ReceivedTransaction, 'firstPayload'> {
   /** The users with limits that the statement may name. */
   readonly users: readonly string[];
 }
@@ -34,12 +34,12 @@ interface SuspectChange extends Omit<ReceivedTransaction, 'firstPayload'> {
  */
 export class LimitsManager {
   readonly #options: LimitsManagerOptions;
-  readonly #waiting: SuspectChange[] = [];
+  readonly #waiting: PossibleLimitsChange[] = [];
   /** The limits from before the first change that is being examined; null while there is none. */
   #before: readonly AttributeRow[] | null = null;
 
-  constructor(keeperOptions: LimitsManagerOptions) {
-    this.#options = keeperOptions;
+  constructor(options: LimitsManagerOptions) {
+    this.#options = options;
   }
 
   /** Takes each transaction of the primary before it commits. */
@@ -73,7 +73,7 @@ export class LimitsManager {
 
   async #examine(
     connection: SqlConnection,
-    { connectionId, gtid, users }: SuspectChange,
+    { connectionId, gtid, users }: PossibleLimitsChange,
     before: readonly AttributeRow[],
   ): Promise<void> {
     const { administrator, logger, recentUserOf } = this.#options;

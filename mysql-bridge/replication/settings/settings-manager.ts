@@ -55,7 +55,7 @@ export class SettingsManager {
     const endpoint = { kind: 'socket', path: server.socketPath } as const;
     this.#options = options;
     this.#connection = new SqlConnection({ ...account, endpoint }, clock);
-    this.#stop = poll(clock, { everyMs: periodMs }, () => this.#look());
+    this.#stop = poll(clock, { everyMs: periodMs }, () => this.#pollOnce());
   }
 
   close(): void {
@@ -63,7 +63,7 @@ export class SettingsManager {
     this.#connection.close();
   }
 
-  async #look(): Promise<void> {
+  async #pollOnce(): Promise<void> {
     const { server, isServerUp, logger } = this.#options;
     if (!isServerUp()) return;
     if (server.pid !== this.#pid) this.#applied.clear();

@@ -161,7 +161,7 @@ export class RebuildSource implements CopySource {
     return copy === this.#incoming || this.#check.isVerified(copy);
   }
 
-  async inPlaceOf(cause: Pick<RebuildCause, 'isFresh'> | null): Promise<RebuildStart> {
+  async replacementData(cause: Pick<RebuildCause, 'isFresh'> | null): Promise<RebuildStart> {
     const { storage } = this.#parts;
     const builtFrom = (await this.origin())?.index ?? null;
     const { isLogWhole, trusted } = this.#memory;

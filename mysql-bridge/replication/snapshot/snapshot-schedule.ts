@@ -166,8 +166,8 @@ export class SnapshotSchedule {
     if (closing.aborted) return 'this node is stopping';
     // MySQL runs one clone at a time.
     if (donor.recipient !== null) return `${donor.recipient} is cloning its MySQL`;
-    const { rebuild, standstill } = bridge.status;
-    if (standstill !== null) return 'its MySQL cannot apply the log';
+    const { rebuild, replicationStop } = bridge.status;
+    if (replicationStop !== null) return 'its MySQL cannot apply the log';
     return copyFault({ role: bridge.state.kind, isAlone, isRebuilding: rebuild !== 'none' });
   }
 }

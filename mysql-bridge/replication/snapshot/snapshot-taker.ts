@@ -78,8 +78,8 @@ export async function describeCopy(
 
   const takenBy = raft.status.id;
   // Even if the clock was set back, the new snapshot must be dated after the untrusted ones.
-  const suspectMs = Date.parse(memory.known.suspicions[takenBy] ?? '') || 0;
-  const takenAt = new Date(Math.max(clock.wallMs(), suspectMs + 1)).toISOString();
+  const distrustedMs = Date.parse(memory.known.suspicions[takenBy] ?? '') || 0;
+  const takenAt = new Date(Math.max(clock.wallMs(), distrustedMs + 1)).toISOString();
   const { membership } = meta;
   const mysqlVersion = installation.version;
   return { version: 2, index, term, ledger, membership, mysqlVersion, takenBy, takenAt };
@@ -106,9 +106,9 @@ async function whileApplying(
 ): Promise<void> {
   const deadline = new ProgressDeadline(stallMs, clock);
   while (!isDone()) {
-    const { appliedIndex, standstill } = bridge.status;
+    const { appliedIndex, replicationStop } = bridge.status;
     // Fail at once: other nodes wait for their turn, and this node may need their snapshot.
-    if (standstill !== null) throw new Error('its MySQL cannot apply the log');
+    if (replicationStop !== null) throw new Error('its MySQL cannot apply the log');
     deadline.observe(appliedIndex);
     if (deadline.hasPassed)
       throw new Error(`its MySQL has applied nothing for ${stallMs / 1000} s`);

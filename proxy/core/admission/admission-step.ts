@@ -8,7 +8,7 @@ export type RefusalCause = (typeof refusalCauses)[number];
 
 export type AdmissionStep =
   | { readonly kind: 'pass' }
-  | { readonly kind: 'wait'; readonly cause: 'drill' | 'freshness' | 'place' }
+  | { readonly kind: 'wait'; readonly cause: 'drill' | 'freshness' | 'slot' }
   | { readonly kind: 'refuse'; readonly reason: RefusalCause; readonly error: ProxyClientError };
 
 /** A command outside a transaction that has not been sent to the server. */
@@ -27,7 +27,7 @@ export interface WaitingCommand {
    * Takes one of the account's `running` slots, if one is free and no other command has waited
    * longer. It is called after all other checks.
    */
-  readonly takePlace: () => boolean;
+  readonly takeSlot: () => boolean;
 }
 
 const pass: AdmissionStep = { kind: 'pass' };
@@ -39,11 +39,11 @@ const pass: AdmissionStep = { kind: 'pass' };
 export function admissionStep(command: WaitingCommand): AdmissionStep {
   const { arrivedAtMs, settings } = command;
   const { running, staleMs, waitMs = defaultWaitMs } = settings;
-  const needsPlace = command.weight !== 'lookup';
-  if (needsPlace && running === 0) return refuse('busy', switchedOffText);
-  if (needsPlace && command.isBreakerBlocking) return refuse('breaker', breakerText);
+  const needsSlot = command.weight !== 'lookup';
+  if (needsSlot && running === 0) return refuse('busy', switchedOffText);
+  if (needsSlot && command.isBreakerBlocking) return refuse('breaker', breakerText);
 
-  const delayMs = needsPlace ? (settings.drill?.delayMs ?? 0) : 0;
+  const delayMs = needsSlot ? (settings.drill?.delayMs ?? 0) : 0;
   const waitedMs = command.nowMs - arrivedAtMs - delayMs;
   if (waitedMs < 0) return { kind: 'wait', cause: 'drill' };
   const mayWait = waitedMs < waitMs;
@@ -53,8 +53,8 @@ export function admissionStep(command: WaitingCommand): AdmissionStep {
     if (mayWait) return { kind: 'wait', cause: 'freshness' };
     return refuse('stale', staleText(staleMs, waitMs));
   }
-  if (!needsPlace || command.takePlace()) return pass;
-  return mayWait ? { kind: 'wait', cause: 'place' } : refuse('busy', busyText(running, waitMs));
+  if (!needsSlot || command.takeSlot()) return pass;
+  return mayWait ? { kind: 'wait', cause: 'slot' } : refuse('busy', busyText(running, waitMs));
 }
 
 const codes = {

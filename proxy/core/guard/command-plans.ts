@@ -158,13 +158,13 @@ export class CommandPlans {
     const written = fromLatin1(text);
     const nameEnd = name.at(-1)?.end ?? 0;
     const before = rewrites.filter(({ end }) => end <= nameEnd);
-    const place = statementCount === 1 ? 'alone' : 'first';
+    const position = statementCount === 1 ? 'alone' : 'first';
     return {
       ...change,
       table: name.map(({ start, end }) => written.slice(start, end)).join('.'),
       sql: rewritten(written, rewrites),
       changesAt: rewritten(written.slice(0, nameEnd), before).length,
-      place: isFirst ? place : 'later',
+      position: isFirst ? position : 'later',
     };
   }
 }

@@ -24,7 +24,7 @@ export interface SentKeyChange extends KeyChange {
   /** The offset in `sql` after the name of the table. */
   readonly changesAt: number;
   /** The position of the ALTER TABLE among the statements of the command. */
-  readonly place: 'alone' | 'first' | 'later';
+  readonly position: 'alone' | 'first' | 'later';
 }
 
 interface TableColumn {
@@ -51,9 +51,9 @@ export function* keyScript(
   session: { readonly inTransaction: boolean; readonly dialect: SqlDialect },
 ): Script {
   // An ALTER TABLE of ours would commit what the statements before it may still roll back.
-  if (change.place === 'later' && (session.inTransaction || !change.numbersRows)) return null;
+  if (change.position === 'later' && (session.inTransaction || !change.numbersRows)) return null;
   const columns = yield* columnsOf(change.table);
-  if (columns.some(isInvisibleKey) && !change.namesOldKey && change.place !== 'later')
+  if (columns.some(isInvisibleKey) && !change.namesOldKey && change.position !== 'later')
     return inFront(change, `DROP COLUMN ${invisibleKey}, AUTO_INCREMENT = 1`);
 
   const counted = columns.find(({ extra }) => extra.includes('auto_increment'));
@@ -69,7 +69,7 @@ function* numberRows(change: SentKeyChange, work: Equalizing): Script {
   // Under LOCK TABLES of the client, a new alias is not locked.
   const rows = yield `SELECT 1 FROM ${change.table} AS binraft_any_row LIMIT 1`;
   if (rows.error === null && rows.rows.length === 0) return null;
-  const mayLock = change.place === 'alone' && !change.hasReferences;
+  const mayLock = change.position === 'alone' && !change.hasReferences;
   if (!mayLock || rows.error === tableNotLocked) return yield* equalize(change, work);
 
   // The lock keeps writers from changing the order or the counter before the rows are numbered.
@@ -128,7 +128,7 @@ function* equalize(change: SentKeyChange, { order, hasCounter }: Equalizing): Sc
   const [, counter = '1'] = /^\).* ENGINE=\w+ AUTO_INCREMENT=(\d+)/m.exec(definition) ?? [];
   const setCounter = `AUTO_INCREMENT = ${counter}`;
   // Statements in front of the client's ALTER TABLE may still advance the counter.
-  if (order.length === 0 && change.place !== 'later') return inFront(change, setCounter);
+  if (order.length === 0 && change.position !== 'later') return inFront(change, setCounter);
   const changes = [
     ...(hasCounter ? [setCounter] : []),
     ...(order.length > 0 ? [`ORDER BY ${order.join(', ')}`] : []),

@@ -13,7 +13,7 @@ import type { Refusal } from './refusal.ts';
 import { rewritesOf } from './rewrites.ts';
 import { fitsSeries } from './series-script.ts';
 import { clusterAssignments, dumpEdge, hintRefusal, readingChanges } from './setting-rules.ts';
-import { type GuardContext, type NotedVariable, Statement } from './statement.ts';
+import { type GuardContext, Statement, type TrackedVariable } from './statement.ts';
 import { hasRules, statementRefusal } from './statement-rules.ts';
 import {
   type PlacedRewrite,
@@ -90,7 +90,7 @@ export class StatementGuard {
   /** Reads the stored program that the current statement defines. */
   #program: ProgramReader | null = null;
   #isLoadingDump = false;
-  readonly #sessionVariables = new Map<string, NotedVariable>();
+  readonly #sessionVariables = new Map<string, TrackedVariable>();
   /** A stored program sets its variables only when it runs, so it gets a map of its own. */
   #variables = this.#sessionVariables;
   /** The state that the server has reported, or that follows from commands which succeeded. */
@@ -302,7 +302,7 @@ export class StatementGuard {
       return;
     }
     const statement = this.#statement();
-    if (this.#noteSettings(statement)) return;
+    if (this.#recordSettings(statement)) return;
     const bodyAt = programBodyOf(statement);
     if (bodyAt !== null) this.#program = new ProgramReader();
     this.#latest = { statement, spans: this.#spans };
@@ -311,7 +311,7 @@ export class StatementGuard {
     const unrewritten = this.#rewrite(statement, 0);
     this.#refusal = refusal ?? unrewritten;
     if (this.#refusal !== null) return;
-    if (this.#program === null) this.#note(statement);
+    if (this.#program === null) this.#record(statement);
     else {
       this.#variables = new Map();
       this.#checkProgramPart(this.#program, bodyAt ?? 0);
@@ -319,7 +319,7 @@ export class StatementGuard {
   }
 
   /** Whether the statement changes cluster-wide settings, and a script can take its place. */
-  #noteSettings(statement: Statement): boolean {
+  #recordSettings(statement: Statement): boolean {
     if (!this.#isWhole || this.#statements > 1 || this.#isFull) return false;
     this.#settings = clusterAssignments(statement).map(({ name, valueAt }) => ({
       name,
@@ -348,7 +348,7 @@ export class StatementGuard {
   }
 
   /** Remembers what a statement that passes means for the statements after it. */
-  #note(statement: Statement): void {
+  #record(statement: Statement): void {
     if (statement.word(0) === 'use') this.chooseSchema(statement.name(1));
     if (statement.word(0) === 'set') this.#expect(readingChanges(statement));
     const edge = dumpEdge(statement);

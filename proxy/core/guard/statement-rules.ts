@@ -71,7 +71,7 @@ function firstOf(list: readonly Rule[], statement: Statement): Refusal | null {
 function setRefusal(statement: Statement): Refusal | null {
   const isAboutAccount = /^(?:password|default)$/.test(statement.word(1));
   if (isAboutAccount) return accountRefusal(statement);
-  noteVariables(statement);
+  recordVariables(statement);
   return settingRefusal(statement);
 }
 
@@ -79,7 +79,7 @@ function setRefusal(statement: Statement): Refusal | null {
  * Checks the SQL that `SET @sql = …` assigns, and remembers the refusal for a later PREPARE of that
  * variable. Also remembers `SET @old = @@setting`.
  */
-function noteVariables(statement: Statement): void {
+function recordVariables(statement: Statement): void {
   const { tokens, context } = statement;
   const begins = statement.listed({ from: 1, to: tokens.length });
   for (const [index, from] of begins.entries()) {

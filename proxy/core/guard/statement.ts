@@ -16,10 +16,10 @@ export interface GuardContext {
   /** A file of mysqldump is being loaded. */
   readonly isLoadingDump: boolean;
   /** The user variables that matter to a rule, by name. The rule for SET keeps them up to date. */
-  readonly variables: Map<string, NotedVariable>;
+  readonly variables: Map<string, TrackedVariable>;
 }
 
-export interface NotedVariable {
+export interface TrackedVariable {
   /** The variable holds SQL that must not be prepared. */
   readonly refusal?: Refusal;
   /** It holds the value of this restricted setting. */

@@ -34,7 +34,7 @@ function hasWord(sql: string, word: string): boolean {
 export function queryThatFinds(count: number): string {
   if (count <= 1) return `SELECT 1 LIMIT ${count}`;
   const digits = Array.from({ length: 10 }, (_, digit) => `ROW(${digit})`);
-  const places = [...String(count - 1)].map((_, place) => `digits AS place${place}`);
+  const places = [...String(count - 1)].map((_, position) => `digits AS place${position}`);
   return `WITH digits AS (VALUES ${digits.join(', ')})
     SELECT /*+ SET_VAR(sql_big_selects = ON) */ 1 FROM ${places.join(', ')} LIMIT ${count - 1}, 1`;
 }

@@ -20,7 +20,7 @@ export class SeenVariables {
     return [...this.#inCode.union(this.#inStrings)];
   }
 
-  note(text: Uint8Array, kind: StatementKind): void {
+  record(text: Uint8Array, kind: StatementKind): void {
     if (!text.includes(atSign)) return;
     const head = text.subarray(0, textBytesMax);
     const decoded = fromUtf8(head);

@@ -56,7 +56,7 @@ export class UnreportedState {
     this.mayHaveSetTransaction ||= setsTransaction.test(sql);
     this.hasSeededRandom ||= setsSeed.test(sql);
     if (changesTracking.test(sql)) this.untrackedCalls ??= new Set();
-    if (this.untrackedCalls !== null) this.#noteCalls(sql, this.untrackedCalls);
+    if (this.untrackedCalls !== null) this.#recordCalls(sql, this.untrackedCalls);
   }
 
   clear(): void {
@@ -65,7 +65,7 @@ export class UnreportedState {
     this.untrackedCalls = null;
   }
 
-  #noteCalls(sql: string, calls: Set<string>): void {
+  #recordCalls(sql: string, calls: Set<string>): void {
     for (const [, name = ''] of sql.matchAll(calledName)) {
       if (calls.size < callsMax) calls.add(name.toLowerCase());
       else this.hasSeededRandom = true;

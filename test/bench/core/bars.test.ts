@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Bar, type BarSubject, judge } from '../../../bench/core/bars.ts';
+import { type Bar, type BarSubject, evaluateBars } from '../../../bench/core/bars.ts';
 import { metric, type TurnSample } from '../../../bench/core/sample.ts';
 
 function sample(contender: string, round: number, parts: Partial<TurnSample>): TurnSample {
@@ -23,7 +23,7 @@ const ratio: BarSubject = { kind: 'ratio', statistic: metric('throughput'), ours
 
 test('a ratio is taken round by round, and its median counts', () => {
   const samples = [...throughput('ours', 100, 300, 400), ...throughput('theirs', 100, 100, 200)];
-  const [met, missed] = judge(
+  const [met, missed] = evaluateBars(
     [bar(ratio, { kind: 'at least', value: 2 }), bar(ratio, { kind: 'at least', value: 2.01 })],
     samples,
   );
@@ -37,7 +37,7 @@ test('a ratio is taken round by round, and its median counts', () => {
 });
 
 test('a target whose contender did not run is not measured, and never met', () => {
-  const [verdict] = judge(
+  const [verdict] = evaluateBars(
     [bar(ratio, { kind: 'at most', value: 100 })],
     throughput('ours', 1, 2, 3),
   );
@@ -52,7 +52,7 @@ test('samples of another measure or another number of threads do not count', () 
     sample('theirs', 1, { x: 16, metrics: { throughput: 1 } }),
   ];
 
-  expect(judge([bar(ratio, { kind: 'at least', value: 0 })], others)).toMatchObject([
+  expect(evaluateBars([bar(ratio, { kind: 'at least', value: 0 })], others)).toMatchObject([
     { outcome: 'not measured' },
   ]);
 });
@@ -61,10 +61,10 @@ test('where the worst round counts, one bad round is enough to miss', () => {
   const subject: BarSubject = { kind: 'worst', statistic: metric('throughput'), ours };
   const samples = throughput('ours', 10, 10, 50);
 
-  expect(judge([bar(subject, { kind: 'at most', value: 20 })], samples)).toMatchObject([
+  expect(evaluateBars([bar(subject, { kind: 'at most', value: 20 })], samples)).toMatchObject([
     { outcome: 'missed', value: { median: 50 } },
   ]);
-  expect(judge([bar(subject, { kind: 'at least', value: 10 })], samples)).toMatchObject([
+  expect(evaluateBars([bar(subject, { kind: 'at least', value: 10 })], samples)).toMatchObject([
     { outcome: 'met' },
   ]);
 });

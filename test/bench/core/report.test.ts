@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { numberText } from '../../../base/latency-text.ts';
-import { judge } from '../../../bench/core/bars.ts';
+import { evaluateBars } from '../../../bench/core/bars.ts';
 import type { ComparisonPlan } from '../../../bench/core/comparison.ts';
 import { replaceSection } from '../../../bench/core/page-section.ts';
 import { barTable, markdownTable, resultTable, summaryTables } from '../../../bench/core/report.ts';
@@ -84,7 +84,7 @@ test('a row shows medians with their spread, pooled percentiles, and paired rati
 });
 
 test('each target shows its limit, the measured value and whether it is met', () => {
-  expect(barTable(judge(plan.bars, samples)).rows).toEqual([
+  expect(barTable(evaluateBars(plan.bars, samples)).rows).toEqual([
     ['throughput to the peer', '≥ 2', '3.00', 'met'],
     ['followers caught up', '≤ 1000 ms', '-', 'not measured'],
   ]);

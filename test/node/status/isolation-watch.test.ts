@@ -42,15 +42,15 @@ async function lossesAfter(checks: readonly Answers[]): Promise<readonly (string
     clock,
     logger: silentLogger,
   });
-  watch.noteLeader('n1');
-  watch.noteLeader(null);
+  watch.observeLeader('n1');
+  watch.observeLeader(null);
   const losses = [];
   for (answers of checks) {
     clock.advance(1000);
     await settle();
     losses.push(watch.loss);
   }
-  watch.noteLeader('n3');
+  watch.observeLeader('n3');
   clock.advance(10_000);
   await settle();
   return [...losses, watch.loss];

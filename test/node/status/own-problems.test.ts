@@ -11,14 +11,14 @@ const well = {
   lostAccounts: null,
   secretProblem: null,
   passwordFaults: [],
-  standstill: null,
+  replicationStop: null,
   waitsFor: null,
   disk: null,
   isTlsMissing: false,
 };
 const gib = 1024 ** 3;
 const disk = { freeBytes: 40 * gib, logBytes: 100 * gib, mysqlBytes: 60.5 * gib };
-const standstill = { gtid: 'u:1', statement: 'x', number: 1, error: 'e', isReplayed: false };
+const replicationStop = { gtid: 'u:1', statement: 'x', number: 1, error: 'e', isReplayed: false };
 const full = '/srv/mysql/data: the disk is full';
 const failure = (code: string | null, sinceMs = nowMs) => ({ code, reason: 'why', sinceMs });
 
@@ -59,7 +59,10 @@ test.each([
   ['an applier that waits', { complaints: ['applier: 1205'] }, ['applier-waits applier: 1205']],
   [
     'one that stands still',
-    { complaints: ['applier: 1146'], standstill: { ...standstill, kind: 'data' as const } },
+    {
+      complaints: ['applier: 1146'],
+      replicationStop: { ...replicationStop, kind: 'data' as const },
+    },
     ['stands-still applier: 1146'],
   ],
   [

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
-import { Suspects } from '../../../proxy/core/suspects.ts';
+import { SuspectStatements } from '../../../proxy/core/suspect-statements.ts';
 import { SessionUnderTest } from './session-under-test.ts';
 import { command, modern, Response } from './wire.ts';
 
 const sql = 'SELECT deadly(7)';
 const digest = 'select deadly ( ? )';
 
-function session(suspects = new Suspects()): SessionUnderTest {
+function session(suspects = new SuspectStatements()): SessionUnderTest {
   return SessionUnderTest.loggedIn(modern, { suspects });
 }
 
@@ -23,7 +23,7 @@ test('a session reports the statement that ran when its server was lost, if ther
 });
 
 test('a refused statement gets an error that names it, never reaches the server, and the session goes on', () => {
-  const suspects = new Suspects();
+  const suspects = new SuspectStatements();
   suspects.replace([{ digest, isRefused: true }]);
   const node = session(suspects);
   node.client(command(CommandCode.query, sql));
@@ -34,7 +34,7 @@ test('a refused statement gets an error that names it, never reaches the server,
 });
 
 test('a suspected statement is reported when the server survives it', () => {
-  const suspects = new Suspects();
+  const suspects = new SuspectStatements();
   suspects.replace([{ digest, isRefused: false }]);
   const node = session(suspects);
   node.client(command(CommandCode.query, sql));

@@ -6,7 +6,7 @@ import type {
   SessionInput,
   SessionMachineOptions,
 } from '../../../proxy/core/session-types.ts';
-import { Suspects } from '../../../proxy/core/suspects.ts';
+import { SuspectStatements } from '../../../proxy/core/suspect-statements.ts';
 import { answer, greeting, modern, Response } from './wire.ts';
 
 export const machineOptions: SessionMachineOptions = {
@@ -15,7 +15,7 @@ export const machineOptions: SessionMachineOptions = {
   queuedBytesMax: 1000,
   heldBytesMax: 1000,
   reservedUsers: ['binraft'],
-  suspects: new Suspects(),
+  suspects: new SuspectStatements(),
 };
 
 /** A session machine with its effects, sorted by their destination. */

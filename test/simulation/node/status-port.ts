@@ -190,9 +190,9 @@ export class StatusPort implements NodeAdmin {
       case 'take-snapshot':
         return operations.takeSnapshot(request.node);
       case 'statements':
-        return operations.applyStatementNews(request.news, request);
+        return operations.applyStatementRequest(request.statements, request);
       case 'exit-reason':
-        return peers.noteExit({ node: request.node, ...request.reason });
+        return peers.recordExit({ node: request.node, ...request.reason });
       case 'compare':
         return compareReply(request.request, { ...this.#wire, ...this.#options });
       case 'snapshot':

@@ -60,8 +60,8 @@ test('a dry run prints the time that was understood and both neighbours, and sta
 
 test('a server of another series restores a backup only if the user names it', async () => {
   using folder = temporaryFolder();
-  const archive = await openBackup(await backupIn(folder.path));
-  const { source } = await planRestore(archive, { kind: 'end' }, {});
+  const backup = await openBackup(await backupIn(folder.path));
+  const { source } = await planRestore(backup, { kind: 'end' }, {});
   const textFor = (version: string, origin: MySqlInstallation['origin']): string =>
     seriesText(source, { version, origin });
 

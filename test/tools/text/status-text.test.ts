@@ -4,7 +4,7 @@ import type { ClusterSummary } from '../../../cluster/status/cluster-summary.ts'
 import { problemCodes, problemOf } from '../../../cluster/status/problems.ts';
 import { renderHeadline, renderProblems } from '../../../tools/text/status-text.ts';
 
-const look = { colours: false, nowMs: Date.parse('2026-12-18T17:57:00Z') };
+const style = { colours: false, nowMs: Date.parse('2026-12-18T17:57:00Z') };
 const well: ClusterSummary = {
   areWritesPossible: true,
   since: '2026-12-18T17:52:00Z',
@@ -31,7 +31,7 @@ test.each<[Partial<ClusterSummary>, string]>([
   [{ ...lost, since: null }, 'No writes: nobody leads.'],
   [{ leaders: ['n1', 'n2'] }, '2 nodes lead, n1 and n2: possible split brain, see below.'],
 ])('the first line says whether writes are possible %#', (change, text) => {
-  expect(renderHeadline({ ...well, ...change }, look).replaceAll('\n', ' ')).toBe(text);
+  expect(renderHeadline({ ...well, ...change }, style).replaceAll('\n', ' ')).toBe(text);
 });
 
 test('a problem is a cause and the next command, within 80 columns', () => {
@@ -44,7 +44,7 @@ test('a problem is a cause and the next command, within 80 columns', () => {
   const down = { code: 'unreachable', nodes: ['n3'], text: 'no answer\nfor 1500 ms.' } as const;
   const broken = { code: 'server-down', nodes: ['n1'], text: 'word '.repeat(40) } as const;
   const place = { pid: 7, admin: '127.0.0.1:7105', files };
-  const text = renderProblems([problemOf(down, place), problemOf(broken, place)], look);
+  const text = renderProblems([problemOf(down, place), problemOf(broken, place)], style);
   expect(text.split('\n').slice(0, 3)).toEqual([
     'n3: no answer for 1500 ms.',
     '  Check its host and the network. If the node is not running, start it:',

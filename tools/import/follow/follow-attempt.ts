@@ -93,7 +93,7 @@ export class FollowAttempt {
         systemZones.set(facts.uuid, await findSystemZone(server, reader));
       const systemZone = systemZones.get(facts.uuid) ?? null;
       if (hints.all.length === 0)
-        hints.note(0, facts.zone === 'SYSTEM' ? (systemZone ?? '') : facts.zone);
+        hints.record(0, facts.zone === 'SYSTEM' ? (systemZone ?? '') : facts.zone);
       const rows = new RowApplier({
         writer,
         batches,

@@ -59,7 +59,7 @@ export class ApplierPace {
   }
 
   /** The applier waits for a lock, so its next statement has not begun yet. */
-  noteBlocked(nowMs: number): void {
+  recordBlocked(nowMs: number): void {
     this.#blockedAtMs = nowMs;
   }
 

@@ -17,7 +17,7 @@ export interface OtherServer {
     /** Everything up to this index of the log is in its data. */
     readonly appliedIndex: number;
     /** The transaction at which its replication has stopped. */
-    readonly standstill: { readonly gtid: string; readonly isReplayed: boolean } | null;
+    readonly replicationStop: { readonly gtid: string; readonly isReplayed: boolean } | null;
   } | null;
 }
 
@@ -68,7 +68,8 @@ export function rebuildTurn(request: RebuildRequest): RebuildTurn {
     return wait(`${silent.id} does not answer, and may be under way with the same`);
   }
   const alike = others.find(
-    ({ server }) => server?.standstill?.isReplayed === true && server.standstill.gtid === stuckAt,
+    ({ server }) =>
+      server?.replicationStop?.isReplayed === true && server.replicationStop.gtid === stuckAt,
   );
   if (alike !== undefined) {
     return wait(`${alike.id} was rebuilt, and cannot apply the same transaction either`);

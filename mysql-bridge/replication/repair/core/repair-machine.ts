@@ -102,7 +102,7 @@ export class RepairMachine {
 
   #receive(input: RepairInput): readonly RepairEffect[] {
     switch (input.kind) {
-      case 'look':
+      case 'poll':
         return this.#poll(input.facts);
       case 'found':
         this.#causes = { ...this.#causes, [input.cause.kind]: input.cause };
@@ -163,7 +163,7 @@ export class RepairMachine {
       case 'reseed':
         return [plan];
       case 'replace':
-        return this.#approach(cause, plan.condemnation, facts);
+        return this.#approach(cause, plan.rebuildCause, facts);
       default:
         return assertNever(plan);
     }
@@ -190,7 +190,7 @@ export class RepairMachine {
 
   /** The data is lost already, so the only questions are the copy and the turn. */
   #pollMarked(facts: RepairFacts): readonly RepairEffect[] {
-    if (deletesFirst(facts)) return [{ kind: 'delete-data' }, { kind: 'look-again' }];
+    if (deletesFirst(facts)) return [{ kind: 'delete-data' }, { kind: 'poll-again' }];
     if (facts.copy.kind === 'wait') {
       this.#progress = { kind: 'fetching', reason: spaceAdvice(facts) ?? facts.copy.reason };
       return [];
@@ -203,7 +203,7 @@ export class RepairMachine {
   /** Takes the next step towards replacing a server that still has its data. */
   #approach(
     cause: RepairCause,
-    condemnation: RebuildCause,
+    rebuildCause: RebuildCause,
     facts: RepairFacts,
   ): readonly RepairEffect[] {
     const isDamaged = cause.kind === 'damaged';
@@ -216,7 +216,7 @@ export class RepairMachine {
     if ((cause.kind === 'stuck' || cause.kind === 'outvoted') && !this.#areCopiesDistrusted) {
       this.#areCopiesDistrusted = true;
       this.#progress = { kind: 'fetching', reason: null };
-      return [{ kind: 'distrust-copies' }, { kind: 'look-again' }];
+      return [{ kind: 'distrust-copies' }, { kind: 'poll-again' }];
     }
     const { copy } = facts;
     if (copy.kind === 'wait' && !deletesFirst(facts)) {
@@ -225,7 +225,7 @@ export class RepairMachine {
     }
     // Damaged pages say nothing against earlier copies, whose own pages are verified.
     return this.#claim(facts, [
-      { kind: 'condemn', condemnation: { ...condemnation, isFresh: isDamaged } },
+      { kind: 'mark-for-rebuild', rebuildCause: { ...rebuildCause, isFresh: isDamaged } },
     ]);
   }
 
@@ -235,7 +235,7 @@ export class RepairMachine {
       self: facts.self,
       others: facts.others,
       isRunning: countsAsCopy,
-      stuckAt: this.#causes.stuck?.standstill.gtid ?? null,
+      stuckAt: this.#causes.stuck?.replicationStop.gtid ?? null,
       givenUp: this.#stalledNodes(facts),
     });
     if (turn.kind === 'go') return true;
@@ -251,7 +251,7 @@ export class RepairMachine {
     }
     if (this.stage !== 'under-way') {
       this.#wait(null, true);
-      return [{ kind: 'look-again' }];
+      return [{ kind: 'poll-again' }];
     }
     this.#progress = { kind: 'rebuilding' };
     return effects;

@@ -6,7 +6,7 @@ import type { PeerServer, RepairCause, RepairEffect, RepairFacts } from './repai
 export type RepairPlan =
   | { readonly kind: 'keep'; readonly reason: string }
   /** A server is built from the copy that fits the cause. */
-  | { readonly kind: 'replace'; readonly condemnation: RebuildCause }
+  | { readonly kind: 'replace'; readonly rebuildCause: RebuildCause }
   | Extract<RepairEffect, { readonly kind: 'hand-over' | 'reseed' }>;
 
 type Cause = Exclude<RepairCause, { readonly kind: 'condemned' }>;
@@ -53,11 +53,11 @@ function planForPrimary(cause: Cause, { hasDisputes, others }: RepairFacts): Rep
 }
 
 function planForStuck(
-  { standstill, isCuredByCopy }: Extract<Cause, { readonly kind: 'stuck' }>,
+  { replicationStop, isCuredByCopy }: Extract<Cause, { readonly kind: 'stuck' }>,
   primary: Primary,
   facts: RepairFacts,
 ): RepairPlan {
-  const { gtid, number, error, kind, isReplayed } = standstill;
+  const { gtid, number, error, kind, isReplayed } = replicationStop;
   const fromIndex = facts.appliedIndex + 1;
   const followsStatement = facts.firstUnverified !== null && facts.firstUnverified <= fromIndex;
   // The log would only repeat a statement that is to blame, or a rebuild that has failed.
@@ -88,5 +88,5 @@ function keep(reason: string): RepairPlan {
 }
 
 function replace(reason: string, gtids = ''): RepairPlan {
-  return { kind: 'replace', condemnation: { reason, gtids } };
+  return { kind: 'replace', rebuildCause: { reason, gtids } };
 }

@@ -24,7 +24,7 @@ export type RepairCause =
   /** A transaction keeps failing, also in its careful forms. */
   | {
       readonly kind: 'stuck';
-      readonly standstill: ReplicationStop;
+      readonly replicationStop: ReplicationStop;
       readonly isCuredByCopy: boolean;
     }
   /** `binraft check` found that the data differs from the primary and from most nodes. */
@@ -107,7 +107,7 @@ export type RepairInput =
   | { readonly kind: 'found'; readonly cause: RepairCause }
   /** The transaction is applied or retried in another form, or a copy had only intact pages. */
   | { readonly kind: 'gone'; readonly cause: 'stuck' | 'damaged' }
-  | { readonly kind: 'look'; readonly facts: RepairFacts }
+  | { readonly kind: 'poll'; readonly facts: RepairFacts }
   /** Clients write on this server from now on. */
   | { readonly kind: 'promoted' }
   /** An effect could not be carried out. */
@@ -117,7 +117,7 @@ export type RepairInput =
   /** The new server has applied what the log held when it was built. */
   | { readonly kind: 'replayed' };
 
-/** Only a poll (`look`) has effects. Each must be durable before the next one begins. */
+/** Only a poll (`poll`) has effects. Each must be durable before the next one begins. */
 export type RepairEffect =
   /** The copies of this server, and the copy that it began from, may have its fault. */
   | { readonly kind: 'distrust-copies' }
@@ -133,8 +133,8 @@ export type RepairEffect =
   /** Deletes the data that is marked for rebuild, to free space for the new data. */
   | { readonly kind: 'delete-data' }
   /** The next poll should run at once. */
-  | { readonly kind: 'look-again' }
-  | { readonly kind: 'condemn'; readonly condemnation: RebuildCause };
+  | { readonly kind: 'poll-again' }
+  | { readonly kind: 'mark-for-rebuild'; readonly rebuildCause: RebuildCause };
 
 /** What the primary sends to a replica whose data must be replaced by the primary's. */
 export interface ReseedRequest {

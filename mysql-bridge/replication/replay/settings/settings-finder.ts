@@ -108,7 +108,7 @@ export class SettingsFinder {
     }
     while (answer.settings.length < rows.count)
       answer.settings.push({ before: likely, after: likely });
-    this.#noteUsed(answer.settings.at(-1)?.after ?? likely);
+    this.#recordUsed(answer.settings.at(-1)?.after ?? likely);
     return answer;
   }
 
@@ -192,7 +192,7 @@ export class SettingsFinder {
     yield* [...names, ...zoneOffsets(1)].map(inZone);
   }
 
-  #noteUsed(settings: RowSettings): void {
+  #recordUsed(settings: RowSettings): void {
     const others = this.#used.filter((one) => !isSameSettings(one, settings));
     this.#used = [settings, ...others].slice(0, foundMax);
   }

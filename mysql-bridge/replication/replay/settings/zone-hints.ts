@@ -15,7 +15,7 @@ export class ZoneHints {
     return [...new Set(this.#zones.values())];
   }
 
-  note(sessionOrTable: number | string, zone: string): void {
+  record(sessionOrTable: number | string, zone: string): void {
     if (!isPlainZone(zone)) return;
     if (this.#zones.size >= hintsMax) this.#zones.clear();
     this.#zones.set(sessionOrTable, zone);

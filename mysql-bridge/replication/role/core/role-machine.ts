@@ -116,10 +116,10 @@ export class RoleMachine {
       case 'errant-found':
         this.#errantFound(input);
         return;
-      case 'condemned':
+      case 'mark-written':
         this.#markWritten(input);
         return;
-      case 'condemn-failed':
+      case 'mark-failed':
         this.#markFailed(input.reason);
         return;
       case 'transfer-requested':
@@ -359,7 +359,7 @@ export class RoleMachine {
     this.#keepDown(found.reason);
   }
 
-  #markWritten({ reason, gtids, isFound }: Extract<RoleInput, { kind: 'condemned' }>): void {
+  #markWritten({ reason, gtids, isFound }: Extract<RoleInput, { kind: 'mark-written' }>): void {
     // Wait for the write in progress, which could otherwise mark the new data directory.
     if (isFound === true && this.#mark === 'writing') return;
     this.#mark = 'durable';
@@ -386,7 +386,7 @@ export class RoleMachine {
 
   #writeMark(found: RebuildCause): void {
     this.#mark = 'writing';
-    this.#emit({ kind: 'condemn', condemnation: rebuildCauseOf(found) });
+    this.#emit({ kind: 'mark-for-rebuild', rebuildCause: rebuildCauseOf(found) });
   }
 
   #keepDown(reason: string): void {

@@ -132,11 +132,11 @@ export type RoleInput =
   | ({ readonly kind: 'errant-found' } & RebuildCause)
   /**
    * The rebuild mark is durable: it was just written, or was already there when the node started.
-   * With `isFound`, a start of the server found it, so the input is not the result of a `condemn`
-   * effect.
+   * With `isFound`, a start of the server found it, so the input is not the result of a
+   * `mark-for-rebuild` effect.
    */
-  | ({ readonly kind: 'condemned'; readonly isFound?: true } & RebuildCause)
-  | { readonly kind: 'condemn-failed'; readonly reason: string }
+  | ({ readonly kind: 'mark-written'; readonly isFound?: true } & RebuildCause)
+  | { readonly kind: 'mark-failed'; readonly reason: string }
   | {
       readonly kind: 'transfer-requested';
       readonly target: string | null;
@@ -152,10 +152,10 @@ export type RoleEffect =
   | { readonly kind: 'abdicate'; readonly reason: string }
   | { readonly kind: 'set-electable'; readonly isElectable: boolean }
   /**
-   * Writes the rebuild mark. The result arrives as `condemned` or `condemn-failed`. Later effects
+   * Writes the rebuild mark. The result arrives as `mark-written` or `mark-failed`. Later effects
    * need not wait for the disk, because they only fence the server.
    */
-  | { readonly kind: 'condemn'; readonly condemnation: RebuildCause }
+  | { readonly kind: 'mark-for-rebuild'; readonly rebuildCause: RebuildCause }
   /** Settles the running task early; it still reports, as failed. */
   | { readonly kind: 'cancel-task'; readonly taskId: number }
   | { readonly kind: 'run-task'; readonly taskId: number; readonly task: RoleTask }

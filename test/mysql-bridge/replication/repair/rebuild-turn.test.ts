@@ -15,7 +15,7 @@ function other(id: string, server: Partial<OtherServer['server']> | null = {}): 
     isPrimary: false,
     rebuild: 'none',
     appliedIndex: 9,
-    standstill: null,
+    replicationStop: null,
   } as const;
   return { id, server: server === null ? null : { ...healthy, ...server } };
 }
@@ -52,8 +52,8 @@ test('a running server is rebuilt only while two other servers run, or all other
 });
 
 test('no server is rebuilt for a transaction that a rebuilt server cannot apply either', () => {
-  const alike = other('n3', { standstill: { gtid: stuckAt, isReplayed: true } });
-  const notYet = other('n3', { standstill: { gtid: stuckAt, isReplayed: false } });
+  const alike = other('n3', { replicationStop: { gtid: stuckAt, isReplayed: true } });
+  const notYet = other('n3', { replicationStop: { gtid: stuckAt, isReplayed: false } });
 
   expect(turn({ others: [other('n1'), alike] })).toMatchObject({ kind: 'wait' });
   expect(turn({ others: [other('n1'), notYet] })).toEqual({ kind: 'go' });

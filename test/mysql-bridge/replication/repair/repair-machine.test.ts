@@ -22,7 +22,7 @@ function stuck(number: number, isReplayed = false): RepairCause {
   const failure = { gtid: 'u:5', number, error: 'why', statement: '' };
   return {
     kind: 'stuck',
-    standstill: { ...failure, kind: 'data', isReplayed },
+    replicationStop: { ...failure, kind: 'data', isReplayed },
     isCuredByCopy: true,
   };
 }
@@ -58,25 +58,30 @@ function run(cause: RepairCause, changes: Partial<RepairFacts> = {}) {
       isOutdated: false,
       ...changes,
     };
-    return machine.step({ kind: 'look', facts });
+    return machine.step({ kind: 'poll', facts });
   }).flat();
   return { machine, effects, kinds: effects.map(({ kind }) => kind) };
 }
 
 test('a server is marked for rebuild once, after its copies were distrusted and its claim was visible', () => {
-  expect(run(outvoted).kinds).toEqual(['distrust-copies', 'look-again', 'look-again', 'condemn']);
+  expect(run(outvoted).kinds).toEqual([
+    'distrust-copies',
+    'poll-again',
+    'poll-again',
+    'mark-for-rebuild',
+  ]);
 });
 
 test.for([outvoted, damaged, overruled, stuck(1032)])(
   'a server that is $kind is kept without a copy, without free space, and as the primary',
   (cause) => {
-    expect(run(cause).kinds).toContain('condemn');
+    expect(run(cause).kinds).toContain('mark-for-rebuild');
     for (const facts of [
       { copy: noCopy },
       { spaceFault: 'no room' },
       { server: 'writable' },
     ] as const)
-      expect(run(cause, facts).kinds).not.toContain('condemn');
+      expect(run(cause, facts).kinds).not.toContain('mark-for-rebuild');
   },
 );
 
@@ -95,8 +100,8 @@ test('data is deleted for a clone only while two other servers run, or one if it
   const alone = { ...small, others: others({}, { isUp: false }) };
   const condemned = { kind: 'condemned' } as const;
 
-  expect(run(damaged, small).kinds).toContain('condemn');
-  expect(run(damaged, alone).kinds).not.toContain('condemn');
+  expect(run(damaged, small).kinds).toContain('mark-for-rebuild');
+  expect(run(damaged, alone).kinds).not.toContain('mark-for-rebuild');
   expect(run(condemned, small).kinds).toContain('delete-data');
   expect(run(condemned, alone).machine.status.waitsFor).toContain('two other servers');
   expect(run(condemned, alone).kinds).toEqual([]);
@@ -118,7 +123,7 @@ test('replicas that all stop are reseeded with a replay barrier, unless they hol
 });
 
 test('a reseed whose copy has arrived goes on without the primary', () => {
-  expect(run(overruled, { others: others(null) }).kinds).toContain('condemn');
+  expect(run(overruled, { others: others(null) }).kinds).toContain('mark-for-rebuild');
 });
 
 test('a damaged primary hands over to the best replica, unless an operator has to choose', () => {

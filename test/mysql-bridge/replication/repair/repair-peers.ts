@@ -5,7 +5,7 @@ export const healthyReplica: PeerServer = {
   isPrimary: false,
   rebuild: 'none',
   appliedIndex: 9,
-  standstill: null,
+  replicationStop: null,
   isCompatible: true,
   flaw: null,
   isVoter: true,

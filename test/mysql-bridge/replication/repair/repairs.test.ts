@@ -88,12 +88,10 @@ test('a server that a comparison finds to differ runs until the others can spare
   world.others = world.others.map(({ id }) => ({ id, server: healthy }));
   await node.pass(3000);
 
-  expect(before).not.toContain('condemn');
+  expect(before).not.toContain('mark-for-rebuild');
   expect(complaints).toEqual([expect.stringContaining('waits: n3 is being rebuilt')]);
   expect(rebuild).toBe('under-way');
-  expect(world.calls.list.filter((call) => ['condemn', 'kill', 'rebuild'].includes(call))).toEqual([
-    'condemn',
-    'kill',
-    'rebuild',
-  ]);
+  expect(
+    world.calls.list.filter((call) => ['mark-for-rebuild', 'kill', 'rebuild'].includes(call)),
+  ).toEqual(['mark-for-rebuild', 'kill', 'rebuild']);
 });

@@ -31,8 +31,10 @@ test.for([
 
   const { calls } = node.world;
   expect(calls.list).toContain('apply-again');
-  expect(calls.list.filter((call) => ['kill', 'condemn', 'rebuild'].includes(call))).toEqual([]);
-  expect(node.bridge.status.standstill).toMatchObject({ gtid, number });
+  expect(
+    calls.list.filter((call) => ['kill', 'mark-for-rebuild', 'rebuild'].includes(call)),
+  ).toEqual([]);
+  expect(node.bridge.status.replicationStop).toMatchObject({ gtid, number });
   expect(node.bridge.status.complaints).toEqual([expect.stringContaining(`cannot apply ${gtid}`)]);
 });
 
@@ -43,7 +45,7 @@ test('a rows-only channel that refuses SQL is reconfigured at once, and no repli
   await node.pass(2200);
 
   expect(node.world.calls.list).toEqual(['apply-again']);
-  expect(node.bridge.status.standstill).toBeNull();
+  expect(node.bridge.status.replicationStop).toBeNull();
 });
 
 test('a plug-in that is missing is installed before the next try', async () => {
@@ -81,14 +83,14 @@ test('differing data is rebuilt once, in its turn, and never again, even after a
     world.clock.advance(100);
     await settle();
   }
-  const { standstill, complaints } = nextLife.status;
+  const { replicationStop, complaints } = nextLife.status;
   await nextLife.close();
 
   expect(waiting.rebuild).toBe('wanted');
   expect(waiting.complaints.join()).toMatch(/waits: too few other copies .* n3/);
   expect(rebuilds).toEqual(['rebuild']);
   expect([...again, ...world.calls.taken()]).not.toContain('rebuild');
-  expect(standstill).toMatchObject({ gtid, isReplayed: true });
+  expect(replicationStop).toMatchObject({ gtid, isReplayed: true });
   expect(complaints.join()).toContain('docs/operating/replication-stopped.md');
 });
 
@@ -121,7 +123,7 @@ test('a server is not rebuilt without free space for a second copy', async () =>
 
   await node.pass(30_000);
 
-  expect(node.world.calls.list).not.toContain('condemn');
+  expect(node.world.calls.list).not.toContain('mark-for-rebuild');
   expect(node.bridge.status.complaints.join()).toContain('waits: no room');
 });
 

@@ -257,7 +257,7 @@ class FakeServer implements MySqlServer {
     return this.#calls.make('polite-stop');
   }
   async markForRebuild(mark: RebuildMark): Promise<void> {
-    await this.#calls.make('condemn');
+    await this.#calls.make('mark-for-rebuild');
     this.mark = mark;
   }
   rebuildMark(): Promise<RebuildMark | null> {

@@ -37,7 +37,7 @@ test('the rebuild mark is on disk, with its reason and GTIDs, before the server 
   expect(marks).toEqual([
     { reason: errantOfOne, gtids: `${uuid}:1`, isFresh: true, atMs: expect.any(Number) },
   ]);
-  expect(calls.list.slice(0, 2)).toEqual(['condemn', 'rebuild']);
+  expect(calls.list.slice(0, 2)).toEqual(['mark-for-rebuild', 'rebuild']);
 });
 
 test.each([
@@ -116,26 +116,26 @@ test('a marked data directory that is put back while the node runs is rebuilt, a
 
 test('a mark that cannot be written is tried again, and the server stays down meanwhile', async () => {
   await using node = await replica();
-  node.world.calls.fail('condemn', new Error('ENOSPC: no space left'));
+  node.world.calls.fail('mark-for-rebuild', new Error('ENOSPC: no space left'));
   node.world.admin.executed = `${uuid}:1`;
   await node.pass(3000);
   const failing = node.world.calls.taken();
   const { reason } = node.bridge.status;
 
-  node.world.calls.repair('condemn');
+  node.world.calls.repair('mark-for-rebuild');
   node.world.admin.executed = '';
   await node.pass(1500);
 
-  expect(failing.filter((call) => call === 'condemn').length).toBeGreaterThan(1);
+  expect(failing.filter((call) => call === 'mark-for-rebuild').length).toBeGreaterThan(1);
   expect(failing.filter((call) => ['start', 'cut', 'rebuild'].includes(call))).toEqual([]);
   expect(reason).toContain('the mark is not durable: ENOSPC');
-  expect(node.world.calls.list.slice(0, 2)).toEqual(['condemn', 'rebuild']);
+  expect(node.world.calls.list.slice(0, 2)).toEqual(['mark-for-rebuild', 'rebuild']);
 });
 
 test('a graceful stop waits until the rebuild mark is on disk, however late the fault was found (G2)', async () => {
   const unwritten = await replica();
   const late = await replica();
-  unwritten.world.calls.fail('condemn', new Error('EIO'));
+  unwritten.world.calls.fail('mark-for-rebuild', new Error('EIO'));
   unwritten.world.admin.executed = `${uuid}:1`;
   await unwritten.pass(200);
   const { intake } = late.world;

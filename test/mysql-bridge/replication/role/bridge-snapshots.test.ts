@@ -18,11 +18,11 @@ async function rebuilt(executed: string, committed = '') {
   const world = new FakeWorld();
   world.ledger.committed = GtidSet.parse(committed);
   let origin: SnapshotOrigin | null = null;
-  const asked: Parameters<CopySource['inPlaceOf']>[] = [];
+  const asked: Parameters<CopySource['replacementData']>[] = [];
   const distrusted: (number | null)[] = [];
   const copies: CopySource = {
     origin: () => Promise.resolve(origin),
-    inPlaceOf: (...question) => {
+    replacementData: (...question) => {
       asked.push(question);
       return Promise.resolve({ kind: 'ready', copy: asked.length === 1 ? copy : null });
     },

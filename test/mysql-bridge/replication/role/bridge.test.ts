@@ -287,10 +287,10 @@ test('a GTID reset that ends the dump is detected at the next start, and causes 
   await node.pass(2000);
 
   const restart = ['kill', 'cut', 'start'];
-  const steps = [...restart, 'follow', 'condemn', 'rebuild'];
+  const steps = [...restart, 'follow', 'mark-for-rebuild', 'rebuild'];
   expect(calls.taken().filter((call) => steps.includes(call))).toEqual([
     ...restart,
-    'condemn',
+    'mark-for-rebuild',
     'kill',
     'rebuild',
     'cut',
@@ -372,8 +372,8 @@ test('a semisync bypass still causes a rebuild if leadership ends during the dra
   await node.pass(2000);
 
   expect(draining).toContain('close-gate');
-  expect(draining).not.toContain('condemn');
-  expect(node.world.calls.list).toContain('condemn');
+  expect(draining).not.toContain('mark-for-rebuild');
+  expect(node.world.calls.list).toContain('mark-for-rebuild');
   expect(node.world.calls.list).toContain('rebuild');
   // The cut would take the commit out of the binlog and leave its row.
   expect(node.world.calls.list.filter((call) => call === 'cut' || call === 'rebuild')[0]).toBe(
@@ -440,7 +440,7 @@ test('a server with an earlier unlogged write is rebuilt, even if its errant wri
   node.world.intake.errant({ serverUuid: uuid, tag: '', number: 7n });
   await settle();
 
-  expect(node.world.calls.list).toContain('condemn');
+  expect(node.world.calls.list).toContain('mark-for-rebuild');
   expect(node.world.calls.list).toContain('rebuild');
 });
 

@@ -90,7 +90,7 @@ async function managerOf(directory: string, how: { copies: 'at once' | 'never' }
         return {
           appliedIndex: node.index,
           rebuild: 'none',
-          standstill: null,
+          replicationStop: null,
           repair: { cause: null },
         };
       },

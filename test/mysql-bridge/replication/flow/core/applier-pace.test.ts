@@ -81,7 +81,7 @@ test('an ALTER that takes longer than on the primary is never taken to be nearly
 test('the time in which an ALTER waits for a reader does not count as progress', () => {
   const replica = new Polled().commit(1, { seconds: 100 }).run(30);
 
-  replica.pace.noteBlocked(replica.nowMs);
+  replica.pace.recordBlocked(replica.nowMs);
 
   expect(replica.run(10).seconds).toBeCloseTo(90);
 });

@@ -27,7 +27,7 @@ export class RoleHarness {
 
   give(input: RoleInput): readonly RoleEffect[] {
     if (input.kind === 'leadership') this.leadership = input.view;
-    if (input.kind === 'condemned') this.isMarked = true;
+    if (input.kind === 'mark-written') this.isMarked = true;
     const effects = this.machine.step(input);
     for (const effect of effects) this.#observe(effect);
     this.effects.push(...effects);
@@ -59,12 +59,12 @@ export class RoleHarness {
 
   /** The mark is on disk. */
   markWritten(): readonly RoleEffect[] {
-    return this.give({ kind: 'condemned', ...this.#takeCondemnation() });
+    return this.give({ kind: 'mark-written', ...this.#takeCondemnation() });
   }
 
   condemnFailed(reason = 'the disk is full'): readonly RoleEffect[] {
     this.#takeCondemnation();
-    return this.give({ kind: 'condemn-failed', reason });
+    return this.give({ kind: 'mark-failed', reason });
   }
 
   becomeReplica(): void {
@@ -87,16 +87,16 @@ export class RoleHarness {
   }
 
   #takeCondemnation(): RebuildCause {
-    const condemnation = this.pendingMark;
-    if (condemnation === null) throw new Error('nothing is being condemned');
+    const rebuildCause = this.pendingMark;
+    if (rebuildCause === null) throw new Error('nothing is being condemned');
     this.pendingMark = null;
-    return condemnation;
+    return rebuildCause;
   }
 
   #observe(effect: RoleEffect): void {
-    if (effect.kind === 'condemn') {
+    if (effect.kind === 'mark-for-rebuild') {
       if (this.pendingMark !== null) throw new Error('a mark is written while another one is');
-      this.pendingMark = effect.condemnation;
+      this.pendingMark = effect.rebuildCause;
     }
     if (effect.kind === 'open-gate') this.openTerm = effect.term;
     if (effect.kind === 'close-gate') this.openTerm = null;

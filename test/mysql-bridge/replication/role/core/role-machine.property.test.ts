@@ -123,7 +123,7 @@ function play(node: RoleHarness, each: Move): readonly RoleEffect[] {
     case 'mark-failed':
       return node.pendingMark === null ? [] : node.condemnFailed();
     case 'mark-found':
-      return node.give({ kind: 'condemned', reason: 'found', gtids: '', isFound: true });
+      return node.give({ kind: 'mark-written', reason: 'found', gtids: '', isFound: true });
     default:
       return node.give({ kind: 'transfer-requested', target: null, deadlineMs: 100 });
   }

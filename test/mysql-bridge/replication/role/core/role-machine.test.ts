@@ -203,15 +203,15 @@ test('a server with errant transactions is marked, killed, moved aside and rebui
   const rebuilt = node.finish('rebuild');
 
   expect(words(found)).toEqual([
-    'condemn',
+    'mark-for-rebuild',
     'set-electable',
     'close-gate',
     'stop-acks',
     'kill-server',
   ]);
   expect(found[0]).toEqual({
-    kind: 'condemn',
-    condemnation: { reason: 'errant: u:7', gtids: 'u:7' },
+    kind: 'mark-for-rebuild',
+    rebuildCause: { reason: 'errant: u:7', gtids: 'u:7' },
   });
   expect(words(killed)).toEqual(['rebuild']);
   expect(words(rebuilt)).toEqual(['set-electable', 'cut-binlog']);
@@ -242,7 +242,9 @@ test('a mark that cannot be written is tried again, and until then the server st
   for (let attempt = 0; attempt < 3; attempt += 1) {
     let ticks = 0;
     while (node.pendingMark === null) {
-      expect(words(node.give({ kind: 'tick' })).filter((word) => word !== 'condemn')).toEqual([]);
+      expect(
+        words(node.give({ kind: 'tick' })).filter((word) => word !== 'mark-for-rebuild'),
+      ).toEqual([]);
       ticks += 1;
     }
     waits.push(ticks);
@@ -263,7 +265,7 @@ test('a mark that cannot be written is tried again, and until then the server st
 test('a server that was marked before the node restarted is rebuilt first, whatever the log says (G2, G5)', () => {
   const node = new RoleHarness();
 
-  const found = node.give({ ...errant, kind: 'condemned' });
+  const found = node.give({ ...errant, kind: 'mark-written' });
   const decided = node.follow(1);
   const rebuilt = node.finish('rebuild');
 
@@ -278,7 +280,7 @@ test('no server starts on a marked data directory that is put back while the nod
   node.follow(1);
   node.finish('cut-binlog');
 
-  const found = node.give({ ...errant, kind: 'condemned', isFound: true });
+  const found = node.give({ ...errant, kind: 'mark-written', isFound: true });
   const failed = node.fail('start-server');
   const killed = node.finish('kill-server');
 
@@ -299,7 +301,7 @@ test('an old mark that is found while a new one is written does not begin the re
   node.finish('cut-binlog');
   node.give(errant);
 
-  node.give({ ...errant, kind: 'condemned', isFound: true });
+  node.give({ ...errant, kind: 'mark-written', isFound: true });
   node.fail('start-server');
   const killed = node.finish('kill-server');
   const written = node.markWritten();
@@ -310,7 +312,7 @@ test('an old mark that is found while a new one is written does not begin the re
 
 test('a failed rebuild is retried, and the server stays marked', () => {
   const node = new RoleHarness();
-  node.give({ ...errant, kind: 'condemned' });
+  node.give({ ...errant, kind: 'mark-written' });
 
   const next = [...node.fail('rebuild'), ...node.follow(1)];
 

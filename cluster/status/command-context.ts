@@ -1,7 +1,7 @@
 import type { NodeStatus } from './node-status.ts';
-import type { Place } from './problems.ts';
+import type { CommandContext } from './problems.ts';
 
 /** What a suggested command needs to know about this node. */
-export function placeOf({ pid, admin, files }: NodeStatus): Place {
+export function commandContextOf({ pid, admin, files }: NodeStatus): CommandContext {
   return { pid, admin: admin ?? null, files: files ?? null };
 }

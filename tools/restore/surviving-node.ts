@@ -27,7 +27,7 @@ export interface SurvivingNode extends AsyncDisposable {
 }
 
 /** Changes nothing in the folder. FatalError DATA_FOREIGN, DATA_IN_USE, LOG_STORE_CORRUPT. */
-export async function readFolder(directory: string, clock: Clock): Promise<SurvivingNode> {
+export async function readSurvivingNode(directory: string, clock: Clock): Promise<SurvivingNode> {
   const identity = readIdentity(directory);
   if (identity === null || !existsSync(dataPath(directory, 'logDatabase')))
     throw new FatalError(

@@ -11,7 +11,7 @@ const bytesNeeded = 8 * 1024 ** 3;
  * Creates the data directory of one run in `parent`, after removing those of killed runs. Rejects
  * with BENCH_DISK if the file system is unsuitable for measurements, or has too little free space.
  */
-export async function makeWorkFolder(
+export async function makeWorkDirectory(
   parent: string,
 ): Promise<AsyncDisposable & { readonly path: string }> {
   await mkdir(parent, { recursive: true });
@@ -32,12 +32,12 @@ export async function makeWorkFolder(
   await writeFile(join(path, ownerFile), `${process.pid}\n`);
   return {
     path,
-    [Symbol.asyncDispose]: () => removeFolder(path),
+    [Symbol.asyncDispose]: () => removeDirectory(path),
   };
 }
 
 /** Processes that were killed a moment ago may still be writing their last file. */
-export async function removeFolder(path: string): Promise<void> {
+export async function removeDirectory(path: string): Promise<void> {
   await rm(path, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
 }
 
@@ -47,7 +47,7 @@ async function removeAbandoned(parent: string): Promise<void> {
     const path = join(parent, name);
     const owner = Number(await readFile(join(path, ownerFile), 'utf8').catch(() => ''));
     if (owner > 0 && isAlive(owner)) continue;
-    await removeFolder(path);
+    await removeDirectory(path);
   }
 }
 

@@ -1,7 +1,7 @@
 import type { ProxyClientError } from './client-error.ts';
 
 /** A statement that was running when a server crashed. */
-export interface Suspect {
+export interface SuspectDigest {
   readonly digest: string;
   /** The proxy refuses the statement from now on. */
   readonly isRefused: boolean;
@@ -20,14 +20,14 @@ export function refusalOf(digest: string): ProxyClientError {
  * The digests of the statements that may have crashed a server. The set is normally empty, and
  * sessions then compute no digests.
  */
-export class Suspects {
+export class SuspectStatements {
   #isRefused: ReadonlyMap<string, boolean> = new Map();
 
   get isEmpty(): boolean {
     return this.#isRefused.size === 0;
   }
 
-  replace(suspects: readonly Suspect[]): void {
+  replace(suspects: readonly SuspectDigest[]): void {
     this.#isRefused = new Map(suspects.map(({ digest, isRefused }) => [digest, isRefused]));
   }
 
