@@ -21,7 +21,7 @@ export interface Environment {
 /** One run of one contender, in a directory that is removed afterwards. */
 export interface Turn extends Environment {
   readonly round: number;
-  readonly folder: string;
+  readonly directory: string;
   /** Aborts at Ctrl-C, and when the turn takes too long. */
   readonly signal: AbortSignal;
   record(sample: Sample): void;

@@ -78,7 +78,8 @@ export async function loadTurn(turn: Turn, start: StartSystem, plan: LoadPlan): 
   const target = { endpoints: system.endpoints, database };
   for (const test of tests) await runLoad(turn, target, { test, threads: warmUpThreads, seconds });
   await catchUpMs(turn, system);
-  if (plan.loads.some(({ link }) => link === 'tls')) await system.writeClientFiles?.(turn.folder);
+  if (plan.loads.some(({ link }) => link === 'tls'))
+    await system.writeClientFiles?.(turn.directory);
   for (const load of plan.loads) {
     const { threads, profile = loopback } = load;
     await slowdown?.imitate(profile);
@@ -89,10 +90,10 @@ export async function loadTurn(turn: Turn, start: StartSystem, plan: LoadPlan): 
   await system.check();
 }
 
-function slowdownOf({ tools, folder, ports }: Turn): Promise<Slowdown> {
+function slowdownOf({ tools, directory, ports }: Turn): Promise<Slowdown> {
   return Slowdown.prepare({
     compiler: tools.find('cc').command,
-    folder,
+    directory,
     ports: ports.betweenNodes,
   });
 }

@@ -25,7 +25,7 @@ const askTimeoutMs = 10_000;
 const syncs = 200;
 
 export async function describeMachine(parts: {
-  readonly folder: string;
+  readonly directory: string;
   readonly installation: MySqlInstallation;
   readonly tools: Tools;
   readonly toolNames: readonly ToolName[];
@@ -43,7 +43,7 @@ export async function describeMachine(parts: {
     cores: availableParallelism(),
     memoryGiB: Math.round(totalmem() / 1024 ** 3),
     system: `${name}, Linux ${release()}`,
-    syncMs: await medianSyncMs(parts.folder),
+    syncMs: await medianSyncMs(parts.directory),
     loadBefore: Math.round(loadBefore * 100) / 100,
     versions,
     tools: parts.toolNames.map((tool) => parts.tools.find(tool).version),
@@ -56,8 +56,8 @@ async function firstLineOf(command: readonly string[]): Promise<string> {
   return result.status === 0 ? line : 'unknown';
 }
 
-async function medianSyncMs(folder: string): Promise<number> {
-  const path = join(folder, 'sync-probe');
+async function medianSyncMs(directory: string): Promise<number> {
+  const path = join(directory, 'sync-probe');
   const file = await open(path, 'w');
   const block = new Uint8Array(512);
   const times: number[] = [];

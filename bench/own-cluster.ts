@@ -33,7 +33,7 @@ export interface ClusterReport {
   readonly mysql: string;
 }
 
-interface Surroundings extends Omit<SysbenchHost, 'folder'> {
+interface Surroundings extends Omit<SysbenchHost, 'directory'> {
   readonly terminal: Terminal;
   progress(doing: string, share: number): void;
 }
@@ -81,8 +81,8 @@ async function runLoads(
   surroundings: Surroundings,
 ): Promise<ComparisonResult> {
   const { rounds, seconds } = options;
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'binraft-bench-'));
-  const host = { ...surroundings, folder: folder.path };
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'binraft-bench-'));
+  const host = { ...surroundings, directory: directory.path };
   const target = { endpoints: [endpoint], database } as const;
   surroundings.progress('prepare', 0);
   await prepareTables(host, target);

@@ -20,15 +20,18 @@ export interface ResultFile {
 }
 
 /** Writes `<name>.json` and the charts of a comparison, in place of earlier ones. */
-export async function writeResults(folder: string, file: ResultFile): Promise<readonly Verdict[]> {
+export async function writeResults(
+  directory: string,
+  file: ResultFile,
+): Promise<readonly Verdict[]> {
   const { comparison, result } = file;
   const verdicts = evaluateBars(comparison.bars, result.samples);
-  await mkdir(folder, { recursive: true });
-  await removeEarlier(folder, comparison.name);
+  await mkdir(directory, { recursive: true });
+  await removeEarlier(directory, comparison.name);
   for (const { fileName, content } of renderCharts(comparison, result.samples)) {
-    await writeFile(join(folder, fileName), content);
+    await writeFile(join(directory, fileName), content);
   }
-  await writeFile(join(folder, `${comparison.name}.json`), jsonOf(file, verdicts));
+  await writeFile(join(directory, `${comparison.name}.json`), jsonOf(file, verdicts));
   return verdicts;
 }
 
@@ -57,8 +60,8 @@ function jsonOf(file: ResultFile, verdicts: readonly Verdict[]): string {
   return `${begin},\n  "samples": [\n${samples.join(',\n')}\n  ]\n}\n`;
 }
 
-async function removeEarlier(folder: string, name: string): Promise<void> {
-  for (const file of await readdir(folder)) {
-    if (file.startsWith(`${name}-`) && file.endsWith('.svg')) await rm(join(folder, file));
+async function removeEarlier(directory: string, name: string): Promise<void> {
+  for (const file of await readdir(directory)) {
+    if (file.startsWith(`${name}-`) && file.endsWith('.svg')) await rm(join(directory, file));
   }
 }

@@ -129,7 +129,7 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
   );
   const installation = await findMySql({ ...fetching, mysqld: options.mysqld });
   await using work = await makeWorkDirectory(options.dataDirectory);
-  const machine = await describeMachine({ folder: work.path, installation, tools, toolNames });
+  const machine = await describeMachine({ directory: work.path, installation, tools, toolNames });
   const launcher = await deathLauncher();
   const templateData = await makeTemplate({ installation, launcher }, join(work.path, 'template'));
   const benchEnvironment = {

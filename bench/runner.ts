@@ -88,17 +88,17 @@ async function runTurn(
   },
 ): Promise<void> {
   const { environment, workDirectory } = options;
-  const folder = join(workDirectory, `${contender.name}-${round}`);
+  const directory = join(workDirectory, `${contender.name}-${round}`);
   // Timers need whole milliseconds, and planned durations are fractional.
   const timeoutMs = Math.ceil(contender.turnSeconds * 1000 * timeoutFactor) + timeoutExtraMs;
   const late = AbortSignal.timeout(timeoutMs);
   const signal = AbortSignal.any([options.signal, late]);
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+  await mkdir(directory, { recursive: true, mode: 0o700 });
   try {
     await contender.run({
       ...environment,
       round,
-      folder,
+      directory,
       signal,
       record: (sample) => options.record({ ...sample, contender: contender.name, round }),
       settings: options.settings,
@@ -110,7 +110,7 @@ async function runTurn(
     const message = `not done after ${Math.round(timeoutMs / 1000)} s`;
     throw new BenchError('BENCH_TIMEOUT', message, { cause: thrown });
   } finally {
-    await removeDirectory(folder);
+    await removeDirectory(directory);
   }
 }
 

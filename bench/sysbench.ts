@@ -13,7 +13,7 @@ export type SysbenchTest = (typeof sysbenchTests)[number];
 export type Link = 'plain' | 'tls';
 
 /** Where sysbench runs. */
-export type SysbenchHost = Pick<Turn, 'folder' | 'launcher' | 'signal' | 'tools'>;
+export type SysbenchHost = Pick<Turn, 'directory' | 'launcher' | 'signal' | 'tools'>;
 
 /** On this machine, unless it names a host. */
 export interface LoadEndpoint extends SqlEndpoint {
@@ -78,11 +78,11 @@ async function sysbench(
 ): Promise<string> {
   const [{ host = '127.0.0.1', user, password }] = endpoints;
   // Every user of the machine can read a command line.
-  const secrets = join(turn.folder, 'sysbench.conf');
+  const secrets = join(turn.directory, 'sysbench.conf');
   await writeFile(secrets, `mysql-password=${quoted(password)}\n`, { mode: 0o600 });
   const command = [
     // sysbench reads its TLS files from its working directory.
-    ...['env', `--chdir=${turn.folder}`],
+    ...['env', `--chdir=${turn.directory}`],
     ...turn.launcher,
     ...turn.tools.find('sysbench').command,
     '--db-driver=mysql',

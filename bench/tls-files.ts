@@ -8,13 +8,13 @@ import { newKeys, peerCertificate, pemOf, type Signer, withoutEnd } from '../bas
  * signer.
  */
 export async function writeClientFiles(
-  folder: string,
+  directory: string,
   { server, client }: { readonly server: string; readonly client: Signer },
 ): Promise<void> {
   const { publicKey, privateKey } = newKeys();
   const subject = { organization: 'binraft', common: 'sysbench' };
   const owner = { subject, publicKey, validity: withoutEnd };
-  await writeFile(join(folder, 'cacert.pem'), server);
-  await writeFile(join(folder, 'client-cert.pem'), peerCertificate(owner, client));
-  await writeFile(join(folder, 'client-key.pem'), pemOf(privateKey));
+  await writeFile(join(directory, 'cacert.pem'), server);
+  await writeFile(join(directory, 'client-cert.pem'), peerCertificate(owner, client));
+  await writeFile(join(directory, 'client-key.pem'), pemOf(privateKey));
 }

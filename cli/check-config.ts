@@ -32,7 +32,7 @@ export async function checkConfig(configFile: string, terminal: Terminal): Promi
   const { input, config, faults } = validateNodeConfig(configFile);
   const all = [
     ...faults,
-    ...fileFaults(input, { folder: dirname(configFile), hasData: isClaimed }).refused,
+    ...fileFaults(input, { directory: dirname(configFile), hasData: isClaimed }).refused,
     ...(config === null ? [] : await startFaults(config, terminal)),
   ];
   if (all.length === 0 && config !== null) all.push(...(await serverFaults(config, terminal)));

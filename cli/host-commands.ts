@@ -43,7 +43,7 @@ export function addHosts(program: Command, { terminal, clock }: CommandShell): v
   ).action((hosts: readonly string[], options: InitArguments) => {
     const { config, into, witness: hasWitness, memory: memoryMiB } = options;
     if (into !== undefined)
-      return runInitInto({ folder: resolve(into), hosts, hasWitness, memoryMiB }, terminal);
+      return runInitInto({ directory: resolve(into), hosts, hasWitness, memoryMiB }, terminal);
     return untilStopped(clock, (signal) =>
       runInit(
         { configFile: resolve(config), hosts, hasWitness, memoryMiB },

@@ -162,7 +162,7 @@ function addRecover(program: Command, shell: MemberShell): void {
       'shut down the old cluster permanently even if it has a leader',
       false,
     )
-    .action((folders: readonly string[], options: RecoverArguments, command: Command) => {
+    .action((directories: readonly string[], options: RecoverArguments, command: Command) => {
       const { apply: plan, into, port } = options;
       const apply =
         plan === undefined || into === undefined ? null : { plan, into: resolve(into), port };
@@ -172,7 +172,7 @@ function addRecover(program: Command, shell: MemberShell): void {
       return untilStopped(shell.clock, async (signal) =>
         (await import('../tools/restore/recover.ts')).runRecover(
           {
-            folders: folders.map((folder) => resolve(folder)),
+            directories: directories.map((path) => resolve(path)),
             configFile,
             mysqlOptions: options.mysqlOption ?? {},
             decisions: decisionsOf(options, command),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { commandOf } from '../tools/text/own-command.ts';
-import { temporaryFolder } from './support/temporary-folder.ts';
+import { temporaryDirectory } from './support/temporary-directory.ts';
 
 // Checks the shipped systemd and container files, without running systemd or Docker.
 
@@ -12,9 +12,9 @@ const deploy = new URL('../deploy/', import.meta.url).pathname;
 const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 
 test.skipIf(!hasSystemd)('systemd accepts the unit file', () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const unit = readFileSync(join(deploy, 'binraft.service'), 'utf8');
-  const path = join(folder.path, 'binraft.service');
+  const path = join(directory.path, 'binraft.service');
   // The program need not be installed here.
   writeFileSync(path, unit.replace('/usr/local/bin/binraft', process.execPath));
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', path], { encoding: 'utf8' });
@@ -22,10 +22,10 @@ test.skipIf(!hasSystemd)('systemd accepts the unit file', () => {
 });
 
 test('a container is healthy while its node responds, also during a recovery', () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const dockerfile = readFileSync(join(deploy, 'Dockerfile'), 'utf8');
   const [, check = ''] = /^HEALTHCHECK[^\n]*\\\n +CMD (.*)$/m.exec(dockerfile) ?? [];
-  const bin = join(folder.path, 'bin');
+  const bin = join(directory.path, 'bin');
   mkdirSync(bin);
   const statuses = [0, 1, 3].map((status) => {
     writeFileSync(join(bin, 'binraft'), `#!/bin/sh\nexit ${status}\n`, { mode: 0o755 });

@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 // exist, and that every cited hazard is documented.
 
 const root = new URL('../', import.meta.url).pathname;
-const folders =
+const directories =
   '{admin,base,bench,cli,cluster,fault-test,log-store,mysql-bridge,node,proxy,raft,test,tools}';
-const sources = globSync(`${folders}/**/*.ts`, { cwd: root });
+const sources = globSync(`${directories}/**/*.ts`, { cwd: root });
 const hazards = readFileSync(`${root}docs/internals/hazards.md`, 'utf8');
 
 test.each(['docs/internals/hazards.md', 'docs/internals/mysql-facts.md'])(

@@ -41,7 +41,7 @@ export async function dataGrowthTurn(turn: Turn, size: DataSize): Promise<void> 
   const login = { ports, user: 'app', password: cluster.appPassword };
   await using workload = new Workload({ ...login, writers: 1, table, restMs: 50 });
   const metered = {
-    root: turn.folder,
+    root: turn.directory,
     directories: cluster.nodes.map(({ directory }) => directory),
   };
   const measure = async (name: string, action: () => Promise<unknown>): Promise<void> => {
@@ -61,7 +61,9 @@ export async function dataGrowthTurn(turn: Turn, size: DataSize): Promise<void> 
   await measure(dataActions.repair, () => repairSmallTable(cluster));
   const emptied = await someReplica(cluster);
   await whileEmptied(cluster, emptied, (start) => measure(dataActions.newNode, start));
-  await measure(dataActions.backup, () => command(cluster, 'backup', join(turn.folder, 'backup')));
+  await measure(dataActions.backup, () =>
+    command(cluster, 'backup', join(turn.directory, 'backup')),
+  );
 }
 
 async function load(turn: Turn, cluster: BinraftCluster, size: DataSize): Promise<void> {

@@ -17,7 +17,7 @@ export async function startImport(
   ends: DisposableStack,
 ): Promise<ChildProcess> {
   turn.doing('copy');
-  const passwordFile = join(turn.folder, 'source.password');
+  const passwordFile = join(turn.directory, 'source.password');
   await writeFile(passwordFile, source.password, { mode: 0o600 });
   const [program = '', ...args] = [
     ...turn.launcher,

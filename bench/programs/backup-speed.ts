@@ -9,7 +9,7 @@ import { eventually } from '../../test/support/eventually.ts';
 import { runMySqlClient } from '../../test/support/mysql-client.ts';
 import { type Ended, runCommand } from '../../test/support/run-command.ts';
 import { StockMySql } from '../../test/support/stock-mysql.ts';
-import { temporaryFolder } from '../../test/support/temporary-folder.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { renderTable } from '../../tools/text/table.ts';
 
 // Backs up and restores the same rows with binraft, cp and mysqldump, each up to the disk. A first
@@ -44,8 +44,8 @@ const reportMemory = `--import=data:text/javascript,${encodeURIComponent(
   'process.on("exit", () => console.log("peak KiB", process.resourceUsage().maxRSS))',
 )}`;
 
-using folder = temporaryFolder();
-const at = (name: string): string => join(folder.path, name);
+using directory = temporaryDirectory();
+const at = (name: string): string => join(directory.path, name);
 const rows: string[][] = [];
 
 {

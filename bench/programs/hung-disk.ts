@@ -27,8 +27,8 @@ const hangSeconds = 1;
 /** A wait that is longer than this was caused by the hang. */
 const blockedMs = 800;
 const directory = mkdtempSync(join(tmpdir(), 'binraft-hung-'));
-const folder = join(directory, 'disk');
-const volume = await Volume.create(folder);
+const mountPoint = join(directory, 'disk');
+const volume = await Volume.create(mountPoint);
 try {
   const rows = [await measure(false), await measure(true)];
   const headers = ['segments', 'hangs', 'blocked a write', 'blocked the main thread'];
@@ -40,7 +40,7 @@ try {
 
 async function measure(hasSegments: boolean): Promise<string[]> {
   await using store = await openLevelLogStore({
-    directory: join(folder, hasSegments ? 'with' : 'without'),
+    directory: join(mountPoint, hasSegments ? 'with' : 'without'),
     clusterId: 'hung',
     nodeId: nodeId('n1'),
     logger: silentLogger,

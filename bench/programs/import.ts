@@ -7,7 +7,7 @@ import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { runMySqlClient } from '../../test/support/mysql-client.ts';
 import { runCommand } from '../../test/support/run-command.ts';
 import { StockMySql } from '../../test/support/stock-mysql.ts';
-import { temporaryFolder } from '../../test/support/temporary-folder.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { renderTable } from '../../tools/text/table.ts';
 
 // One dump, in turns: by `mysql` into a plain server, and by `binraft import` into three nodes. Its
@@ -24,8 +24,8 @@ const { values } = parseArgs({
 /** About a megabyte, as mysqldump cuts them. */
 const statementRows = 5000;
 
-using folder = temporaryFolder();
-const dump = join(folder.path, 'dump.sql');
+using directory = temporaryDirectory();
+const dump = join(directory.path, 'dump.sql');
 writeDump(Number(values.rows));
 await using cluster = await BinraftCluster.start({ basePort: Number(values['base-port']) });
 await using plain = await StockMySql.start();

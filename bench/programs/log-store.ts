@@ -8,7 +8,7 @@ import type { LevelLogStore, openLevelLogStore } from '../../log-store/index.ts'
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { ReleasedProgram } from '../../test/support/released-program.ts';
-import { temporaryFolder } from '../../test/support/temporary-folder.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
 import { renderTable } from '../../tools/text/table.ts';
 import { lastRelease } from '../core/last-release.ts';
 import { spreadOf } from '../core/statistics.ts';
@@ -90,13 +90,13 @@ function compare(): void {
 }
 
 function inFreshLog(root: string, load: Job['load']): Cost {
-  using folder = temporaryFolder();
-  return inChild({ root, directory: folder.path, load });
+  using scratch = temporaryDirectory();
+  return inChild({ root, directory: scratch.path, load });
 }
 
 function timeToOpenMs(mebibytes: number): number {
-  using folder = temporaryFolder();
-  const job = { root: project, directory: folder.path };
+  using scratch = temporaryDirectory();
+  const job = { root: project, directory: scratch.path };
   inChild({ ...job, load: { ...large, mebibytes } });
   return medianCost(() => inChild({ ...job, load: { ...large, mebibytes: 0 } })).openMs;
 }

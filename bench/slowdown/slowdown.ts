@@ -29,15 +29,15 @@ export class Slowdown implements AsyncDisposable {
     this.#shared = shared;
   }
 
-  /** Compiles the library into `folder`. Nothing is slowed down until `imitate` is called. */
+  /** Compiles the library into `directory`. Nothing is slowed down until `imitate` is called. */
   static async prepare(options: {
     readonly compiler: readonly string[];
-    readonly folder: string;
+    readonly directory: string;
     /** Connections to these ports are those between nodes. */
     readonly ports: readonly number[];
   }): Promise<Slowdown> {
     await using opened = new AsyncDisposableStack();
-    const library = opened.use(await open(await compile(options.compiler, options.folder)));
+    const library = opened.use(await open(await compile(options.compiler, options.directory)));
     // In memory, so that counting never waits for the disk that is being measured.
     const path = `/dev/shm/binraft-bench-${randomUUID()}`;
     const shared = opened.use(await open(path, 'wx+', 0o600));
@@ -91,8 +91,8 @@ export class Slowdown implements AsyncDisposable {
   }
 }
 
-async function compile(compiler: readonly string[], folder: string): Promise<string> {
-  const library = join(folder, 'preload.so');
+async function compile(compiler: readonly string[], directory: string): Promise<string> {
+  const library = join(directory, 'preload.so');
   const command = [...compiler, '-shared', '-fPIC', '-O2', '-pthread', '-o', library, source];
   const result = await runProgram(command, { timeoutMs: compileTimeoutMs });
   if (result.status === 0) return library;

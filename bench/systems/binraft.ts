@@ -46,8 +46,8 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
     return {
       endpoints: [first, ...rest],
       primary,
-      writeClientFiles: async (folder) =>
-        await writeClientFiles(folder, {
+      writeClientFiles: async (target) =>
+        await writeClientFiles(target, {
           server: await readFile(join(cluster.directory, 'ca.pem'), 'utf8'),
           client: newAuthority('benchmark'),
         }),
@@ -86,7 +86,7 @@ export async function startCluster(
     return await BinraftCluster.start({
       nodeCount: options.nodes,
       basePort: turn.ports.binraftBase,
-      directory: join(turn.folder, 'cluster'),
+      directory: join(turn.directory, 'cluster'),
       launcher: turn.launcher,
       signal: turn.signal,
       args: ['--reads', options.reads],

@@ -24,13 +24,13 @@ async function startMember(turn: PutTurn, number: number): Promise<StartedMember
   const process = await BackgroundProcess.start(turn, {
     command: [
       ...command,
-      ...['--name', name, '--data-dir', join(turn.folder, name)],
+      ...['--name', name, '--data-dir', join(turn.directory, name)],
       ...['--listen-client-urls', client, '--advertise-client-urls', client],
       ...['--listen-peer-urls', peerUrl(group), '--initial-advertise-peer-urls', peerUrl(group)],
       ...['--initial-cluster', everybody.join(), '--initial-cluster-state', 'new'],
       ...['--logger', 'zap', '--log-level', 'warn'],
     ],
-    logPath: join(turn.folder, `${name}.log`),
+    logPath: join(turn.directory, `${name}.log`),
     port,
   });
   return { pid: process.pid, port, [Symbol.asyncDispose]: () => process[Symbol.asyncDispose]() };

@@ -36,7 +36,7 @@ async function withFrontEnd(
   const system = started.use(await start(turn));
   const port = turn.ports.frontEnd;
   const command = await commands[frontEnd](turn, system.primary);
-  const logPath = join(turn.folder, `${frontEnd}.log`);
+  const logPath = join(turn.directory, `${frontEnd}.log`);
   const proxy = started.use(await BackgroundProcess.start(turn, { command, logPath, port }));
   const endpoint: SqlEndpoint = { ...system.primary, port };
   const parts = started.move();
@@ -54,7 +54,7 @@ async function withFrontEnd(
 
 /** Configures HAProxy as is usual for MySQL: TCP mode, one backend and long timeouts. */
 async function haproxyCommand(turn: Turn, server: SqlEndpoint): Promise<readonly string[]> {
-  const path = join(turn.folder, 'haproxy.cfg');
+  const path = join(turn.directory, 'haproxy.cfg');
   const lines = [
     'global',
     `  maxconn ${sessionsMax}`,
@@ -78,14 +78,14 @@ async function haproxyCommand(turn: Turn, server: SqlEndpoint): Promise<readonly
  * it cannot derive them from its own path in an unpacked package.
  */
 async function routerCommand(turn: Turn, server: SqlEndpoint): Promise<readonly string[]> {
-  const folder = join(turn.folder, 'router');
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const path = join(folder, 'mysqlrouter.conf');
+  const directory = join(turn.directory, 'router');
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const path = join(directory, 'mysqlrouter.conf');
   const { command, tree } = turn.tools.find('mysqlrouter');
   const lines = [
     '[DEFAULT]',
     ...(tree === null ? [] : [`plugin_folder=${join(tree, 'usr/lib/mysqlrouter/plugin')}`]),
-    ...['logging', 'runtime', 'data', 'config'].map((name) => `${name}_folder=${folder}`),
+    ...['logging', 'runtime', 'data', 'config'].map((name) => `${name}_folder=${directory}`),
     `max_total_connections=${sessionsMax}`,
     '[logger]',
     'level=WARNING',

@@ -41,7 +41,7 @@ export async function startCommitHops(turn: Turn): Promise<RunningSystem> {
     await PlainServer.start(turn, { number: 1, settings: sourceSettings() }),
   );
   const { endpoint } = server;
-  const directory = join(turn.folder, 'leader');
+  const directory = join(turn.directory, 'leader');
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const readyPort = turn.ports.server(1).group;
   const settings: CommitLeaderSettings = {
@@ -53,7 +53,7 @@ export async function startCommitHops(turn: Turn): Promise<RunningSystem> {
   const leader = started.use(
     await BackgroundProcess.start(turn, {
       command: [process.execPath, commitLeader, JSON.stringify(settings)],
-      logPath: join(turn.folder, 'leader.log'),
+      logPath: join(turn.directory, 'leader.log'),
       port: readyPort,
     }),
   );

@@ -82,7 +82,7 @@ export class PlainServer implements AsyncDisposable {
   }
 
   static async start(turn: Turn, options: PlainServerOptions): Promise<PlainServer> {
-    const directory = join(turn.folder, `server-${options.number}`);
+    const directory = join(turn.directory, `server-${options.number}`);
     await mkdir(join(directory, 'tmp'), { recursive: true, mode: 0o700 });
     await cp(turn.templateData, join(directory, 'data'), { recursive: true });
     const socketPath = socketPathFor(directory);

@@ -45,14 +45,14 @@ export async function startNodeMember(
   const all = Array.from({ length: count }, (_, position) => position + 1);
   const settings: BenchMemberSettings = {
     id,
-    directory: join(turn.folder, id),
+    directory: join(turn.directory, id),
     ports: Object.fromEntries(all.map((each) => [`n${each}`, turn.ports.server(each).group])),
     clientPort: port,
     seed: seed * 100 + number * 10,
   };
   const started = await BackgroundProcess.start(turn, {
     command: [process.execPath, ...youngGenerationFlags, options.program, JSON.stringify(settings)],
-    logPath: join(turn.folder, `${id}.log`),
+    logPath: join(turn.directory, `${id}.log`),
     port,
   });
   return {

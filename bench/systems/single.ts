@@ -12,8 +12,8 @@ export async function startSingle(turn: Turn): Promise<RunningSystem> {
   return {
     endpoints: [endpoint],
     primary: endpoint,
-    writeClientFiles: (folder) =>
-      writeClientFiles(folder, {
+    writeClientFiles: (directory) =>
+      writeClientFiles(directory, {
         server: authorityCertificate(server.authority),
         client: server.authority,
       }),

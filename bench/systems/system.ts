@@ -14,7 +14,7 @@ export interface RunningSystem extends AsyncDisposable {
   /** For binraft only: the node processes, without their MySQL servers. */
   readonly nodePids?: readonly number[];
   /** Writes the files that sysbench needs for TLS. Only systems with a TLS load need this. */
-  writeClientFiles?(folder: string): Promise<void>;
+  writeClientFiles?(directory: string): Promise<void>;
   /** Rejects with BENCH_MISCONFIGURED if the system does not run in its intended configuration. */
   check(): Promise<void>;
 }

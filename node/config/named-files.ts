@@ -31,14 +31,14 @@ const fileFields = z.object({
 /** Checks all secret and certificate files that a `node.yaml` in this directory names. */
 export function fileFaults(
   input: unknown,
-  options: { readonly folder: string; readonly hasData: (directory: string) => boolean },
+  options: { readonly directory: string; readonly hasData: (directory: string) => boolean },
 ): FileFaults {
   const { data } = fileFields.safeParse(input);
   if (data === undefined) return { refused: [], tolerated: [] };
-  const { folder, hasData } = options;
+  const { directory: configDirectory, hasData } = options;
   const { clusterSecretFile, app, administrator, binlog, others } = data.accounts;
   const absolute = (path: string | null | undefined): string[] =>
-    typeof path === 'string' ? [resolve(folder, path)] : [];
+    typeof path === 'string' ? [resolve(configDirectory, path)] : [];
   const secrets = absolute(clusterSecretFile);
   const passwords = [app, administrator, binlog, ...others].flatMap((one) =>
     absolute(one?.passwordFile),
@@ -48,7 +48,7 @@ export function fileFaults(
     ...[...new Set(passwords)]
       .filter((path) => !secrets.includes(path))
       .map((path) => () => secretFileFaults(path, 'password')),
-    () => tlsFaults(data.tls, folder),
+    () => tlsFaults(data.tls, configDirectory),
     ...absolute(data.clientAuthorityFile).map((path) => () => {
       readClientAuthorities(path);
       return [];
@@ -68,11 +68,14 @@ export function fileFaults(
   return { refused, tolerated };
 }
 
-function tlsFaults(tls: z.infer<typeof fileFields>['tls'], folder: string): readonly string[] {
+function tlsFaults(
+  tls: z.infer<typeof fileFields>['tls'],
+  configDirectory: string,
+): readonly string[] {
   if (tls === null) return [];
   givenIdentity({
-    certificateFile: resolve(folder, tls.certificateFile),
-    keyFile: resolve(folder, tls.keyFile),
+    certificateFile: resolve(configDirectory, tls.certificateFile),
+    keyFile: resolve(configDirectory, tls.keyFile),
   });
   return [];
 }

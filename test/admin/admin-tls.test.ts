@@ -20,7 +20,7 @@ import { requestTransfer } from '../../tools/client/request-transfer.ts';
 import { adminServer } from '../support/admin-server.ts';
 import { lowPort } from '../support/low-port.ts';
 import { nodeStatus } from '../support/node-status.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const host = '127.0.0.1';
 const secret = 'the secret of this cluster';
@@ -215,8 +215,8 @@ test('the port closes at once, even with idle connections', async () => {
 });
 
 test('the command finds the secret on the machine of a node, and shows it to no other program', async () => {
-  using folder = temporaryFolder();
-  const file = join(folder.path, 'cluster.secret');
+  using directory = temporaryDirectory();
+  const file = join(directory.path, 'cluster.secret');
   writeFileSync(file, `${secret}\n`);
   const { adminPort: port, transfers } = await serve(await accessOf('n2'), file);
   await requestTransfer({ host, port }, null);

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // Debian's applications expect their files in /usr/share, /etc and /var. Overlay mounts put them
 // there, and keep every change in memory. The shell stays as process 1 to collect orphans.
@@ -31,12 +31,12 @@ export async function runInNamespace(
   packageFiles: readonly string[],
   command: readonly string[],
 ): Promise<number> {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   for (const file of packageFiles)
-    execFileSync('dpkg-deb', ['--extract', file, join(folder.path, 'packages')]);
+    execFileSync('dpkg-deb', ['--extract', file, join(directory.path, 'packages')]);
   const child = spawn('unshare', [...namespaces, 'sh', '-ec', script, 'sh', ...command], {
     stdio: 'inherit',
-    env: { ...process.env, TMPDIR: folder.path, [marker]: '1' },
+    env: { ...process.env, TMPDIR: directory.path, [marker]: '1' },
   });
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => child.kill('SIGKILL'));
   const [status] = await once(child, 'exit');

@@ -30,12 +30,12 @@ async function main(names: readonly string[]): Promise<number> {
   standardOutput.line(`MySQL ${(await testInstallation()).version}`);
   const { XDG_CACHE_HOME: xdgCacheHome } = process.env;
   const cache = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients');
-  const folder = join(cache, 'packages');
+  const directory = join(cache, 'packages');
   const packages = chosen.flatMap((application) => application.packages);
   await installClients(chosen, cache, (line) => standardOutput.line(line));
-  await fetchPackages(packages, folder);
+  await fetchPackages(packages, directory);
   const files = packages.map((name) => {
-    const found = fetchedPackage(name, folder);
+    const found = fetchedPackage(name, directory);
     assert(found !== null, `apt offers no package ${name}; run apt-get update`);
     standardOutput.line(`${name} ${found.version}`);
     return found.path;

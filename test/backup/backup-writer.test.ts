@@ -25,14 +25,14 @@ import { eventPayload } from '../mysql-bridge/replication/source/dump-fixtures.t
 
 // In memory where possible: these tests sync thousands of small files, and cut no power.
 const parent = process.env['TMPDIR'] ?? (existsSync('/dev/shm') ? '/dev/shm' : tmpdir());
-const folder = mkdtempSync(join(parent, 'binraft-archive-'));
-let folders = 0;
+const scratch = mkdtempSync(join(parent, 'binraft-archive-'));
+let directories = 0;
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-function newFolder(): string {
-  folders += 1;
-  return join(folder, String(folders));
+function newDirectory(): string {
+  directories += 1;
+  return join(scratch, String(directories));
 }
 
 /** Segments of a few entries each. */
@@ -77,7 +77,7 @@ test('a backup holds the log without gaps or duplicates, wherever its writer was
   await fc.assert(
     fc.asyncProperty(steps, lives, async (plan, kills) => {
       const { entries } = buildLog(plan, eventPayload);
-      const directory = newFolder();
+      const directory = newDirectory();
       for (const { added, unsaved } of kills) {
         const writer = await BackupWriter.open({ store: directoryStore(directory), ...small });
         const rest = entries.slice(writer.ledger.index);
@@ -99,7 +99,7 @@ test('a backup holds the log without gaps or duplicates, wherever its writer was
 });
 
 test('the files of a backup are readable only by their owner', async () => {
-  const directory = newFolder();
+  const directory = newDirectory();
   await write(directory, twenty);
   const files = readdirSync(directory);
   expect(files.length).toBeGreaterThan(6);
@@ -108,7 +108,7 @@ test('the files of a backup are readable only by their owner', async () => {
 });
 
 test('a damaged segment is reported, and the log before it can be restored', async () => {
-  const directory = newFolder();
+  const directory = newDirectory();
   await write(directory, twenty);
   const { segments } = await openBackup(directoryStore(directory));
   const [first, second] = segments;
@@ -128,7 +128,7 @@ test.each([
   ['a piece in the middle', (names: readonly string[]) => names[2]],
   ['the newest piece', (names: readonly string[]) => names.at(-1)],
 ])('%s that is missing is noticed', async (_, choose) => {
-  const directory = newFolder();
+  const directory = newDirectory();
   await write(directory, twenty);
   const manifests = readdirSync(directory).filter((name) => /^\d+\.json$/.test(name));
   const gone = choose(manifests.sort()) ?? '';
@@ -148,17 +148,17 @@ test.each([
 });
 
 test("a directory with another cluster's backup, or with other files, is refused and left unchanged", async () => {
-  const directory = newFolder();
+  const directory = newDirectory();
   await write(directory, twenty);
   const other = { store: directoryStore(directory), clusterId: 'other' };
   await expect(BackupWriter.open(other)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
-  const manifest = join(folder, 'note');
+  const manifest = join(scratch, 'note');
   writeFileSync(manifest, 'mine');
   await expect(
-    BackupWriter.open({ ...small, store: directoryStore(folder) }),
+    BackupWriter.open({ ...small, store: directoryStore(scratch) }),
   ).rejects.toMatchObject({
     code: 'BACKUP_FOREIGN',
   });
   expect(readFileSync(manifest, 'utf8')).toBe('mine');
-  expect(await findBackup(directoryStore(join(folder, 'nothing')))).toBe(null);
+  expect(await findBackup(directoryStore(join(scratch, 'nothing')))).toBe(null);
 });

@@ -3,7 +3,7 @@ import { BackupWriter } from '../../backup/backup-writer.ts';
 import { openBackup } from '../../backup/open-backup.ts';
 import { directoryStore } from '../../backup/store/directory-store.ts';
 import { withEncryption } from '../../backup/store/encrypted-store.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { memoryStore } from './memory-store.ts';
 import { entries } from './numbered-log.ts';
 import { checkEveryStall, newBucket, successorPlans } from './stalled-writer.ts';
@@ -18,7 +18,7 @@ test.each([
   ['a directory', directoryStore],
   ['a bucket', () => memoryStore(new Map())],
 ])('in %s, a late writer does not replace the key of a new backup', async (_, open) => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const plain = open(directory.path);
   const [late, store] = [await withEncryption(plain, 'key'), await withEncryption(plain, 'key')];
   const stalled = await late.forWriter(() => Promise.resolve());

@@ -21,7 +21,7 @@ import { runList } from '../../tools/backup/run-list.ts';
 import { runVerify } from '../../tools/backup/run-verify.ts';
 import { findRestorePoint } from '../../tools/restore/find-restore-point.ts';
 import { timeText } from '../../tools/text/time-text.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { entries, snapshotAt } from './numbered-log.ts';
 
 // Backups with snapshots. Transaction n is at log index n, and committed in second 10 n.
@@ -58,7 +58,7 @@ async function verified(path: string) {
 }
 
 test('a backup whose next entry was compacted continues from a snapshot, and cannot restore the gap', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   await addStretch(directory.path, 2, 8);
   const { backup } = await addStretch(directory.path, 14, 20);
 
@@ -74,7 +74,7 @@ test('a backup whose next entry was compacted continues from a snapshot, and can
 });
 
 test('a restore never starts from a snapshot with later transactions, and tries untrusted ones last', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const writer = await addStretch(directory.path, 2, 12);
   await addSnapshot(writer, 10);
 
@@ -88,7 +88,7 @@ test('a restore never starts from a snapshot with later transactions, and tries 
 });
 
 test('no restore replays a statement that replicas could not, and the next snapshot is copied for that', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const writer = await addStretch(directory.path, 2, 12);
   const offered = { ...snapshotAt(10).manifest, bytes: 1e9 };
   expect(isWorthCopying(offered, writer.backup)).toBe(false);
@@ -104,7 +104,7 @@ test('no restore replays a statement that replicas could not, and the next snaps
 });
 
 test('after a failed test restore, the next snapshot is copied', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const writer = await addStretch(directory.path, 2, 12);
 
   await writer.updateIdentity(() => ({ proofFailure: 'an object is missing' }));
@@ -115,7 +115,7 @@ test('after a failed test restore, the next snapshot is copied', async () => {
 });
 
 test('a snapshot is requested weekly, daily after a failed test restore, and at once after a replay barrier', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const writer = await addStretch(directory.path, 2, 12);
   const newestMs = Date.parse(snapshotAt(2).manifest.takenAt);
   const isDueAfter = (age: number): boolean => {
@@ -133,7 +133,7 @@ test('a snapshot is requested weekly, daily after a failed test restore, and at 
 });
 
 test('the listing has the spans and snapshots, and reads neither the log nor a snapshot', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   await addStretch(directory.path, 2, 8);
   const { store } = (await addStretch(directory.path, 14, 20)).backup;
   const get = vi.spyOn(store, 'get');
@@ -160,7 +160,7 @@ test('the listing has the spans and snapshots, and reads neither the log nor a s
 });
 
 test('verify and list promise no restore, and name what is known to prevent one', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const writer = await addStretch(directory.path, 2, 12);
   const suspicions = { [barrierName({ first: 7, last: 8 })]: '2030-01-01T00:00:00.000Z' };
   await writer.updateIdentity(() => ({ suspicions, proofFailure: 'error 1032' }));
@@ -181,7 +181,7 @@ test('verify and list promise no restore, and name what is known to prevent one'
 });
 
 test('retention keeps what the retained restore points need, and eventually removes the rest', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const writer = await addStretch(directory.path, 2, 20);
   for (const index of [7, 12, 17]) await addSnapshot(writer, index);
 
@@ -204,7 +204,7 @@ test('retention keeps what the retained restore points need, and eventually remo
 });
 
 test('a damaged snapshot is named, each object is read once, and a later snapshot still restores', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const writer = await addStretch(directory.path, 2, 12);
   await addSnapshot(writer, 10);
   const { store } = writer.backup;
@@ -220,7 +220,7 @@ test('a damaged snapshot is named, each object is read once, and a later snapsho
 });
 
 test('a snapshot that is damaged on its node is not added to the backup', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const copy = { ...snapshotAt(3), manifest: snapshotAt(2).manifest };
 
   await expect(
@@ -229,7 +229,7 @@ test('a snapshot that is damaged on its node is not added to the backup', async 
 });
 
 test('a snapshot with a damaged page is not added to the backup, even if its copy is resumed', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const store = directoryStore(directory.path);
   const pageBytes = 16_384;
   // The first page has no checksum, page 1100 holds garbage, and the others are unwritten.
@@ -253,7 +253,7 @@ test('a snapshot with a damaged page is not added to the backup, even if its cop
 });
 
 test('a snapshot with more blocks than are written at once is backed up intact', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const store = directoryStore(directory.path);
   const contents = Array.from({ length: 15 }, (_, at) => Buffer.alloc(7_000_001, `file ${at}`));
   const files = contents.map((bytes, at) => ({
@@ -274,7 +274,7 @@ test('a snapshot with more blocks than are written at once is backed up intact',
 });
 
 test('of two backups into one location, the older one stops', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const older = await addStretch(directory.path, 2, 3);
 
   await BackupWriter.open({ store: directoryStore(directory.path), clusterId: 'shop' });

@@ -3,7 +3,7 @@ import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ByteQuorum, followOn } from '../../bench/limits/byte-quorum.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 async function startFollower(path: string): Promise<{ server: Server; port: number }> {
@@ -13,8 +13,8 @@ async function startFollower(path: string): Promise<{ server: Server; port: numb
 }
 
 test('an append completes when two of three files have it, and all files end up equal', async () => {
-  using folder = temporaryFolder();
-  const paths = ['leader', 'first', 'second'].map((name) => join(folder.path, name));
+  using directory = temporaryDirectory();
+  const paths = ['leader', 'first', 'second'].map((name) => join(directory.path, name));
   const [leader = '', ...others] = paths;
   const followers = await Promise.all(others.map(startFollower));
   const reached: number[] = [];
@@ -40,13 +40,13 @@ test('an append completes when two of three files have it, and all files end up 
 });
 
 test('the leader and one follower are enough while the other does not respond', async () => {
-  using folder = temporaryFolder();
-  const first = await startFollower(join(folder.path, 'first'));
-  const silent = await startFollower(join(folder.path, 'silent'));
+  using directory = temporaryDirectory();
+  const first = await startFollower(join(directory.path, 'first'));
+  const silent = await startFollower(join(directory.path, 'silent'));
   silent.server.removeAllListeners('connection');
   const ports = [silent.port, first.port];
-  using quorum = await ByteQuorum.connect(ports, join(folder.path, 'leader'));
+  using quorum = await ByteQuorum.connect(ports, join(directory.path, 'leader'));
 
   await quorum.append(Uint8Array.of(1, 2, 3));
-  expect(await readFile(join(folder.path, 'first'))).toHaveLength(3);
+  expect(await readFile(join(directory.path, 'first'))).toHaveLength(3);
 });

@@ -7,7 +7,7 @@ import { p50 } from '../../bench/core/sample.ts';
 import type { Turn } from '../../bench/environment.ts';
 import { benchPorts } from '../../bench/ports.ts';
 import { type RunOptions, runComparison } from '../../bench/runner.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 function comparisonOf(runs: Readonly<Record<string, (turn: Turn) => Promise<void>>>): Comparison {
   const contenders = Object.entries(runs).map(
@@ -61,11 +61,11 @@ function record(turn: Turn, measure: string): Promise<void> {
 }
 
 test('contenders alternate, each in its own directory that is removed afterwards', async () => {
-  using work = temporaryFolder();
-  const folders: string[] = [];
+  using work = temporaryDirectory();
+  const directories: string[] = [];
   const run = (turn: Turn): Promise<void> => {
-    expect(existsSync(turn.folder)).toBe(true);
-    folders.push(turn.folder);
+    expect(existsSync(turn.directory)).toBe(true);
+    directories.push(turn.directory);
     return record(turn, 'work');
   };
 
@@ -81,12 +81,12 @@ test('contenders alternate, each in its own directory that is removed afterwards
     ['a', 2],
     ['b', 2],
   ]);
-  expect(new Set(folders).size).toBe(4);
+  expect(new Set(directories).size).toBe(4);
   expect(readdirSync(work.path)).toEqual([]);
 });
 
 test('a turn runs although its planned duration is not a whole number of milliseconds', async () => {
-  using work = temporaryFolder();
+  using work = temporaryDirectory();
   // As planned for failover, by default.
   const turnSeconds = 12 + 17 * 11.2 + 35;
   expect(Number.isInteger(turnSeconds * 1000 * 4)).toBe(false);
@@ -103,7 +103,7 @@ test('a turn runs although its planned duration is not a whole number of millise
 });
 
 test('a failed turn is reported with its code, its samples are discarded, and the run continues', async () => {
-  using work = temporaryFolder();
+  using work = temporaryDirectory();
   const comparison = comparisonOf({
     async a(turn) {
       await record(turn, 'work');
@@ -120,7 +120,7 @@ test('a failed turn is reported with its code, its samples are discarded, and th
 });
 
 test('an interrupted run rejects, starts no further turn, and removes the directory of the turn', async () => {
-  using work = temporaryFolder();
+  using work = temporaryDirectory();
   const stop = new AbortController();
   const began: string[] = [];
   const comparison = comparisonOf({
@@ -143,7 +143,7 @@ test('an interrupted run rejects, starts no further turn, and removes the direct
 });
 
 test('a repeated remark is reported once, with its contender', async () => {
-  using work = temporaryFolder();
+  using work = temporaryDirectory();
   const comparison = comparisonOf({
     a(turn) {
       turn.note('followers were behind');

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { Slowdown } from '../../bench/slowdown/slowdown.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // Only lower bounds of times are asserted, because they hold on a busy machine too.
 
@@ -35,10 +35,10 @@ const echoScript = (port: number): string => `
 testWithCompiler(
   'bytes to another node arrive late and in order; others are left alone',
   async () => {
-    using folder = temporaryFolder();
+    using directory = temporaryDirectory();
     await using node = await echoServer();
     await using client = await echoServer();
-    const options = { compiler: ['cc'], folder: folder.path, ports: [node.port] };
+    const options = { compiler: ['cc'], directory: directory.path, ports: [node.port] };
     await using slowdown = await Slowdown.prepare(options);
     const profile = { roundTripMs: 200, syncMs: 0 };
     await slowdown.imitate(profile);
@@ -56,10 +56,10 @@ testWithCompiler(
 );
 
 testWithCompiler('every way to sync takes the least time, and a plain write does not', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   await using slowdown = await Slowdown.prepare({
     compiler: ['cc'],
-    folder: folder.path,
+    directory: directory.path,
     ports: [],
   });
   await slowdown.imitate({ roundTripMs: 0, syncMs: 20 });
@@ -67,7 +67,7 @@ testWithCompiler('every way to sync takes the least time, and a plain write does
   const ms = await run(
     slowdown,
     `const fs = require('node:fs');
-     const path = ${JSON.stringify(`${folder.path}/file`)};
+     const path = ${JSON.stringify(`${directory.path}/file`)};
      const parts = [Buffer.of(1), Buffer.of(2)];
      const plain = fs.openSync(path, 'w');
      const synced = fs.openSync(path, fs.constants.O_WRONLY | fs.constants.O_DSYNC);

@@ -3,15 +3,15 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // Tests the installed command with any version of Node, or none. A script stands in for Node, and
 // prints its version and its arguments.
 
-let directory: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryDirectory>;
 
 beforeEach(() => {
-  directory = temporaryFolder();
+  directory = temporaryDirectory();
   mkdirSync(join(directory.path, 'app/cli'), { recursive: true });
   const source = fileURLToPath(new URL('../../cli/binraft.sh', import.meta.url));
   copyFileSync(source, join(directory.path, 'app/cli/binraft.sh'));

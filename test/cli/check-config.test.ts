@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkConfig } from '../../cli/check-config.ts';
 import type { Terminal } from '../../tools/text/terminal.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const ports = { raftPort: 1, adminPort: 2, forwardReadWritePort: 3, forwardReadOnlyPort: 4 };
 const valid = {
@@ -22,7 +22,7 @@ const valid = {
     app: { user: 'app', passwordFile: 'app.password' },
   },
 };
-let directory: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryDirectory>;
 let lines: string[];
 const terminal: Terminal = {
   hasColours: false,
@@ -31,7 +31,7 @@ const terminal: Terminal = {
 };
 
 beforeEach(() => {
-  directory = temporaryFolder();
+  directory = temporaryDirectory();
   lines = [];
   write('cluster.secret', 'secret\n');
   write('app.password', 'pass\n');

@@ -2,7 +2,7 @@ import { type SpawnSyncReturns, spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const main = new URL('../../cli/main.ts', import.meta.url).pathname;
 const examples = new URL('../../examples/histories/', import.meta.url).pathname;
@@ -12,8 +12,8 @@ function check(...args: readonly string[]): SpawnSyncReturns<string> {
 }
 
 test('a valid history exits with 0, and an invalid one with 1 and an HTML report', () => {
-  using folder = temporaryFolder();
-  const page = join(folder.path, 'page.html');
+  using directory = temporaryDirectory();
+  const page = join(directory.path, 'page.html');
   expect(check(`${examples}register-valid.edn`)).toMatchObject({ status: 0, stderr: '' });
   const invalid = check(`${examples}register-stale-read.edn`, '--json', '--html', page);
   expect(invalid).toMatchObject({ status: 1, stderr: '' });
@@ -22,8 +22,8 @@ test('a valid history exits with 0, and an invalid one with 1 and an HTML report
 });
 
 test('a failure to read, check or write exits with 2 and prints its reason', () => {
-  using folder = temporaryFolder();
-  const file = join(folder.path, 'broken.edn');
+  using directory = temporaryDirectory();
+  const file = join(directory.path, 'broken.edn');
   writeFileSync(file, '{:process 0, :type :invoke, :f :write, :value 1}\n{:process');
   expect(check(file)).toMatchObject({
     status: 2,
@@ -35,7 +35,7 @@ test('a failure to read, check or write exits with 2 and prints its reason', () 
     status: 2,
     stderr: expect.stringMatching(/HISTORY_OPERATION: line 2: the model mutex knows "acquire"/),
   });
-  expect(check(valid, '--html', join(folder.path, 'no', 'page.html'))).toMatchObject({
+  expect(check(valid, '--html', join(directory.path, 'no', 'page.html'))).toMatchObject({
     status: 2,
     stderr: expect.stringMatching(/HISTORY_FILE: cannot write/),
   });
@@ -55,8 +55,8 @@ test('wrong usage ends with 2 too, so that 1 always means a history that is not 
 });
 
 test('a search that may take one step gives up with 2 and says so', () => {
-  using folder = temporaryFolder();
-  const file = join(folder.path, 'repeating.edn');
+  using directory = temporaryDirectory();
+  const file = join(directory.path, 'repeating.edn');
   // The same value is written twice, which forces the checker to search.
   const lines = ['write 1', 'write 1', 'write 2'].flatMap((text, client) => {
     const [f, value] = text.split(' ');

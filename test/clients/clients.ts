@@ -22,13 +22,13 @@ export interface Places {
   /** The `mysql` client of the server's installation; empty if there is none. */
   readonly mysqlCommand: readonly string[];
   /** The directory whose `node_modules` has the installed npm packages. */
-  readonly npmFolder: string;
+  readonly npmDirectory: string;
   /** The directory for compiler output. */
-  readonly buildFolder: string;
+  readonly buildDirectory: string;
 }
 
 const here: string = import.meta.dirname;
-const ourFolder = join(here, '../../');
+const ourDirectory = join(here, '../../');
 /** The system's Python, which has the distribution's packages. */
 const python = ['/usr/bin/python3', join(here, 'python.py')];
 const commandLine = [process.execPath, join(here, 'command-line.ts')];
@@ -36,13 +36,17 @@ const javascript = [process.execPath, join(here, 'javascript.ts')];
 const jar = '/usr/share/java/mariadb-java-client.jar';
 
 /** A new language is one file beside this one, and an entry here. */
-export function allClients({ mysqlCommand, npmFolder, buildFolder }: Places): readonly Client[] {
-  const java = ['java', '-cp', `${jar}:${buildFolder}`, 'Jdbc'];
+export function allClients({
+  mysqlCommand,
+  npmDirectory,
+  buildDirectory,
+}: Places): readonly Client[] {
+  const java = ['java', '-cp', `${jar}:${buildDirectory}`, 'Jdbc'];
   const jdbc = {
     debian: ['libmariadb-java', 'default-jdk-headless'],
-    build: ['javac', '-encoding', 'UTF-8', '-d', buildFolder, join(here, 'jdbc.java')],
+    build: ['javac', '-encoding', 'UTF-8', '-d', buildDirectory, join(here, 'jdbc.java')],
   };
-  const go = join(buildFolder, 'go');
+  const go = join(buildDirectory, 'go');
   const goPath = ['env', 'GO111MODULE=off', 'GOPATH=/usr/share/gocode'];
   const keyOption = '{"allowPublicKeyRetrieval":true}';
   return [
@@ -51,27 +55,27 @@ export function allClients({ mysqlCommand, npmFolder, buildFolder }: Places): re
     {
       name: 'mysql2, as in package.json',
       npm: { name: 'mysql2', isOurs: true },
-      command: [...javascript, ourFolder, 'mysql2/promise', '{}'],
+      command: [...javascript, ourDirectory, 'mysql2/promise', '{}'],
     },
     {
       name: 'mysql2',
       npm: { name: 'mysql2' },
-      command: [...javascript, npmFolder, 'mysql2/promise', '{}'],
+      command: [...javascript, npmDirectory, 'mysql2/promise', '{}'],
     },
     {
       name: 'mysql2, with its option',
       npm: { name: 'mysql2' },
-      command: [...javascript, npmFolder, 'mysql2/promise', keyOption],
+      command: [...javascript, npmDirectory, 'mysql2/promise', keyOption],
     },
     {
       name: 'mariadb (npm)',
       npm: { name: 'mariadb' },
-      command: [...javascript, npmFolder, 'mariadb', '{}'],
+      command: [...javascript, npmDirectory, 'mariadb', '{}'],
     },
     {
       name: 'mariadb (npm), with its option',
       npm: { name: 'mariadb' },
-      command: [...javascript, npmFolder, 'mariadb', keyOption],
+      command: [...javascript, npmDirectory, 'mariadb', keyOption],
     },
     {
       name: 'PyMySQL',

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import type { Client } from './clients.ts';
 
 const run = promisify(execFile);
-const ourFolder = join(import.meta.dirname, '../../');
+const ourDirectory = join(import.meta.dirname, '../../');
 
 /**
  * Installs Debian packages system-wide with `apt-get`, and the newest npm packages in a separate
@@ -13,7 +13,7 @@ const ourFolder = join(import.meta.dirname, '../../');
  */
 export async function installClients(
   clients: readonly Pick<Client, 'debian' | 'npm'>[],
-  npmFolder: string,
+  npmDirectory: string,
   say: (line: string) => void,
 ): Promise<void> {
   const wanted = [...new Set(clients.flatMap(({ debian }) => debian ?? []))];
@@ -35,19 +35,19 @@ export async function installClients(
   );
   if (modules.length === 0) return;
   const newest = [...new Set(modules)].map((name) => `${name}@latest`);
-  say(`installs into ${npmFolder}: ${newest.join(' ')}`);
-  mkdirSync(npmFolder, { recursive: true });
-  await run('npm', ['install', '--prefix', npmFolder, '--no-audit', '--no-fund', ...newest]);
+  say(`installs into ${npmDirectory}: ${newest.join(' ')}`);
+  mkdirSync(npmDirectory, { recursive: true });
+  await run('npm', ['install', '--prefix', npmDirectory, '--no-audit', '--no-fund', ...newest]);
 }
 
 /** Returns null if a part of the client is not installed. */
 export async function versionOf(
   { debian, npm }: Client,
-  places: { readonly npmFolder: string; readonly serverVersion: string },
+  places: { readonly npmDirectory: string; readonly serverVersion: string },
 ): Promise<string | null> {
   if (npm !== undefined) {
-    const folder = npm.isOurs === true ? ourFolder : places.npmFolder;
-    const path = join(folder, 'node_modules', npm.name, 'package.json');
+    const directory = npm.isOurs === true ? ourDirectory : places.npmDirectory;
+    const path = join(directory, 'node_modules', npm.name, 'package.json');
     if (!existsSync(path)) return null;
     const { version }: { readonly version: string } = JSON.parse(readFileSync(path, 'utf8'));
     return version;
@@ -65,22 +65,22 @@ export async function debianVersion(name: string): Promise<string | null> {
 }
 
 /** Downloads Debian packages without installing them. */
-export async function fetchPackages(names: readonly string[], folder: string): Promise<void> {
-  mkdirSync(folder, { recursive: true });
+export async function fetchPackages(names: readonly string[], directory: string): Promise<void> {
+  mkdirSync(directory, { recursive: true });
   for (const name of names)
-    if (fetchedPackage(name, folder) === null && (await isOffered(name)))
-      await run('apt-get', ['download', name], { cwd: folder });
+    if (fetchedPackage(name, directory) === null && (await isOffered(name)))
+      await run('apt-get', ['download', name], { cwd: directory });
 }
 
 export function fetchedPackage(
   name: string,
-  folder: string,
+  directory: string,
 ): { readonly path: string; readonly version: string } | null {
-  const file = existsSync(folder)
-    ? readdirSync(folder).find((one) => one.startsWith(`${name}_`))
+  const file = existsSync(directory)
+    ? readdirSync(directory).find((one) => one.startsWith(`${name}_`))
     : undefined;
   if (file === undefined) return null;
-  return { path: join(folder, file), version: /_(?:\d+%3a)?([\d.]+)/.exec(file)?.[1] ?? '' };
+  return { path: join(directory, file), version: /_(?:\d+%3a)?([\d.]+)/.exec(file)?.[1] ?? '' };
 }
 
 async function isOffered(name: string): Promise<boolean> {

@@ -3,9 +3,9 @@ import { createInterface } from 'node:readline';
 
 // mysql2 and mariadb: javascript.ts DIRECTORY MODULE OPTIONS HOST PORT USER PASSWORD DATABASE
 
-const [folder = '', module = '', options = '{}', ...login] = process.argv.slice(2);
+const [directory = '', module = '', options = '{}', ...login] = process.argv.slice(2);
 const [host, port, user, password, database] = login;
-const { createPool } = createRequire(folder)(module);
+const { createPool } = createRequire(directory)(module);
 const pool = createPool({ host, port, user, password, database, ...JSON.parse(options) });
 const parameters = [
   null,

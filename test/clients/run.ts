@@ -44,12 +44,12 @@ async function main(): Promise<number> {
   });
   const { mysqlCommand, version: serverVersion } = await testInstallation();
   const { XDG_CACHE_HOME: xdgCacheHome } = process.env;
-  const npmFolder = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients/');
-  const packageFolder = join(npmFolder, 'packages');
-  const buildFolder = mkdtempSync(join(tmpdir(), 'binraft-clients-'));
-  using _ = { [Symbol.dispose]: () => rmSync(buildFolder, { recursive: true, force: true }) };
-  const all = allClients({ mysqlCommand: mysqlCommand ?? [], npmFolder, buildFolder });
-  const allFrameworks = migrationFrameworks(npmFolder);
+  const npmDirectory = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients/');
+  const packageDirectory = join(npmDirectory, 'packages');
+  const buildDirectory = mkdtempSync(join(tmpdir(), 'binraft-clients-'));
+  using _ = { [Symbol.dispose]: () => rmSync(buildDirectory, { recursive: true, force: true }) };
+  const all = allClients({ mysqlCommand: mysqlCommand ?? [], npmDirectory, buildDirectory });
+  const allFrameworks = migrationFrameworks(npmDirectory);
   const names = [...all, ...allFrameworks, ...webApplications, ...schemaTools].map(
     ({ name }) => name,
   );
@@ -62,24 +62,24 @@ async function main(): Promise<number> {
   const tools = schemaTools.filter(isChosen);
   if (options.installs) {
     const say = (line: string): void => terminal.line(line);
-    await installClients([...clients, ...frameworks, ...applications, ...tools], npmFolder, say);
+    await installClients([...clients, ...frameworks, ...applications, ...tools], npmDirectory, say);
     const unpacked = applications.flatMap((one) => one.unpacked);
-    await fetchPackages(unpacked, packageFolder);
+    await fetchPackages(unpacked, packageDirectory);
   }
   if (options.onlyInstalls) return 0;
 
   const candidates: Candidate[] = [];
   for (const client of clients) {
-    const version = await versionOf(client, { npmFolder, serverVersion });
+    const version = await versionOf(client, { npmDirectory, serverVersion });
     candidates.push({ name: client.name, version, ask: (site) => askClient(client, site) });
   }
   for (const one of frameworks) {
-    const version = await versionOf(one, { npmFolder, serverVersion });
+    const version = await versionOf(one, { npmDirectory, serverVersion });
     candidates.push({ name: one.name, version, ask: (site) => askFramework(one, site) });
   }
-  const pages = { buildFolder, packageFolder };
+  const pages = { buildDirectory, packageDirectory };
   for (const one of applications) {
-    const version = await applicationVersion(one, packageFolder);
+    const version = await applicationVersion(one, packageDirectory);
     candidates.push({ name: one.name, version, ask: (site) => askApplication(one, site, pages) });
   }
   for (const tool of tools)

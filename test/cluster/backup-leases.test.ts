@@ -11,7 +11,7 @@ import type { BackupReport } from '../../cluster/status/backup-report.ts';
 import { backupProblems } from '../../cluster/status/backup-status.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { nodeStatus } from '../support/node-status.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const target = 's3://backups/shop';
 
@@ -170,21 +170,21 @@ test('the lag of a backup by cron grows while it is dead, and while its runs fai
 });
 
 test('a node remembers a backup across restarts, until it is told to forget it', async () => {
-  using folder = temporaryFolder();
-  const first = await startedNode(folder.path, dayMs);
+  using scratch = temporaryDirectory();
+  const first = await startedNode(scratch.path, dayMs);
   first.take(report('a'));
   expect(await first.forget(target)).toContain('running on host-a');
   expect(await first.forget('/configured')).toContain('node.yaml');
   // This settles when the file is written.
   expect(await first.forget('/unknown')).toBeNull();
 
-  const second = await startedNode(folder.path, 9 * dayMs);
+  const second = await startedNode(scratch.path, 9 * dayMs);
   expect(await lagDaysOf(second)).toBe(8);
   expect(await second.forget(target)).toBeNull();
 
   const targets = async (): Promise<readonly string[]> =>
-    (await startedNode(folder.path, 9 * dayMs)).status().map((one) => one.target);
+    (await startedNode(scratch.path, 9 * dayMs)).status().map((one) => one.target);
   expect(await targets()).toEqual(['/configured']);
-  writeFileSync(join(folder.path, 'backups.json'), '{"version":1,"back');
+  writeFileSync(join(scratch.path, 'backups.json'), '{"version":1,"back');
   expect(await targets()).toEqual(['/configured']);
 });

@@ -33,7 +33,7 @@ const program = fileURLToPath(new URL('../../cli/binraft.sh', import.meta.url));
  * reaches each of them without delay, like an application on that host. Needs root.
  */
 export class SiteHosts implements AsyncDisposable {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #namespaces: Namespaces;
   readonly #lines: DelayLines;
   readonly #dismissGuard: () => void;
@@ -41,16 +41,16 @@ export class SiteHosts implements AsyncDisposable {
 
   static async create(ids: readonly string[]): Promise<SiteHosts> {
     const run = ownIdentity();
-    const folder = mkdtempSync(join(tmpdir(), 'binraft-sites-'));
-    noteRun(run, { folders: [folder], temporary: folder });
+    const directory = mkdtempSync(join(tmpdir(), 'binraft-sites-'));
+    noteRun(run, { folders: [directory], temporary: directory });
     const dismissGuard = startGuard(run);
-    for (const name of ['bin', ...ids]) mkdirSync(join(folder, name));
-    symlinkSync(program, join(folder, 'bin', 'binraft'));
-    return new SiteHosts(folder, await Namespaces.create({ run, ids }), dismissGuard);
+    for (const name of ['bin', ...ids]) mkdirSync(join(directory, name));
+    symlinkSync(program, join(directory, 'bin', 'binraft'));
+    return new SiteHosts(directory, await Namespaces.create({ run, ids }), dismissGuard);
   }
 
-  private constructor(folder: string, namespaces: Namespaces, dismissGuard: () => void) {
-    this.#folder = folder;
+  private constructor(directory: string, namespaces: Namespaces, dismissGuard: () => void) {
+    this.#directory = directory;
     this.#namespaces = namespaces;
     this.#lines = new DelayLines(namespaces);
     this.#dismissGuard = dismissGuard;
@@ -61,7 +61,7 @@ export class SiteHosts implements AsyncDisposable {
   }
 
   path(host: string, file = ''): string {
-    return join(this.#folder, host, file);
+    return join(this.#directory, host, file);
   }
 
   start(host: string, command: string): HostCommand {

@@ -119,7 +119,7 @@ test('a replica that was rebuilt from the log and stops again is reseeded from t
   const others = all.filter((id) => id !== leader.id);
   // The small disk has no space for another copy beside these.
   for (const node of cluster.nodes)
-    rmSync(join(folderOf(node), 'data.previous'), { recursive: true, force: true });
+    rmSync(join(directoryOf(node), 'data.previous'), { recursive: true, force: true });
   await withoutTrace(leader, 'CREATE TABLE shop.hidden (id INT PRIMARY KEY)');
   await using app = await writer();
 
@@ -183,7 +183,7 @@ async function writer(): Promise<Connection & AsyncDisposable> {
   return await connectApp(cluster, (await cluster.leader()).ports.readWrite);
 }
 
-function folderOf(node: TestNode): string {
+function directoryOf(node: TestNode): string {
   return join(disk.reach(node.directory), 'mysql');
 }
 
@@ -192,7 +192,7 @@ function rootOf(node: TestNode): ReturnType<typeof connectRoot> {
 }
 
 function nodesSetAside(): readonly string[] {
-  return all.filter((id) => existsSync(join(folderOf(cluster.node(id)), 'data.previous')));
+  return all.filter((id) => existsSync(join(directoryOf(cluster.node(id)), 'data.previous')));
 }
 
 async function onEach(sql: string): Promise<readonly unknown[]> {

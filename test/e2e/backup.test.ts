@@ -21,10 +21,10 @@ import { untilVerified } from '../support/verified-nodes.ts';
 // Backs up a running cluster, and restores exactly the rows from before a DROP TABLE.
 
 const basePort = basePortOf('backup');
-const folder = mkdtempSync(join(tmpdir(), 'binraft-backup-test-'));
-const manualBackup = join(folder, 'archive');
+const scratch = mkdtempSync(join(tmpdir(), 'binraft-backup-test-'));
+const manualBackup = join(scratch, 'archive');
 /** The backup that the nodes run by themselves. `manualBackup` is written by commands. */
-const unattended = join(folder, 'unattended');
+const unattended = join(scratch, 'unattended');
 const settings = `
   mysql: { options: { div_precision_increment: 8, default_week_format: 3 } }
   backup: { target: '${unattended}' }`;
@@ -38,7 +38,7 @@ beforeAll(async () => {
 afterAll(async () => {
   following?.kill('SIGKILL');
   await cluster?.[Symbol.asyncDispose]();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(scratch, { recursive: true, force: true });
 });
 
 const admin = (): readonly string[] => ['--admin', `127.0.0.1:${cluster.nodes[0]?.adminPort}`];
@@ -154,7 +154,7 @@ test('a backup survives leader changes and its own restart, and restores the sta
   expect(await backupRunner()).toMatchObject({ writer: successor.writer });
 
   const into = (name: string, target = manualBackup): readonly string[] => [
-    ...['restore', target, '--into', join(folder, name), '--port', String(basePort + 400)],
+    ...['restore', target, '--into', join(scratch, name), '--port', String(basePort + 400)],
     ...admin(),
   ];
   const drop = ['--before', 'DROP TABLE shop.orders'];
@@ -170,8 +170,8 @@ test('a backup survives leader changes and its own restart, and restores the sta
 
   expect(await runCommand(['backup', manualBackup, ...admin()])).toMatchObject({ status: 0 });
   await whileRunning(into('end'), /Ctrl-C stops it/, async () => {
-    const password = readFileSync(join(folder, 'end', 'root.password'), 'utf8').trim();
-    const socketPath = join(folder, 'end', 'run', 'mysqld.sock');
+    const password = readFileSync(join(scratch, 'end', 'root.password'), 'utf8').trim();
+    const socketPath = join(scratch, 'end', 'run', 'mysqld.sock');
     const copy = await createConnection({ socketPath, user: 'root', password });
     const tables = ['shop.orders', 'shop.kept'];
     expect(await checksums(copy, ...tables)).toEqual(await checksums(connection, ...tables));
@@ -184,8 +184,8 @@ test('a backup survives leader changes and its own restart, and restores the sta
 
 test('a proof reads a replica under load, and the primary decides if that replica differs', async () => {
   const prove = (name: string): Promise<string> => {
-    const proving = ['--prove-in', folder, '--port', String(basePort + 50)];
-    return mustSucceed(['backup', join(folder, name), ...proving, ...admin()]);
+    const proving = ['--prove-in', scratch, '--port', String(basePort + 50)];
+    return mustSucceed(['backup', join(scratch, name), ...proving, ...admin()]);
   };
   await untilVerified(cluster);
   let isProven = false;
@@ -210,7 +210,7 @@ test('a proof reads a replica under load, and the primary decides if that replic
 });
 
 test('all nodes report a backup by command, also after a restart, until it is forgotten', async () => {
-  const target = `${hostname()}:${join(folder, 'repeated')}`;
+  const target = `${hostname()}:${join(scratch, 'repeated')}`;
   const reporting = async (): Promise<number> =>
     (await cluster.settled()).filter(({ backups }) => backups?.some((one) => one.target === target))
       .length;
@@ -233,7 +233,7 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     expect(status, output).toBe(0);
     return output;
   };
-  const proving = ['--prove-in', folder, ...port];
+  const proving = ['--prove-in', scratch, ...port];
   const proof = await succeeds('backup', manualBackup, '--snapshot', ...proving, ...admin());
   expect(proof).toMatch(/has a snapshot of log index.*copying a snapshot/s);
   expect(proof).toMatch(/proven restorable at log index \d+: 2 tables and \d+ definitions equal/);
@@ -250,7 +250,7 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
   await cluster[Symbol.asyncDispose]();
   await killAndAwait(backup.pid ?? 0);
 
-  const directory = join(folder, 'new');
+  const directory = join(scratch, 'new');
   const restored = await succeeds(
     'restore',
     manualBackup,
@@ -282,8 +282,8 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     'BACKUP_FOREIGN',
   );
 
-  writeFileSync(join(folder, 'key'), 'a key of our own\n');
-  const second = [join(folder, 'second'), '--key-file', join(folder, 'key')];
+  writeFileSync(join(scratch, 'key'), 'a key of our own\n');
+  const second = [join(scratch, 'second'), '--key-file', join(scratch, 'key')];
   await addRows(5);
   await succeeds('backup', ...second, ...admin());
   expect(await succeeds('backup', 'verify', ...second)).toContain('covers the time from about');
@@ -292,7 +292,7 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     'restore',
     ...second,
     '--into',
-    join(folder, 'again'),
+    join(scratch, 'again'),
     '--exit',
     ...port,
     ...admin(),

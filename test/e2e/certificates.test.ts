@@ -43,7 +43,7 @@ afterAll(async () => {
 });
 
 function editSettings(id: string): void {
-  const path = join(nodes.folder(id), 'node.yaml');
+  const path = join(nodes.directoryOf(id), 'node.yaml');
   const config = parse(readFileSync(path, 'utf8'));
   config.accounts.administrator = {
     user: 'administrator',
@@ -94,7 +94,7 @@ function passwordOf(user: string): string {
 }
 
 function authorityOf(id: string): string {
-  return readFileSync(join(nodes.folder(id), 'ca.pem'), 'utf8');
+  return readFileSync(join(nodes.directoryOf(id), 'ca.pem'), 'utf8');
 }
 
 /** Connects a client that verifies the node's certificate with the cluster's CA file. */
@@ -112,7 +112,7 @@ async function verifiedClient(id: string, ca = authorityOf(id)): Promise<Connect
 
 /** The expiry times of the certificates that a node presents to other nodes and to clients. */
 async function expiriesOf(id: string): Promise<readonly number[]> {
-  const { clusterId } = parse(readFileSync(join(nodes.folder(id), 'node.yaml'), 'utf8'));
+  const { clusterId } = parse(readFileSync(join(nodes.directoryOf(id), 'node.yaml'), 'utf8'));
   const node = await makeNodeCredentials({ secret: testClusterSecret, clusterId, node: 'n9' });
   const { admin: port, raft } = nodes.ports(id);
   const shown = [

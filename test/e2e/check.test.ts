@@ -12,7 +12,7 @@ import { writeHidden } from '../support/hidden-write.ts';
 import { kill, pause } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { type Ended, mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { isVerified, queryEach, untilVerified } from '../support/verified-nodes.ts';
 import { Workload } from '../support/workload.ts';
 
@@ -212,8 +212,8 @@ test('replicas that a statement left different are reseeded one at a time, altho
 });
 
 test('replicas that cannot apply a statement are reseeded, and a backup is restored across it', async () => {
-  using folder = temporaryFolder();
-  const archive = join(folder.path, 'archive');
+  using directory = temporaryDirectory();
+  const archive = join(directory.path, 'archive');
   const admin = ['--admin', String(cluster.nodes[0]?.adminPort)];
   await mustSucceed(['backup', archive, ...admin]);
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
@@ -228,7 +228,7 @@ test('replicas that cannot apply a statement are reseeded, and a backup is resto
     "SELECT ROUTINE_NAME AS v FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'shop'";
   expect(await onEach(read)).toEqual(cluster.nodes.map(() => [{ v: 'thumb' }]));
   await mustSucceed(['backup', archive, ...admin]);
-  const into = join(folder.path, 'restored');
+  const into = join(directory.path, 'restored');
   const port = String(basePortOf('check') + 400);
   const restore = ['restore', archive, '--into', into, '--port', port];
   const restored = await whileRunning(restore, /Ctrl-C/, async () => {

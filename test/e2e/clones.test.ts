@@ -68,7 +68,7 @@ test('a member that returns after the log has moved on clones the other replica'
   await healthy();
   expect(nodes.outputOf(away)).toMatch(new RegExp(`"donor":"${donor}".*clone-received`));
   expect(stagedCopies()).toEqual([]);
-  expect(existsSync(join(nodes.folder(away), 'mysql', 'data.previous'))).toBe(false);
+  expect(existsSync(join(nodes.directoryOf(away), 'mysql', 'data.previous'))).toBe(false);
 });
 
 test('a dead machine is replaced by one command, though both ends of the clone are killed', async () => {
@@ -107,7 +107,7 @@ test('a replica with a write of its own is rebuilt, and status lists the data th
   const { snapshots: told } = await seen(replica, 'sets aside', (now) => now.snapshots?.setAside);
   await healthy();
   expect(existsSync(join(told?.setAside?.path ?? '', 'shop', 'errant.ibd'))).toBe(true);
-  expect(existsSync(join(nodes.folder(replica), 'mysql', 'data', 'shop', 'errant.ibd'))).toBe(
+  expect(existsSync(join(nodes.directoryOf(replica), 'mysql', 'data', 'shop', 'errant.ibd'))).toBe(
     false,
   );
   expect((await order(primary, 'status')).output).toMatch(`${replica} set aside`);
@@ -170,7 +170,7 @@ test('a new cluster is recovered from the data of a killed primary, with every a
   await Promise.all(servers.map((id) => nodes.stop(id, 'SIGKILL')));
   const histories = [writers.history, await more.stop()];
   // A leader may commit before its own disk has the entry, so all logs are needed.
-  const recover = ['recover', ...servers.map((id) => nodes.folder(id))];
+  const recover = ['recover', ...servers.map((id) => nodes.directoryOf(id))];
   const directory = join(nodes.directory, 'new');
 
   const { output } = await runCommand([...recover, '--plan']);
@@ -204,7 +204,7 @@ function writersAt(ids: readonly string[], idPrefix = ''): Workload {
 }
 
 async function writeUnlogged(id: string): Promise<void> {
-  await using root = await connectRoot({ directory: nodes.folder(id) });
+  await using root = await connectRoot({ directory: nodes.directoryOf(id) });
   // Otherwise the node may restart its server after the first statement.
   await whilePaused((await nodes.status(id)).pid, async () => {
     await root.query('SET GLOBAL read_only = 0');

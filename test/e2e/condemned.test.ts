@@ -74,7 +74,7 @@ async function untilMarkedForRebuild(
   }, `${node.id} is about to rebuild its server`);
 }
 
-function readMark(node: TestNode, folder: string): unknown {
-  const path = join(node.directory, 'mysql', folder, 'binraft-condemned.json');
+function readMark(node: TestNode, directory: string): unknown {
+  const path = join(node.directory, 'mysql', directory, 'binraft-condemned.json');
   return JSON.parse(readFileSync(path, 'utf8').split('\n')[0] ?? '');
 }

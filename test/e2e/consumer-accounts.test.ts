@@ -48,11 +48,11 @@ const basePort = basePortOf('consumer-accounts');
 const host = '127.0.0.1';
 const password = 'pass:wörd';
 const clientAuthority = newAuthority('clients');
-const folder = mkdtempSync(join(tmpdir(), 'binraft-consumers-'));
+const directory = mkdtempSync(join(tmpdir(), 'binraft-consumers-'));
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  const authorityFile = join(folder, 'clients.pem');
+  const authorityFile = join(directory, 'clients.pem');
   writeFileSync(authorityFile, authorityCertificate(clientAuthority));
   const settings = `{ clientAuthorityFile: ${authorityFile}, proxy: { workers: 1, sessionsMax: 40 } }`;
   cluster = await BinraftCluster.start({ basePort, isPatient: true, settings });
@@ -63,7 +63,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 test('MySQL decides about a login, by the real address and TLS of the consumer', async () => {

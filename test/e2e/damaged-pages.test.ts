@@ -90,8 +90,11 @@ async function expectIntactNodes(): Promise<void> {
     await using root = await connectRoot(node);
     await root.query('FLUSH LOCAL TABLES bank.archive, bank.rate FOR EXPORT');
     const held = (await cluster.nodeStatus(node.id)).snapshots?.held ?? [];
-    for (const folder of ['mysql/data/bank', ...held.map(({ index }) => `snapshots/${index}/data`)])
-      expect(await findDamagedPages(join(node.directory, folder), { signal })).toEqual([]);
+    for (const directory of [
+      'mysql/data/bank',
+      ...held.map(({ index }) => `snapshots/${index}/data`),
+    ])
+      expect(await findDamagedPages(join(node.directory, directory), { signal })).toEqual([]);
   }
   expect(await queryEach(cluster, 'SELECT id FROM bank.archive')).toEqual(
     cluster.nodes.map(() => [{ id: 1 }]),

@@ -37,7 +37,12 @@ function declare(ids: readonly string[]): void {
 }
 
 function bootstrap(...options: readonly string[]): Promise<Ended> {
-  return runCommand(['bootstrap', '--config', join(nodes.folder('n2'), 'node.yaml'), ...options]);
+  return runCommand([
+    'bootstrap',
+    '--config',
+    join(nodes.directoryOf('n2'), 'node.yaml'),
+    ...options,
+  ]);
 }
 
 function atFirst(...args: readonly string[]): readonly string[] {
@@ -135,12 +140,12 @@ test('removed nodes return with their old data, and can be removed while they ru
 
 test('a node with a damaged log keeps its data until the others have a majority, and then rebuilds itself (G12)', async () => {
   await stop(['n2', 'n3'], 'SIGKILL');
-  writeFileSync(dataPath(nodes.folder('n3'), 'logDurableMark'), 'damaged');
+  writeFileSync(dataPath(nodes.directoryOf('n3'), 'logDurableMark'), 'damaged');
   start(['n3']);
   await logged('n3', 'log-damaged');
   const { problems } = await eventually(() => nodes.status('n3'), 'n3 answers');
   expect(problems).toMatchObject([{ code: 'log-damaged' }]);
-  expect(existsSync(dataPath(nodes.folder('n3'), 'mysqlData'))).toBe(true);
+  expect(existsSync(dataPath(nodes.directoryOf('n3'), 'mysqlData'))).toBe(true);
 
   start(['n2']);
 
@@ -150,8 +155,8 @@ test('a node with a damaged log keeps its data until the others have a majority,
 
 test('a node that crashed while it discarded its data finishes that, and is admitted as an empty one', async () => {
   await stop(['n3']);
-  writeFileSync(dataPath(nodes.folder('n3'), 'discarding'), '');
-  rmSync(join(dataPath(nodes.folder('n3'), 'mysqlData'), 'shop'), { recursive: true });
+  writeFileSync(dataPath(nodes.directoryOf('n3'), 'discarding'), '');
+  rmSync(join(dataPath(nodes.directoryOf('n3'), 'mysqlData'), 'shop'), { recursive: true });
 
   start(['n3']);
 

@@ -10,7 +10,7 @@ import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { until } from '../support/eventually.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
@@ -24,9 +24,9 @@ interface RunningCommand extends AsyncDisposable {
 
 /** Runs the command in its own process group, and with its own temporary directory. */
 function faultTest(...args: readonly string[]): RunningCommand {
-  const folder = temporaryFolder();
+  const scratch = temporaryDirectory();
   const child = spawn(process.execPath, [main, 'fault-test', '--json', ...args], {
-    env: { ...process.env, TMPDIR: folder.path },
+    env: { ...process.env, TMPDIR: scratch.path },
     detached: true,
   });
   const output = { stdout: '', stderr: '' };
@@ -36,7 +36,7 @@ function faultTest(...args: readonly string[]): RunningCommand {
     });
   const closed = once(child, 'close');
   return {
-    directory: folder.path,
+    directory: scratch.path,
     signal: (name: NodeJS.Signals) => process.kill(-Number(child.pid), name),
     async printed(pattern: RegExp): Promise<void> {
       await until(
@@ -53,7 +53,7 @@ function faultTest(...args: readonly string[]): RunningCommand {
     async [Symbol.asyncDispose](): Promise<void> {
       child.kill('SIGKILL');
       await closed;
-      folder[Symbol.dispose]();
+      scratch[Symbol.dispose]();
     },
   };
 }
@@ -128,10 +128,10 @@ describe("on the user's cluster", () => {
   beforeAll(async () => {
     cluster = await BinraftCluster.start({ basePort: basePortOf('fault-test'), isPatient: true });
     // `killEverything` would kill a command that names a file in the cluster's directory.
-    const folder = temporaryFolder();
-    passwordFile = join(folder.path, 'password');
+    const scratch = temporaryDirectory();
+    passwordFile = join(scratch.path, 'password');
     writeFileSync(passwordFile, cluster.appPassword);
-    return () => folder[Symbol.dispose]();
+    return () => scratch[Symbol.dispose]();
   });
   afterAll(() => cluster[Symbol.asyncDispose]());
 

@@ -21,25 +21,25 @@ const [init = '', joining = '', node = ''] = [...section.matchAll(/^(binraft .*?
 );
 const addresses = init.split(' ').slice(2);
 const spare = '10.0.0.4';
-let folder: string;
+let directory: string;
 let network: HostNetwork;
 let typed = 0;
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'binraft-hosts-'));
-  const bin = join(folder, 'bin');
+  directory = mkdtempSync(join(tmpdir(), 'binraft-hosts-'));
+  const bin = join(directory, 'bin');
   mkdirSync(bin);
   symlinkSync(join(checkout, 'cli/binraft.sh'), join(bin, 'binraft'));
   const mysql = (await testInstallation()).mysqlCommand ?? [];
   const quoted = mysql.map((word) => `'${word}'`).join(' ');
   writeFileSync(join(bin, 'mysql'), `#!/bin/sh\nexec ${quoted} "$@"\n`, { mode: 0o755 });
-  for (const address of [...addresses, spare]) mkdirSync(join(folder, address));
+  for (const address of [...addresses, spare]) mkdirSync(join(directory, address));
   network = await HostNetwork.make([...addresses, spare]);
 });
 
 afterAll(async () => {
   await network?.[Symbol.asyncDispose]();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 /** A command that runs in a terminal on a host. */
@@ -54,9 +54,9 @@ class Typed {
       ...['script', '--quiet', '--return', '--flush', '--command', command, '/dev/null'],
     ];
     const programs = [process.execPath, chosenMysqld].filter((path) => path !== '').map(dirname);
-    const PATH = [join(folder, 'bin'), ...programs, process.env['PATH']].join(':');
+    const PATH = [join(directory, 'bin'), ...programs, process.env['PATH']].join(':');
     const child = spawn(program, args, {
-      cwd: join(folder, address),
+      cwd: join(directory, address),
       env: { ...process.env, PATH, NO_COLOR: '1' },
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -175,8 +175,8 @@ test('a load balancer and Prometheus on another host need no password', async ()
 test('a machine that was lost is replaced by a new one under its name', async () => {
   const [first = '', , last = ''] = addresses;
   await network.crash(last);
-  rmSync(join(folder, last), { recursive: true });
-  mkdirSync(join(folder, last));
+  rmSync(join(directory, last), { recursive: true });
+  mkdirSync(join(directory, last));
   const lost = await typedToEnd(first, 'binraft doctor');
   expect(lost.output).toMatch(/to n3 +warning +10\.0\.0\.3 is up, but no node is running there/);
 
@@ -194,7 +194,7 @@ test('a machine that was lost is replaced by a new one under its name', async ()
 
 test('a machine with a new name becomes a member by its invitation, and no other file changes', async () => {
   const [first = ''] = addresses;
-  const settings = readFileSync(join(folder, first, 'node.yaml'), 'utf8');
+  const settings = readFileSync(join(directory, first, 'node.yaml'), 'utf8');
 
   const inviting = new Typed(first, `binraft invite n4 --host ${spare} --witness`);
   const line = await inviting.shows(/ join (\S+)\n/);
@@ -206,5 +206,5 @@ test('a machine with a new name becomes a member by its invitation, and no other
   expect(inviting.output).toContain('n4 is a member and votes');
   await started.shows(/n4 is ready/);
   expect((await typedToEnd(first, 'binraft doctor')).output).toMatch(/to n4 +ok +all 4/);
-  expect(readFileSync(join(folder, first, 'node.yaml'), 'utf8')).toBe(settings);
+  expect(readFileSync(join(directory, first, 'node.yaml'), 'utf8')).toBe(settings);
 });

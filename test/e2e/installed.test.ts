@@ -44,16 +44,16 @@ const machinePath = (process.env['PATH'] ?? '')
   .split(':')
   .filter((each) => !each.includes('node_modules') && !each.includes('node-gyp-bin'))
   .join(':');
-let folder = '';
+let scratch = '';
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'binraft-installed-'));
-  chmodSync(folder, 0o755);
+  scratch = mkdtempSync(join(tmpdir(), 'binraft-installed-'));
+  chmodSync(scratch, 0o755);
 });
 
 afterAll(() => {
-  for (const pid of processesNaming(folder)) kill(pid, 'SIGKILL');
-  rmSync(folder, { recursive: true, force: true });
+  for (const pid of processesNaming(scratch)) kill(pid, 'SIGKILL');
+  rmSync(scratch, { recursive: true, force: true });
 });
 
 describe.each([
@@ -106,7 +106,7 @@ describe.each([
       expect(await query(readOnly, "SHOW DATABASES LIKE 'shop'")).toHaveLength(1),
     );
 
-    const passwordFile = join(folder, 'app.password');
+    const passwordFile = join(scratch, 'app.password');
     writeFileSync(passwordFile, password);
     const target = ['--cluster', `127.0.0.1:${readWrite}`, '--password-file', passwordFile];
     const measured = await binraft('bench', ...target, '--threads=1', '--seconds=1', '--warm-up=0');
@@ -124,8 +124,8 @@ describe.each([
   });
 
   test('an ordinary user runs a fault test', async () => {
-    // Outside `folder`, so that the report and the nodes' logs outlive a failure.
-    const out = `${folder}-report`;
+    // Outside `scratch`, so that the report and the nodes' logs outlive a failure.
+    const out = `${scratch}-report`;
     const places = [`--base-port=${basePort}`, `--out=${out}`];
     const result = await binraft('fault-test', '--seconds=10', '--json', ...places);
     expect(JSON.parse(result)).toMatchObject({ verdict: 'passed' });
@@ -135,16 +135,16 @@ describe.each([
 
 test('npm cannot install a git URL with --global, and the command that the error names works', async () => {
   const url = gitUrl();
-  const global = ['install', '--global', '--prefix', join(folder, 'from-git')];
-  await expect(runNpm(folder, ...global, url)).rejects.toThrow('Run `npm pack URL`');
-  await runNpm(folder, 'pack', url);
-  await runNpm(folder, ...global, `./binraft-${packageVersion}.tgz`);
-  const { stdout } = await run(join(folder, 'from-git/bin/binraft'), ['--help']);
+  const global = ['install', '--global', '--prefix', join(scratch, 'from-git')];
+  await expect(runNpm(scratch, ...global, url)).rejects.toThrow('Run `npm pack URL`');
+  await runNpm(scratch, 'pack', url);
+  await runNpm(scratch, ...global, `./binraft-${packageVersion}.tgz`);
+  const { stdout } = await run(join(scratch, 'from-git/bin/binraft'), ['--help']);
   expect(stdout).toContain('fault-test');
 });
 
 test('npm pack fails in a checkout that cannot build the program, and says what to do', () => {
-  const fresh = join(folder, 'fresh');
+  const fresh = join(scratch, 'fresh');
   mkdirSync(fresh);
   copyFileSync(join(checkout, 'package.json'), join(fresh, 'package.json'));
   const { status, stderr } = spawnSync('npm', ['pack'], { cwd: fresh, encoding: 'utf8' });
@@ -154,7 +154,7 @@ test('npm pack fails in a checkout that cannot build the program, and says what 
 });
 
 test('a cluster started by npm stops gracefully however npm ends, except under nohup', async () => {
-  const data = join(folder, 'data');
+  const data = join(scratch, 'data');
   const start = (launcher: readonly string[] = []): Started =>
     new Started([...launcher, 'npm', 'start', '--', '--nodes', '1', '--data-dir', data], {
       cwd: checkout,
@@ -189,14 +189,14 @@ interface Installation {
 }
 
 async function installFile(): Promise<Installation> {
-  const { packageFile } = await buildRelease(join(folder, 'release'));
-  const prefix = join(folder, 'global');
-  await runNpm(folder, 'install', '--global', '--prefix', prefix, packageFile);
+  const { packageFile } = await buildRelease(join(scratch, 'release'));
+  const prefix = join(scratch, 'global');
+  await runNpm(scratch, 'install', '--global', '--prefix', prefix, packageFile);
   return { program: join(prefix, 'bin/binraft'), directory: join(prefix, 'lib') };
 }
 
 async function installGitUrl(): Promise<Installation> {
-  const directory = join(folder, 'app');
+  const directory = join(scratch, 'app');
   mkdirSync(directory);
   writeFileSync(join(directory, 'package.json'), '{}');
   await runNpm(directory, 'install', gitUrl());
@@ -205,7 +205,7 @@ async function installGitUrl(): Promise<Installation> {
 
 /** A new repository with the files of this checkout, including changes that are not committed. */
 function gitUrl(): string {
-  const repository = mkdtempSync(join(folder, 'git-'));
+  const repository = mkdtempSync(join(scratch, 'git-'));
   execFileSync('git', ['init', '--quiet', '--bare', repository]);
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
   const git = [`--git-dir=${repository}`, `--work-tree=${checkout}`, ...author];
@@ -235,7 +235,7 @@ async function query(port: number, sql: string): Promise<unknown> {
  * user's cache.
  */
 async function homeOfPlainUser(): Promise<string> {
-  const home = join(folder, 'home');
+  const home = join(scratch, 'home');
   mkdirSync(join(home, '.cache'), { recursive: true });
   const { origin } = await testInstallation();
   if (origin === 'fetched') {

@@ -7,7 +7,7 @@ import { isSettled, statusDifferences } from '../../fault-test/checks/convergenc
 import { statuses } from '../../tools/scratch/serving-leader.ts';
 import { parseEvent } from '../changes/change-event.ts';
 import { RunningProgram } from '../changes/running-program.ts';
-import { emptyDataFolder } from '../faults/site/cluster-files.ts';
+import { emptyDataDirectory } from '../faults/site/cluster-files.ts';
 import { isolate, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
 import type { RunningSite } from '../faults/site/start-site.ts';
 import { connectApp } from '../support/app-connection.ts';
@@ -155,7 +155,7 @@ test('a node that has lost its data is rebuilt from a clone, and can lead', asyn
   await underLoad(async (_primary, replica) => {
     rebuilt = replica;
     await site.stop(rebuilt);
-    emptyDataFolder(site.node(rebuilt));
+    emptyDataDirectory(site.node(rebuilt));
     const logged = site.logOf(rebuilt).length;
     site.revive(rebuilt);
     await until(

@@ -283,8 +283,8 @@ test('a data directory restored from an old copy is detected and brought up to d
   const leader = await settled();
   const [restored = ''] = three.filter((id) => id !== leader);
   await nodes.stop(restored);
-  const copy = `${nodes.folder(restored)}.copy`;
-  cpSync(nodes.folder(restored), copy, { recursive: true });
+  const copy = `${nodes.directoryOf(restored)}.copy`;
+  cpSync(nodes.directoryOf(restored), copy, { recursive: true });
   nodes.start(restored);
   await settled();
   for (let done = 0; done < 5; done += 1) await insert(leader);
@@ -292,8 +292,8 @@ test('a data directory restored from an old copy is detected and brought up to d
   const { membershipIndex } = (await nodes.status(leader)).raft;
   await nodes.stop(restored);
 
-  rmSync(nodes.folder(restored), { recursive: true });
-  renameSync(copy, nodes.folder(restored));
+  rmSync(nodes.directoryOf(restored), { recursive: true });
+  renameSync(copy, nodes.directoryOf(restored));
   nodes.start(restored);
 
   await eventually(async () => {

@@ -118,7 +118,7 @@ function binraft(...args: readonly string[]): Promise<string> {
 
 /** A server that is rebuilt gets a new UUID. */
 function serverUuidOf(id: string): string {
-  return readFileSync(join(nodes.folder(id), 'mysql', 'data', 'auto.cnf'), 'utf8');
+  return readFileSync(join(nodes.directoryOf(id), 'mysql', 'data', 'auto.cnf'), 'utf8');
 }
 
 function healthy(): Promise<readonly NodeStatus[]> {

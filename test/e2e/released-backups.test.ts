@@ -8,7 +8,7 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { type Figures, figuresOf, provideData, releases } from '../support/released-data.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // This version verifies and restores the backups that each release wrote.
 
@@ -20,9 +20,9 @@ describe.each(withBackups)('release $version', (release) => {
   let expected: Figures;
 
   beforeAll(() => {
-    const folder = temporaryFolder();
-    directory = folder.path;
-    return folder[Symbol.dispose];
+    const scratch = temporaryDirectory();
+    directory = scratch.path;
+    return scratch[Symbol.dispose];
   });
 
   beforeAll(async () => {
@@ -46,8 +46,8 @@ describe.each(withBackups)('release $version', (release) => {
   });
 
   async function expectRestore(backup: readonly string[]): Promise<void> {
-    using folder = temporaryFolder();
-    const into = join(folder.path, 'mysql');
+    using scratch = temporaryDirectory();
+    const into = join(scratch.path, 'mysql');
     const restore = ['restore', ...backup, '--into', into, '--port', String(basePort + 50)];
     const ready = /Ctrl-C stops it/;
 
@@ -68,7 +68,7 @@ describe.each(withBackups)('release $version', (release) => {
 });
 
 test('nodes of release 0.2.0 serve a proof and a copy, and their release continues the backup', async () => {
-  using folder = temporaryFolder();
+  using scratch = temporaryDirectory();
   using released = new ReleasedProgram(releases['0.2.0'].commit);
   await using cluster = await BinraftCluster.start({
     basePort,
@@ -76,7 +76,7 @@ test('nodes of release 0.2.0 serve a proof and a copy, and their release continu
     isPatient: true,
   });
   const admin = ['--admin', String(cluster.node('n1').adminPort)];
-  const archive = join(folder.path, 'archive');
+  const archive = join(scratch.path, 'archive');
   await runAsApp(cluster, [
     'CREATE DATABASE IF NOT EXISTS shop',
     'CREATE TABLE IF NOT EXISTS shop.orders (id INT PRIMARY KEY)',
@@ -85,7 +85,7 @@ test('nodes of release 0.2.0 serve a proof and a copy, and their release continu
 
   const copy = await mustSucceed(['changes', 'shop', '--copy', '--exit', ...admin]);
   expect(copy).toContain('"op":"r","before":null,"after":{"id":1}');
-  const proving = ['--prove-in', folder.path, '--port', String(basePort + 50)];
+  const proving = ['--prove-in', scratch.path, '--port', String(basePort + 50)];
   const proof = await mustSucceed(['backup', archive, ...proving, ...admin]);
   expect(proof).toMatch(/compare it with the primary n\d\n.*proven restorable/s);
 

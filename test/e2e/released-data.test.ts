@@ -4,7 +4,7 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { figuresOf, provideData, releases } from '../support/released-data.ts';
 import { runCommand } from '../support/run-command.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // This version starts on the data directories that each release wrote.
 
@@ -14,8 +14,8 @@ describe.each(Object.values(releases))('release $version', (release) => {
   test.each(['stopped', 'killed'] as const)(
     'every node serves all the data of a cluster that was %s',
     async (kind) => {
-      using folder = temporaryFolder();
-      const place = { directory: folder.path, basePort };
+      using directory = temporaryDirectory();
+      const place = { directory: directory.path, basePort };
       const expected = await provideData(release, { kind, ...place });
 
       await using cluster = await BinraftCluster.start({

@@ -38,7 +38,7 @@ let gtid: string;
 const inDirectory = (name: string) => join(nodes.directory, name);
 const at = (id = left[0] ?? '') => ['--admin', nodes.adminAddress(id)];
 const hide = async (id: string, sql: string) =>
-  writeHidden({ directory: nodes.folder(id) }, await nodes.status(id), [sql]);
+  writeHidden({ directory: nodes.directoryOf(id) }, await nodes.status(id), [sql]);
 
 beforeAll(async () => {
   nodes = await LoneNodes.prepared(basePort);
@@ -111,7 +111,7 @@ test('a recovery stops at it too, and goes on with --replace', async () => {
   for (const id of left) await nodes.stop(id, 'SIGKILL');
   const copy = inDirectory('copy');
   const filter = (path: string) => !path.includes('.sock');
-  cpSync(nodes.folder(left[0] ?? ''), copy, { recursive: true, filter });
+  cpSync(nodes.directoryOf(left[0] ?? ''), copy, { recursive: true, filter });
   const recover = await recoverArguments(copy, inDirectory('recovered'), basePort + 50);
 
   const stopped = await runCommand(recover);

@@ -31,7 +31,7 @@ export async function rowsOf(connection: Connection, sql: string) {
 }
 
 export async function rowsOn(nodes: LoneNodes, id: string, sql: string) {
-  await using root = await connectRoot({ directory: nodes.folder(id) });
+  await using root = await connectRoot({ directory: nodes.directoryOf(id) });
   return await rowsOf(root, sql);
 }
 
@@ -48,7 +48,7 @@ export async function commitAndLosePrimary(
   const left = ids.filter((id) => id !== primary);
   await using readers = new AsyncDisposableStack();
   for (const id of left) {
-    const reader = readers.use(await connectRoot({ directory: nodes.folder(id) }));
+    const reader = readers.use(await connectRoot({ directory: nodes.directoryOf(id) }));
     await reader.query(`LOCK TABLES ${table} READ`);
   }
   await runSession(nodes, primary, statements);
@@ -87,8 +87,8 @@ export async function restoredRows(args: readonly string[], into: string, sql: s
 }
 
 /** The arguments that carry out the plan of `binraft recover` for a stopped node's directory. */
-export async function recoverArguments(folder: string, into: string, port: number) {
-  const recover = ['recover', folder, '--port', String(port)];
+export async function recoverArguments(directory: string, into: string, port: number) {
+  const recover = ['recover', directory, '--port', String(port)];
   const [, plan = ''] = /--apply (\w+)/.exec(await mustSucceed([...recover, '--plan'])) ?? [];
   return [...recover, '--apply', plan, '--into', into];
 }

@@ -63,7 +63,9 @@ async function expectedOn(nodes: LoneNodes, id: string) {
 }
 
 function expectNoRebuild(nodes: LoneNodes) {
-  const rebuilt = ids.filter((id) => existsSync(join(nodes.folder(id), 'mysql', 'data.previous')));
+  const rebuilt = ids.filter((id) =>
+    existsSync(join(nodes.directoryOf(id), 'mysql', 'data.previous')),
+  );
   expect(rebuilt).toEqual([]);
 }
 
@@ -91,7 +93,7 @@ test('a failover, a restore and a recovery all have the rows of the lost primary
   expect(rows).toEqual(expected);
 
   const directory = join(nodes.directory, 'recovered');
-  await mustSucceed(await recoverArguments(nodes.folder(primary), directory, basePort + 50));
+  await mustSucceed(await recoverArguments(nodes.directoryOf(primary), directory, basePort + 50));
   const options = { basePort: basePort + 10, directory, isFirstStart: true, isPatient: true };
   await using recovered = await BinraftCluster.start(options);
   await using root = await connectRoot(recovered.node((await recovered.leader()).node));

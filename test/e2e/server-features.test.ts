@@ -8,7 +8,7 @@ import { eventually } from '../support/eventually.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { unusualOptions } from '../support/unusual-options.ts';
 
 // State that MySQL keeps per server and does not replicate: the status of events, histograms and
@@ -17,7 +17,7 @@ import { unusualOptions } from '../support/unusual-options.ts';
 const basePort = basePortOf('server-features');
 // A limit of a millisecond would end the queries of this test.
 const options = { ...unusualOptions, max_execution_time: '60000' };
-const folder = temporaryFolder();
+const scratch = temporaryDirectory();
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
@@ -33,7 +33,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
-  folder[Symbol.dispose]();
+  scratch[Symbol.dispose]();
 });
 
 async function logIn(
@@ -216,7 +216,7 @@ test('a histogram, and a lock after failed logins, stay on the server that made 
 test('a cluster that is restored from a backup runs the events', async () => {
   await untilRecorded();
   const before = await statuses();
-  const [archive, directory] = [join(folder.path, 'archive'), join(folder.path, 'restored')];
+  const [archive, directory] = [join(scratch.path, 'archive'), join(scratch.path, 'restored')];
   await mustSucceed(['backup', archive, '--admin', `127.0.0.1:${cluster.nodes[0]?.adminPort}`]);
   await cluster[Symbol.asyncDispose]();
 

@@ -222,23 +222,23 @@ test('a witness takes the place of a server, and one server with it takes writes
   await writers.progress(20);
   await using app = await nodes.connect('n5');
   await fillLog(app, 1);
-  expect(existsSync(join(nodes.folder('n5'), 'mysql'))).toBe(false);
+  expect(existsSync(join(nodes.directoryOf('n5'), 'mysql'))).toBe(false);
   expect((await order('n5', 'status')).output).toMatch(/n5 +follower .* witness +ok/);
 });
 
 test('the surviving nodes are recovered into a new cluster with every acknowledged write, and are retired', async () => {
   const [last = ''] = servers;
-  expect(await runCommand(['recover', nodes.folder(last), '--plan'])).toEqual({
+  expect(await runCommand(['recover', nodes.directoryOf(last), '--plan'])).toEqual({
     status: 1,
     output: expect.stringContaining('stop every node'),
   });
   const stopped = writers.stop();
   for (const id of [last, 'n5']) await nodes.stop(id, 'SIGKILL');
   const copy = join(nodes.directory, 'copy-of-n5');
-  cpSync(nodes.folder('n5'), copy, { recursive: true });
-  const recover = ['recover', nodes.folder(last), copy, '--port', String(basePort + 50)];
+  cpSync(nodes.directoryOf('n5'), copy, { recursive: true });
+  const recover = ['recover', nodes.directoryOf(last), copy, '--port', String(basePort + 50)];
   const files = (): string =>
-    execFileSync('find', [nodes.folder(last), '-printf', '%p %s %T@\n'], { encoding: 'utf8' });
+    execFileSync('find', [nodes.directoryOf(last), '-printf', '%p %s %T@\n'], { encoding: 'utf8' });
   const before = files();
 
   const { output } = await runCommand([...recover, '--plan']);

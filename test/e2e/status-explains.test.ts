@@ -36,15 +36,15 @@ const isRoot = process.getuid?.() === 0;
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const diskMiB = 3072;
 const mebibyte = 1024 ** 2;
-let folder = '';
+let directory = '';
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'binraft-says-'));
-  if (isRoot) run('mount', ['-t', 'tmpfs', '-o', `size=${diskMiB}m`, 'binraft-says', folder]);
+  directory = mkdtempSync(join(tmpdir(), 'binraft-says-'));
+  if (isRoot) run('mount', ['-t', 'tmpfs', '-o', `size=${diskMiB}m`, 'binraft-says', directory]);
   cluster = await BinraftCluster.start({
     basePort: basePortOf('status-explains'),
-    directory: folder,
+    directory,
     isPatient: true,
   });
   await runAsApp(cluster, [
@@ -56,8 +56,8 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
-  if (isRoot) run('umount', ['--lazy', folder]);
-  rmSync(folder, { recursive: true, force: true });
+  if (isRoot) run('umount', ['--lazy', directory]);
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test('the status of a healthy cluster shows since when it is writable, and how many nodes may fail', async () => {
@@ -122,7 +122,7 @@ test('a node with another cluster secret says so everywhere, and the command sho
   const node = anotherThan((await cluster.leader()).node);
   const config = join(node.directory, 'node.yaml');
   const right = readFileSync(config, 'utf8');
-  const secret = join(folder, 'other.secret');
+  const secret = join(directory, 'other.secret');
   writeFileSync(secret, 'of another cluster\n');
   writeFileSync(config, right.replace('../cluster.secret', '../other.secret'));
   kill((await cluster.nodeStatus(node.id)).pid, 'SIGKILL');
@@ -221,8 +221,8 @@ test.skipIf(!isRoot)(
   'nodes report full disks to the whole cluster, and resume by themselves once space is free',
   async () => {
     const { readWritePort } = anotherThan('n1');
-    const filler = join(folder, 'filler');
-    const { blocks, bavail, bsize } = statfsSync(folder);
+    const filler = join(directory, 'filler');
+    const { blocks, bavail, bsize } = statfsSync(directory);
     resize(Math.ceil(((blocks - bavail) * bsize) / mebibyte) + 4);
 
     const seen = await eventually(async () => {
@@ -334,7 +334,7 @@ function fillDisk(filler: string): void {
 }
 
 function resize(mebibytes: number): void {
-  run('mount', ['-o', `remount,size=${mebibytes}m`, folder]);
+  run('mount', ['-o', `remount,size=${mebibytes}m`, directory]);
 }
 
 function run(program: string, args: readonly string[]): string {

@@ -22,14 +22,14 @@ import { eventually, until } from '../support/eventually.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
 
 const basePort = basePortOf('up');
-let folder = '';
+let scratch = '';
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'binraft-up-'));
+  scratch = mkdtempSync(join(tmpdir(), 'binraft-up-'));
 });
 
 afterEach(() => {
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(scratch, { recursive: true, force: true });
 });
 
 test.each([
@@ -40,7 +40,7 @@ test.each([
     says: 'it is MariaDB 10.11.19',
   },
 ])('up refuses $name with MYSQL_VERSION and writes nothing', async ({ answer, says }) => {
-  const mysqld = join(folder, 'mysqld');
+  const mysqld = join(scratch, 'mysqld');
   writeFileSync(mysqld, `#!/bin/sh\necho '${answer}'\n`);
   chmodSync(mysqld, 0o700);
 
@@ -89,7 +89,7 @@ test('up refuses a directory that holds more nodes, and one whose identity is un
 });
 
 test('node lists every fault of its configuration at once', async () => {
-  const config = join(folder, 'node.yaml');
+  const config = join(scratch, 'node.yaml');
   writeFileSync(config, 'clusterId: x\nreads: maybe\nsurplus: 1\n');
 
   const ended = await runCommand(['node', '--config', config]);
@@ -223,7 +223,7 @@ async function expectRow(cluster: BinraftCluster): Promise<void> {
 }
 
 function data(): string {
-  return join(folder, 'data');
+  return join(scratch, 'data');
 }
 
 function up(...options: readonly string[]): Promise<Ended> {

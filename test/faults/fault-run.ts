@@ -68,11 +68,11 @@ export async function runFaults(given: FaultOptions, controls: RunControls): Pro
   // The kernel's mount table lists the real path.
   const out = realpathSync(made);
   const context: RunContext = { run, out, cluster: join(out, 'cluster') };
-  const folders = [
+  const directories = [
     context.cluster,
     ...['control', 'probe', 'backup'].map((name) => join(out, name)),
   ];
-  noteRun(run, { folders, temporary: given.out === null ? out : null });
+  noteRun(run, { folders: directories, temporary: given.out === null ? out : null });
   const dismissGuard = startGuard(run);
   try {
     return await runIn(context, given, controls);
@@ -93,7 +93,7 @@ async function runIn(
 ): Promise<number> {
   const { run, out } = context;
   for (const name of await removeDeadRuns()) print(`removed what ${name} left behind`);
-  const possible = await possibleHere(given, { run, probeFolder: join(out, 'probe') });
+  const possible = await possibleHere(given, { run, probeDirectory: join(out, 'probe') });
   for (const why of possible.missing) print(why);
   const isShortened = possible.nemeses.length < given.nemeses.length;
   if (isShortened && given.rounds !== null && process.env['CI'] === 'true') {
@@ -189,7 +189,7 @@ async function strikeAndRecord(
     signal,
     plannedMs: durationMs,
   });
-  const backupPlace = { folder: join(out, 'backup'), port: given.basePort + 50 };
+  const backupPlace = { directory: join(out, 'backup'), port: given.basePort + 50 };
   using backup = given.withBackup ? new BackupTrial(site, { ...backupPlace, isTimed }) : null;
   using changes = given.withChanges ? await ChangesTrial.start(site, out) : null;
   const timedBy = new ServiceMeter(() => load.counts(), minimaFor(ratePerSecond).service);

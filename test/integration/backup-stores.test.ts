@@ -29,11 +29,11 @@ import { checkStore } from '../backup/store-contract.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';
 import { killAndAwait } from '../support/processes.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 test('a directory works as a store, and refuses a key once it has unencrypted objects', async () => {
-  using folder = temporaryFolder();
-  const store = directoryStore(join(folder.path, 'new'));
+  using directory = temporaryDirectory();
+  const store = directoryStore(join(directory.path, 'new'));
 
   await checkStore(store);
 
@@ -41,10 +41,10 @@ test('a directory works as a store, and refuses a key once it has unencrypted ob
 });
 
 test('an encrypted store opens only with its key, and refuses a renamed object', async () => {
-  using folder = temporaryFolder();
-  const bare = directoryStore(folder.path);
+  using directory = temporaryDirectory();
+  const bare = directoryStore(directory.path);
   await checkStore(await withEncryption(bare, 'key'));
-  const sealed = readFileSync(join(folder.path, 'a'));
+  const sealed = readFileSync(join(directory.path, 'a'));
   await bare.put('c', sealed);
 
   const store = await withEncryption(bare, 'key');
@@ -61,15 +61,15 @@ const hasMinio = spawnSync('minio', ['--version']).status === 0;
 
 /** Runs MinIO on loopback, and gives this process only its credentials and no AWS files. */
 async function startMinio(): Promise<AsyncDisposable & { port: number; configFile: string }> {
-  const folder = temporaryFolder();
-  mkdirSync(join(folder.path, 'data', 'backups'), { recursive: true });
+  const directory = temporaryDirectory();
+  mkdirSync(join(directory.path, 'data', 'backups'), { recursive: true });
   const port = await lowPort();
   const [user, password] = ['binraft', 'only for this test'];
-  const quiet = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', HOME: folder.path };
+  const quiet = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', HOME: directory.path };
   const account = { MINIO_ROOT_USER: user, MINIO_ROOT_PASSWORD: password };
   const minio = spawn(
     'minio',
-    ['server', '--address', `127.0.0.1:${port}`, join(folder.path, 'data')],
+    ['server', '--address', `127.0.0.1:${port}`, join(directory.path, 'data')],
     {
       env: { ...process.env, ...quiet, ...account, MINIO_SITE_REGION: 'eu-west-3' },
       stdio: 'ignore',
@@ -77,15 +77,15 @@ async function startMinio(): Promise<AsyncDisposable & { port: number; configFil
   );
   for (const name of Object.keys(process.env))
     if (name.startsWith('AWS_')) vi.stubEnv(name, undefined);
-  const configFile = join(folder.path, 'aws-config');
+  const configFile = join(directory.path, 'aws-config');
   vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
   vi.stubEnv('AWS_CONFIG_FILE', configFile);
-  vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', join(folder.path, 'aws-credentials'));
+  vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', join(directory.path, 'aws-credentials'));
   vi.stubEnv('AWS_ACCESS_KEY_ID', user);
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', password);
   const stop = async (): Promise<void> => {
     if (minio.pid !== undefined) await killAndAwait(minio.pid);
-    folder[Symbol.dispose]();
+    directory[Symbol.dispose]();
     vi.unstubAllEnvs();
   };
   return { port, configFile, [Symbol.asyncDispose]: stop };
@@ -175,9 +175,9 @@ test.skipIf(!hasMinio)(
 test.each(successorPlans.map((plan) => ({ plan })))(
   'a writer that stalls before any request does not damage the work of a successor with $plan',
   async ({ plan }) => {
-    using folder = temporaryFolder();
+    using directory = temporaryDirectory();
     await checkEveryStall(
-      (stallAt) => (gate) => gatedStore(directoryStore(join(folder.path, `${stallAt}`)), gate),
+      (stallAt) => (gate) => gatedStore(directoryStore(join(directory.path, `${stallAt}`)), gate),
       { plan, successorSteps: 1 },
     );
     for (const successorSteps of [0, plan.length])

@@ -7,7 +7,7 @@ import { commitStages } from '../../cluster/status/latency-report.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { processesNaming } from '../support/processes.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const main = join(import.meta.dirname, '../../cli/main.ts');
 
@@ -38,12 +38,12 @@ test.each([
 });
 
 test('a scratch cluster is measured, with every stage of a commit, and is then removed', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const { status, stdout, stderr } = await bench(
     '--threads=4,1',
     '--json',
     '--data-dir',
-    folder.path,
+    directory.path,
   ).ended;
   expect(status, stderr).toBe(0);
   const { loads } = JSON.parse(stdout);
@@ -55,16 +55,16 @@ test('a scratch cluster is measured, with every stage of a commit, and is then r
     const { stagesMs } = nodes.find(({ role }: { role: string }) => role === 'leader');
     for (const stage of commitStages) expect(stagesMs[stage].max, stage).toBeGreaterThan(0);
   }
-  expect([...readdirSync(folder.path), ...processesNaming(folder.path)]).toEqual([]);
+  expect([...readdirSync(directory.path), ...processesNaming(directory.path)]).toEqual([]);
 });
 
 test('Ctrl-C removes a scratch cluster that is still starting', async () => {
-  using folder = temporaryFolder();
-  const { child, ended } = bench('--seconds=600', '--data-dir', folder.path);
-  await until(() => processesNaming(`${folder.path}/`).length >= 3, 'nodes have started');
+  using directory = temporaryDirectory();
+  const { child, ended } = bench('--seconds=600', '--data-dir', directory.path);
+  await until(() => processesNaming(`${directory.path}/`).length >= 3, 'nodes have started');
   child.kill('SIGINT');
   expect(await ended).toMatchObject({ status: 130, stdout: '' });
-  expect([...readdirSync(folder.path), ...processesNaming(folder.path)]).toEqual([]);
+  expect([...readdirSync(directory.path), ...processesNaming(directory.path)]).toEqual([]);
 });
 
 describe('with --cluster', () => {
@@ -86,7 +86,7 @@ describe('with --cluster', () => {
     root = started.use(await server.connect());
     await root.query("CREATE USER app IDENTIFIED BY 'bench-password'");
     await root.query('GRANT CREATE, DROP, INSERT ON *.* TO app');
-    const file = join(started.use(temporaryFolder()).path, 'password');
+    const file = join(started.use(temporaryDirectory()).path, 'password');
     writeFileSync(file, 'bench-password\n', { mode: 0o600 });
     // No admin port answers on MySQL's port.
     target = [`--cluster=${server.port}`, `--admin=${server.port}`, '--password-file', file];

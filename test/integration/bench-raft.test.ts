@@ -12,7 +12,7 @@ import { findTools, type Tools } from '../../bench/tools.ts';
 import { deathLauncher } from '../../mysql-bridge/replication/server/launcher.ts';
 import { lowPorts } from '../support/low-port.ts';
 import { processesNaming } from '../support/processes.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // Runs one short turn of each contender of the Raft benchmark, on real processes.
 
@@ -28,9 +28,9 @@ test.skipIf(!hasEtcd)('three etcd members accept puts from the same client', asy
 });
 
 test('a filled log restarts and accepts puts, and its start time, memory and work are reported', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const samples: Sample[] = [];
-  const turn = await turnIn(folder.path, samples);
+  const turn = await turnIn(directory.path, samples);
 
   await grownTurn(turn, {
     members: 3,
@@ -54,9 +54,9 @@ test('a filled log restarts and accepts puts, and its start time, memory and wor
 });
 
 async function expectPuts(start: StartPutSystem): Promise<void> {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const samples: Sample[] = [];
-  const turn = await turnIn(folder.path, samples);
+  const turn = await turnIn(directory.path, samples);
 
   await putTurn(turn, start, {
     clients: [1],
@@ -68,10 +68,10 @@ async function expectPuts(start: StartPutSystem): Promise<void> {
   expect(samples).toMatchObject([{ measure: 'put', x: 1 }]);
   expect(samples[0]?.metrics.throughput).toBeGreaterThan(0);
   expect(samples[0]?.distribution.length).toBeGreaterThan(0);
-  expect(processesNaming(folder.path).filter((pid) => pid !== process.pid)).toEqual([]);
+  expect(processesNaming(directory.path).filter((pid) => pid !== process.pid)).toEqual([]);
 }
 
-async function turnIn(folder: string, samples: Sample[]): Promise<PutTurn> {
+async function turnIn(directory: string, samples: Sample[]): Promise<PutTurn> {
   const ports = await lowPorts(6);
   return {
     clock: new SystemClock(),
@@ -88,7 +88,7 @@ async function turnIn(folder: string, samples: Sample[]): Promise<PutTurn> {
       }),
     },
     round: 1,
-    folder,
+    directory,
     signal: new AbortController().signal,
     record: (sample) => samples.push(sample),
     note: () => undefined,

@@ -18,14 +18,14 @@ const basePort = String(basePortOf('bench'));
 /** Half a minute on an idle machine; a busy one may take several times as long. */
 const timeoutMs = 300_000;
 const lacksTools = findSysbench() === null || spawnSync('cc', ['--version']).status !== 0;
-let folder = '';
+let directory = '';
 
 beforeAll(() => {
   mkdirSync(work, { recursive: true });
-  folder = mkdtempSync(join(work, 'test-'));
+  directory = mkdtempSync(join(work, 'test-'));
 });
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 test.skipIf(lacksTools)(
   'commits of this project and of a single server are compared, and nothing is left behind',
@@ -33,7 +33,7 @@ test.skipIf(lacksTools)(
     const ended = await bench(['--peers', 'single', '--rounds', '1', '--seconds', '1']);
 
     expect(ended).toMatchObject({ status: 0 });
-    const results = join(folder, 'results');
+    const results = join(directory, 'results');
     const text = readFileSync(join(results, 'commit.json'), 'utf8');
     const { samples, summary, failures } = JSON.parse(text);
     expect(failures).toEqual([]);
@@ -54,7 +54,7 @@ test.skipIf(lacksTools)(
     for (const sample of samples) expect(sample.metrics.throughput).toBeGreaterThan(0);
     expect(readdirSync(results)).toContain('commit-insert-latency-1.svg');
     expect(ended.output).toMatch(/Commit latency of one INSERT\n\n1 session\n {2}binraft +median/);
-    expect(leftBehind()).toEqual({ folders: [], processes: [] });
+    expect(leftBehind()).toEqual({ directories: [], processes: [] });
   },
   timeoutMs,
 );
@@ -68,7 +68,7 @@ test.skipIf(lacksTools)(
       async () => (leftBehind().processes.length === 0 ? true : null),
       'all processes are gone',
     );
-    expect(leftBehind().folders).toHaveLength(1);
+    expect(leftBehind().directories).toHaveLength(1);
     // A dying process releases its ports last.
     const ports = Array.from({ length: portsUsed }, (_, place) => Number(basePort) + place);
     await eventually(async () => {
@@ -84,7 +84,7 @@ test.skipIf(lacksTools)(
       signal: 'SIGINT',
     });
     expect(interrupted).toMatchObject({ status: 130, output: expect.stringContaining('nothing') });
-    expect(leftBehind()).toEqual({ folders: [], processes: [] });
+    expect(leftBehind()).toEqual({ directories: [], processes: [] });
   },
   timeoutMs,
 );
@@ -99,7 +99,7 @@ test.skipIf(findSysbench() === null)(
     await root.query('GRANT ALL ON *.* TO app');
     const databases = async (): Promise<unknown> => (await root.query('SHOW DATABASES'))[0];
     const before = await databases();
-    const file = join(folder, 'password');
+    const file = join(directory, 'password');
     const args = ['--quick', '--cluster', `127.0.0.1:${server.port}`, '--password-file', file];
 
     writeFileSync(file, 'wrong\n');
@@ -132,7 +132,7 @@ async function bench(
   args: readonly string[],
   end?: { readonly at: string; readonly signal: NodeJS.Signals },
 ): Promise<Ended> {
-  const places = ['--data-dir', join(folder, 'data'), '--out', join(folder, 'results')];
+  const places = ['--data-dir', join(directory, 'data'), '--out', join(directory, 'results')];
   const child = spawn(
     process.execPath,
     [
@@ -166,10 +166,10 @@ async function bench(
   return { status, output };
 }
 
-function leftBehind(): { readonly folders: string[]; readonly processes: number[] } {
-  const data = join(folder, 'data');
+function leftBehind(): { readonly directories: string[]; readonly processes: number[] } {
+  const data = join(directory, 'data');
   return {
-    folders: readdirSync(data).filter((name) => name.startsWith('run-')),
+    directories: readdirSync(data).filter((name) => name.startsWith('run-')),
     processes: processesNaming(data).filter((pid) => pid !== process.pid),
   };
 }

@@ -16,7 +16,7 @@ import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.
 import type { TlsIdentity } from '../../proxy/options.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { type TestMySql, testServerIdentity } from '../support/mysql-server.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { accountBy, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 
 // Logs in to accounts that require a client certificate: directly at a server that trusts the
@@ -26,7 +26,7 @@ const cluster = { secret: 'secret', clusterId: '12345678' };
 const root = newAuthority('clients');
 const department = newAuthority('department');
 const stranger = newAuthority('clients');
-const folder = temporaryFolder();
+const directory = temporaryDirectory();
 
 const subject = "'/O=shop/CN=till'";
 const accounts: Readonly<Record<string, string>> = {
@@ -45,7 +45,7 @@ let local: TestProxy;
 let follower: TestProxy;
 
 beforeAll(async () => {
-  const authorities = join(folder.path, 'authorities.pem');
+  const authorities = join(directory.path, 'authorities.pem');
   const clientAuthorities = authorityCertificate(root);
   writeFileSync(authorities, `${clientAuthorities}${testServerIdentity.pem}`);
   server = await startAppServer(1, { ssl_ca: authorities });
@@ -80,7 +80,7 @@ afterAll(async () => {
   await follower[Symbol.asyncDispose]();
   await local[Symbol.asyncDispose]();
   await server[Symbol.asyncDispose]();
-  folder[Symbol.dispose]();
+  directory[Symbol.dispose]();
 });
 
 /** The TLS options of a client with a certificate from this CA, followed by `chain`. */

@@ -24,7 +24,7 @@ import { adminServer } from '../support/admin-server.ts';
 import { lowPorts } from '../support/low-port.ts';
 import { type TestMySql, testServerIdentity } from '../support/mysql-server.ts';
 import { nodeStatus } from '../support/node-status.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { accountBy, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 
 // Clients of a follower, whose node forwards them to the leader's.
@@ -62,7 +62,10 @@ function forwardTo(leading: TestProxy, following: TestProxy, isPlain: boolean): 
 }
 
 /** The follower's configuration, for a leader that accepts forwarded sessions at these ports. */
-async function configOf(folder: string, ports: TestProxy['proxy']['ports']): Promise<NodeConfig> {
+async function configOf(
+  directory: string,
+  ports: TestProxy['proxy']['ports'],
+): Promise<NodeConfig> {
   const host = '127.0.0.1';
   const members = await Promise.all(
     [leader, follower, 'n3'].map(async (id) => {
@@ -84,8 +87,8 @@ async function configOf(folder: string, ports: TestProxy['proxy']['ports']): Pro
     clusterId: '12345678',
     members,
     node: follower,
-    dataDirectory: folder,
-    accounts: { clusterSecretFile: join(folder, 'cluster.secret') },
+    dataDirectory: directory,
+    accounts: { clusterSecretFile: join(directory, 'cluster.secret') },
     listen: { host, readWritePort, readOnlyPort, binlogPort },
     mysql: { port, adminPort },
   });
@@ -173,9 +176,9 @@ test('a node without free disk space still forwards sessions, with its certifica
   await using server = await startAppServer(1);
   await using leading = await startLeader(server);
   serve(leading, server);
-  using folder = temporaryFolder();
-  writeFileSync(join(folder.path, 'cluster.secret'), 'secret');
-  const config = await configOf(folder.path, leading.proxy.ports);
+  using directory = temporaryDirectory();
+  writeFileSync(join(directory.path, 'cluster.secret'), 'secret');
+  const config = await configOf(directory.path, leading.proxy.ports);
   await using _admin = await openLeaderAdmin(config);
   const lifetime = new Lifetime(silentLogger);
   const problem = { code: 'disk-full', text: 'full' } as const;

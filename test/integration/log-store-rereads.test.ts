@@ -11,15 +11,15 @@ test('reading a log repeatedly does not grow native memory', async () => {
   // Compares the memory outside the V8 heap before and after reading 600,000 records. A LevelDB
   // iterator that is closed with buffered records keeps them until a full garbage collection, which
   // would be 130 MiB here.
-  await using folder = await temporaryDirectory();
-  const store = await openLevelLogStore(levelOptions(folder.path));
+  await using directory = await temporaryDirectory();
+  const store = await openLevelLogStore(levelOptions(directory.path));
   const payload = new Uint8Array(100).fill(7);
   const entries = Array.from({ length: 10_000 }, (_, place) => entry(1 + place, 1, payload));
   await store.write(batch({ entries }));
   await store.close();
 
   const script = new URL('./log-store-rereader.ts', import.meta.url).pathname;
-  const { stdout } = await run(process.execPath, [script, folder.path, '60']);
+  const { stdout } = await run(process.execPath, [script, directory.path, '60']);
   const cost = JSON.parse(stdout) as RereadCost;
 
   process.stdout.write(

@@ -14,7 +14,7 @@ import {
 } from '../../mysql-bridge/replication/server/mysqld-process.ts';
 import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
-import { temporaryFolder } from '../mysql-bridge/replication/server/fixtures.ts';
+import { temporaryDirectory } from '../mysql-bridge/replication/server/fixtures.ts';
 import { lowPort } from '../support/low-port.ts';
 import { startTestMySql, testAccount, testInstallation } from '../support/mysql-server.ts';
 import { kill, pause } from '../support/processes.ts';
@@ -82,8 +82,8 @@ test.each([
 );
 
 test('a new server has no GTIDs, has the internal account, and keeps its secrets private', async () => {
-  await using folder = await temporaryFolder();
-  const directory = join(folder.path, 'a folder # with "odd" characters', 'x'.repeat(60));
+  await using scratch = await temporaryDirectory();
+  const directory = join(scratch.path, 'a folder # with "odd" characters', 'x'.repeat(60));
   await mkdir(directory, { recursive: true });
   const server = new MysqldProcess(await optionsIn(directory));
   try {
@@ -328,15 +328,15 @@ test('a rebuilt server is empty, and one earlier data directory is kept', async 
 });
 
 test('an interrupted initialisation starts over', async () => {
-  await using folder = await temporaryFolder();
-  await mkdir(join(folder.path, 'data.new'), { recursive: true });
-  await writeFile(join(folder.path, 'data.new', 'ibdata1'), 'half');
-  const server = new MysqldProcess(await optionsIn(folder.path));
+  await using scratch = await temporaryDirectory();
+  await mkdir(join(scratch.path, 'data.new'), { recursive: true });
+  await writeFile(join(scratch.path, 'data.new', 'ibdata1'), 'half');
+  const server = new MysqldProcess(await optionsIn(scratch.path));
 
   await server.prepare();
 
-  expect(await readdir(folder.path)).not.toContain('data.new');
-  expect((await stat(join(folder.path, 'data', 'ibdata1'))).size).toBeGreaterThan(1_000_000);
+  expect(await readdir(scratch.path)).not.toContain('data.new');
+  expect((await stat(join(scratch.path, 'data', 'ibdata1'))).size).toBeGreaterThan(1_000_000);
 });
 
 test('only InnoDB tables can be made, by anyone (HAZARDS H7)', async () => {

@@ -7,7 +7,7 @@ import { PageScanner } from '../../mysql-bridge/replication/server/page-check.ts
 import { findDamagedPages } from '../support/damaged-pages.ts';
 import { chosenMysqld } from '../support/mysql-server.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const { signal } = new AbortController();
 
@@ -98,8 +98,8 @@ test.for([4, 8, 16, 32, 64])(
     };
 
     for (const algorithm of ['crc32', 'innodb', 'none']) {
-      using folder = temporaryFolder();
-      const place = join(folder.path, 'clone');
+      using directory = temporaryDirectory();
+      const place = join(directory.path, 'clone');
       await admin.query('SET GLOBAL innodb_checksum_algorithm = ?', [algorithm]);
       await write();
       await cloneUnderLoad(admin, place, write);

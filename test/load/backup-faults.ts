@@ -16,7 +16,7 @@ import {
 import { killAndAwait } from '../support/processes.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { verify } from '../support/verify.ts';
 import { createWritesTable, Workload } from '../support/workload.ts';
 
@@ -37,8 +37,8 @@ const faults = ['transfer', 'sidecar', 'transfer', 'mysqld', 'transfer', 'both',
 const table = 'kept.writes';
 const basePort = Number(values['base-port']);
 
-using folder = temporaryFolder();
-const archive = join(folder.path, 'archive');
+using scratch = temporaryDirectory();
+const archive = join(scratch.path, 'archive');
 await using cluster = await BinraftCluster.start({
   basePort,
   settings: 'snapshots: { everyLogMiB: 16, everyHours: 0.02, kept: 1 }',
@@ -77,7 +77,7 @@ await killAndAwait(backup.pid ?? 0);
 const untilMs = await completeUntilMs(archive);
 
 process.stdout.write(await mustSucceed(['backup', 'verify', archive]));
-const directory = join(folder.path, 'new');
+const directory = join(scratch.path, 'new');
 const into = ['--cluster', '--into', directory, '--port', String(basePort + 50)];
 await mustSucceed(['restore', archive, ...into]);
 await using restored = await BinraftCluster.start({ basePort, directory, isFirstStart: true });

@@ -6,7 +6,7 @@ import { renderTable } from '../../tools/text/table.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { mustSucceed } from '../support/run-command.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // Measures the peak memory of backups and restores at several sizes of one table, and fails if it
 // exceeds the bounds in docs/operating/backup.md. The rows are random, so they do not compress.
@@ -29,8 +29,8 @@ const reportMemory = `--import=data:text/javascript,${encodeURIComponent(
   'process.on("exit", () => console.log("peak KiB", process.resourceUsage().maxRSS))',
 )}`;
 
-using folder = temporaryFolder();
-const [archive, restored] = [join(folder.path, 'archive'), join(folder.path, 'restored')];
+using directory = temporaryDirectory();
+const [archive, restored] = [join(directory.path, 'archive'), join(directory.path, 'restored')];
 await using cluster = await BinraftCluster.start({
   basePort,
   nodeCount: 1,

@@ -101,7 +101,7 @@ async function bothAreStuck(): Promise<void> {
   await caughtUp();
   await using locks = new AsyncDisposableStack();
   for (const id of replicas) {
-    const root = locks.use(await connectRoot({ directory: nodes.folder(id) }));
+    const root = locks.use(await connectRoot({ directory: nodes.directoryOf(id) }));
     await root.query(`LOCK TABLES ${table} READ`);
   }
   await phase('both are stuck', { mustWait: false });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { alertRules, alertRulesPath, hasPrometheus } from '../support/prometheus.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // The rules with their real durations, on made-up series with one sample a minute. e2e/page.test.ts
 // and faults/diagnosis/ run them against real nodes.
@@ -91,7 +91,7 @@ test('every rule has its section in the manual, and a case here', () => {
 test.skipIf(!hasPrometheus)(
   'each fault fires its alerts and no others; a rolling restart fires none',
   () => {
-    using folder = temporaryFolder();
+    using directory = temporaryDirectory();
     const tests = cases.map(([nodes, ...alerts]) => ({
       interval: '1m',
       input_series: [0, 1, 2].flatMap((node) =>
@@ -108,7 +108,7 @@ test.skipIf(!hasPrometheus)(
         },
       ],
     }));
-    const path = join(folder.path, 'cases.yaml');
+    const path = join(directory.path, 'cases.yaml');
     writeFileSync(
       path,
       stringify({ rule_files: [alertRulesPath], evaluation_interval: '1m', tests }),

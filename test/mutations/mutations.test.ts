@@ -6,7 +6,7 @@ import { plantedBugs, redundantRules } from '../exploration/planted-bugs.ts';
 import { adminFaultKinds } from '../simulation/node/admin-faults.ts';
 import { applierFaultKinds } from '../simulation/node/applier-faults.ts';
 import { declaredFaultKinds } from '../simulation/node/declared-faults.ts';
-import { folderFaultKinds } from '../simulation/node/directory-faults.ts';
+import { directoryFaultKinds } from '../simulation/node/directory-faults.ts';
 import { faultKinds, sequenceKinds, stagedKinds } from '../simulation/node/faults.ts';
 import { flowFaultKinds } from '../simulation/node/flow-faults.ts';
 import { memberFaultKinds } from '../simulation/node/member-faults.ts';
@@ -28,7 +28,7 @@ const clusterFaults = [
   ...sequenceKinds,
   ...stagedKinds,
   ...flowFaultKinds,
-  ...folderFaultKinds,
+  ...directoryFaultKinds,
   ...applierFaultKinds,
   ...memberFaultKinds,
   ...repairFaultKinds,

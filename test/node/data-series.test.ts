@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { checkSeries } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const history = (...versions: readonly string[]): string =>
   JSON.stringify({
@@ -16,7 +16,7 @@ test.each([
   ['mysql_upgrade_history', history('8.4.3', '9.1.0-2'), '9.1'],
   ['mysql_upgrade_info', '8.0.36', '8.0'],
 ])('data with %s %s is opened by another series only on request', (name, content, series) => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const check = (version: string, origin: 'option' | 'path' | 'fetched') => () =>
     checkSeries(directory.path, { version, origin });
   expect(check('9.7.4', 'fetched')).not.toThrow();

@@ -15,7 +15,7 @@ const isServing = /Ctrl-C stops it/;
 /** A backup whose snapshot precedes a case, so that a restore must replay the whole case. */
 export class CaseBackup implements Disposable {
   readonly #cluster: BinraftCluster;
-  readonly #folder: string = mkdtempSync(join(tmpdir(), 'binraft-oracle-'));
+  readonly #directory: string = mkdtempSync(join(tmpdir(), 'binraft-oracle-'));
 
   constructor(cluster: BinraftCluster) {
     this.#cluster = cluster;
@@ -28,7 +28,7 @@ export class CaseBackup implements Disposable {
   /** Brings the backup up to date, restores it, and compares the result with the primary's. */
   async restore(primary: Contents): Promise<readonly Find[]> {
     await mustSucceed(this.#command('backup'));
-    const directory = join(this.#folder, 'restored');
+    const directory = join(this.#directory, 'restored');
     const port = String(this.#cluster.basePort + restoredPortOffset);
     const command = [...this.#command('restore'), '--into', directory, '--port', port];
     const finds: Find[] = [];
@@ -43,11 +43,11 @@ export class CaseBackup implements Disposable {
 
   #command(name: string): readonly string[] {
     const admin = `127.0.0.1:${this.#cluster.node('n1').adminPort}`;
-    return [name, join(this.#folder, 'archive'), '--admin', admin];
+    return [name, join(this.#directory, 'archive'), '--admin', admin];
   }
 
   [Symbol.dispose](): void {
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 }
 

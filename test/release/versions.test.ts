@@ -8,7 +8,7 @@ import {
   unlockedPackages,
   versionMismatches,
 } from '../../release/versions.ts';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const checkout = join(import.meta.dirname, '../..');
 
@@ -29,16 +29,16 @@ test('no bundled dependency is for one platform only', () => {
 });
 
 test('a package of an untested version is found, also inside another package', () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   for (const [path, version] of [
     ['node_modules/binraft', packageVersion],
     ['node_modules/binraft/node_modules/@grpc/grpc-js', '0.0.1'],
   ] as const) {
-    mkdirSync(join(folder.path, path), { recursive: true });
+    mkdirSync(join(directory.path, path), { recursive: true });
     const manifest = JSON.stringify({ name: packageNameOf(path), version });
-    writeFileSync(join(folder.path, path, 'package.json'), manifest);
+    writeFileSync(join(directory.path, path, 'package.json'), manifest);
   }
-  expect(unlockedPackages(checkout, folder.path)).toEqual(['@grpc/grpc-js@0.0.1']);
+  expect(unlockedPackages(checkout, directory.path)).toEqual(['@grpc/grpc-js@0.0.1']);
 });
 
 test('the package, its lock file and the chart have one version', () => {

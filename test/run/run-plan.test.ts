@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { temporaryFolder } from '../support/temporary-folder.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { runTestPlan } from './run-plan.ts';
 import type { Stage } from './stage.ts';
 import { summaryText } from './summary.ts';
@@ -11,7 +11,7 @@ function shell(name: string, script: string): Stage {
 }
 
 async function summaryOf(plan: readonly Stage[], isCi = false): Promise<string> {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   // What these stages print would pass for output of the real run.
   using _silenced = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   return summaryText(await runTestPlan(plan, { directory: directory.path, isCi, stdio: 'ignore' }));
@@ -32,7 +32,7 @@ test('other stages all run, and one that is killed has failed', async () => {
 });
 
 test('a skipped test is named, and fails the run only in CI', async () => {
-  using root = temporaryFolder();
+  using root = temporaryDirectory();
   const tests = "test('runs', () => {}); test('needs a tool', ({ skip }) => skip());";
   writeFileSync(join(root.path, 'example.test.js'), tests);
   const plan = [{ name: 'example', command: { vitest: ['--globals', '--root', root.path] } }];

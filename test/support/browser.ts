@@ -7,7 +7,7 @@ import { eventually } from './eventually.ts';
 export const chromiumPath: string | null =
   (process.env['PATH'] ?? '')
     .split(':')
-    .flatMap((folder) => ['chromium', 'chromium-browser'].map((name) => join(folder, name)))
+    .flatMap((directory) => ['chromium', 'chromium-browser'].map((name) => join(directory, name)))
     .find(existsSync) ?? null;
 
 export const noChromium = 'there is no chromium on PATH (Debian: apt-get install chromium)';

@@ -83,10 +83,10 @@ export function basePortOf(user: ClusterUser): number {
 /** Reports test files with a hard-coded base port, and a list that reaches the ephemeral range. */
 export function portsOutOfList(): readonly string[] {
   const highest = lowest + portsEach * (users.length + 1) + 10;
-  const folder = new URL('../e2e/', import.meta.url).pathname;
-  const own = readdirSync(folder).filter((name) =>
+  const directory = new URL('../e2e/', import.meta.url).pathname;
+  const own = readdirSync(directory).filter((name) =>
     /basePort(?:: | = )\d|LoneNodes\(\d|base-port',\s*'\d/.test(
-      readFileSync(folder + name, 'utf8'),
+      readFileSync(directory + name, 'utf8'),
     ),
   );
   return [

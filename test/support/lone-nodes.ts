@@ -70,7 +70,7 @@ export class LoneNodes implements AsyncDisposable {
     return this.#processes.get(id)?.output ?? '';
   }
 
-  folder(id: string): string {
+  directoryOf(id: string): string {
     return join(this.directory, id);
   }
 
@@ -85,7 +85,7 @@ export class LoneNodes implements AsyncDisposable {
 
   /** Replaces the member list in a node's `node.yaml`. */
   editMembers(id: string, ids: readonly string[]): void {
-    const path = join(this.folder(id), 'node.yaml');
+    const path = join(this.directoryOf(id), 'node.yaml');
     const config = parse(readFileSync(path, 'utf8'));
     const members = [...new Set(ids)].map((member) => {
       const ports = this.ports(member);
@@ -112,13 +112,13 @@ export class LoneNodes implements AsyncDisposable {
 
   /** Adds or changes settings in a node's `node.yaml`. */
   configure(id: string, settings: Record<string, unknown>): void {
-    const path = join(this.folder(id), 'node.yaml');
+    const path = join(this.directoryOf(id), 'node.yaml');
     writeFileSync(path, stringify(joined(settings, parse(readFileSync(path, 'utf8')))));
   }
 
   /** `program` is the `main.ts` of another release, if not of this one. */
   start(id: string, program: string = main): void {
-    const config = join(this.folder(id), 'node.yaml');
+    const config = join(this.directoryOf(id), 'node.yaml');
     const child = spawn(process.execPath, [program, 'node', '--config', config], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, ...patientDeadlines },
@@ -144,15 +144,15 @@ export class LoneNodes implements AsyncDisposable {
   async stop(id: string, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     this.#processes.get(id)?.child.kill(signal);
     await this.ended(id);
-    const left = processesNaming(`${this.folder(id)}/`).map(lifeOf);
+    const left = processesNaming(`${this.directoryOf(id)}/`).map(lifeOf);
     for (const { pid } of left) kill(pid, 'SIGKILL');
     await eventually(async () => (left.every(isDead) ? true : null), `all of ${id} is gone`);
   }
 
   /** Moves away everything but the configuration, as docs/operating/rebuild-node.md describes. */
   empty(id: string): void {
-    for (const name of readdirSync(this.folder(id))) {
-      if (name !== 'node.yaml') rmSync(join(this.folder(id), name), { recursive: true });
+    for (const name of readdirSync(this.directoryOf(id))) {
+      if (name !== 'node.yaml') rmSync(join(this.directoryOf(id), name), { recursive: true });
     }
   }
 

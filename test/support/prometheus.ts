@@ -49,7 +49,7 @@ export function dashboardQueries(): string[] {
 
 /** A real Prometheus on loopback that scrapes admin ports and evaluates the rules every second. */
 export class Prometheus implements AsyncDisposable {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'binraft-prometheus-'));
+  readonly #directory = mkdtempSync(join(tmpdir(), 'binraft-prometheus-'));
   readonly #address: string;
   readonly #child: ChildProcess;
 
@@ -69,15 +69,15 @@ export class Prometheus implements AsyncDisposable {
       scrape_configs: [{ job_name: 'binraft', static_configs: [{ targets }] }],
     };
     const groups = [{ name: 'binraft', rules: alertRules(secondsMax) }];
-    writeFileSync(join(this.#folder, 'prometheus.yml'), stringify(config));
-    writeFileSync(join(this.#folder, 'rules.yaml'), stringify({ groups }));
+    writeFileSync(join(this.#directory, 'prometheus.yml'), stringify(config));
+    writeFileSync(join(this.#directory, 'rules.yaml'), stringify({ groups }));
     this.#address = `127.0.0.1:${port}`;
     const args = [
       '--config.file=prometheus.yml',
       '--storage.tsdb.path=data',
       `--web.listen-address=${this.#address}`,
     ];
-    this.#child = spawn('prometheus', args, { cwd: this.#folder, stdio: 'ignore' });
+    this.#child = spawn('prometheus', args, { cwd: this.#directory, stdio: 'ignore' });
   }
 
   /** The labels of each series that a query returns. Rejects if the query is invalid. */
@@ -102,6 +102,6 @@ export class Prometheus implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit');
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 }

@@ -9,7 +9,7 @@ import { connectApp } from './app-connection.ts';
 import { BinraftCluster } from './binraft-cluster.ts';
 import { testInstallation } from './mysql-server.ts';
 import { ReleasedProgram } from './released-program.ts';
-import { temporaryFolder } from './temporary-folder.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
 
 // Data directories and backups that earlier releases wrote. Archives from the day of a release are
 // preferred, because the dependencies of that day wrote them. They are too large for the
@@ -118,7 +118,7 @@ async function generate(
   { kind, directory, basePort }: DataRequest,
 ): Promise<Figures> {
   using program = new ReleasedProgram(commit);
-  using scratch = temporaryFolder();
+  using scratch = temporaryDirectory();
   await using cluster = await BinraftCluster.start({
     basePort,
     directory: kind === 'backups' ? scratch.path : directory,

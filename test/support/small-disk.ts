@@ -10,20 +10,20 @@ import { join } from 'node:path';
 export class SmallDisk implements Disposable {
   readonly launcher: readonly string[];
   readonly #keeper: ChildProcess;
-  readonly #folder: string;
+  readonly #directory: string;
 
-  private constructor(keeper: ChildProcess, folder: string) {
+  private constructor(keeper: ChildProcess, directory: string) {
     const user = isRoot() ? [] : ['--user', '--preserve-credentials'];
     this.#keeper = keeper;
-    this.#folder = folder;
+    this.#directory = directory;
     this.launcher = ['nsenter', '--target', String(keeper.pid), '--mount', ...user];
   }
 
-  static async mount(folder: string, mebibytes: number): Promise<SmallDisk> {
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
+  static async mount(directory: string, mebibytes: number): Promise<SmallDisk> {
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
     const script = `mount -t tmpfs -o size=${mebibytes}m,mode=700 small "$0" && echo mounted && exec cat`;
     const user = isRoot() ? [] : ['--map-root-user'];
-    const keeper = spawn('unshare', [...user, '--mount', 'sh', '-c', script, folder], {
+    const keeper = spawn('unshare', [...user, '--mount', 'sh', '-c', script, directory], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     const ended = once(keeper, 'exit').then(([status]) => {
@@ -31,7 +31,7 @@ export class SmallDisk implements Disposable {
     });
     ended.catch(() => undefined);
     await Promise.race([once(keeper.stdout, 'data'), ended]);
-    return new SmallDisk(keeper, folder);
+    return new SmallDisk(keeper, directory);
   }
 
   /** Translates a path in the disk's mount namespace into one that this process can open. */
@@ -41,8 +41,8 @@ export class SmallDisk implements Disposable {
 
   /** Fills the disk except for `leftMebibytes`, and returns the path of the filler file. */
   fill(leftMebibytes: number): string {
-    const filler = this.reach(join(this.#folder, 'filler'));
-    const { bavail, bsize } = statfsSync(this.reach(this.#folder));
+    const filler = this.reach(join(this.#directory, 'filler'));
+    const { bavail, bsize } = statfsSync(this.reach(this.#directory));
     writeFileSync(filler, Buffer.alloc(bavail * bsize - leftMebibytes * 1024 * 1024));
     return filler;
   }

@@ -14,17 +14,17 @@ import { testInstallation } from './mysql-server.ts';
  */
 export class StockMySql implements AsyncDisposable {
   readonly port: number;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #command: readonly string[];
   #process: ChildProcess | null = null;
 
   private constructor(options: {
     readonly port: number;
-    readonly folder: string;
+    readonly directory: string;
     readonly command: readonly string[];
   }) {
     this.port = options.port;
-    this.#folder = options.folder;
+    this.#directory = options.directory;
     this.#command = options.command;
   }
 
@@ -37,7 +37,7 @@ export class StockMySql implements AsyncDisposable {
   ): Promise<StockMySql> {
     const installation = wanted.installation ?? (await testInstallation());
     const [program = '', ...words] = installation.mysqldCommand;
-    const folder = mkdtempSync(join(tmpdir(), 'binraft-stock-'));
+    const directory = mkdtempSync(join(tmpdir(), 'binraft-stock-'));
     const own = [
       ...[
         ...words,
@@ -46,7 +46,7 @@ export class StockMySql implements AsyncDisposable {
         '--secure-file-priv=NULL',
       ],
       ...[
-        `--datadir=${join(folder, 'data')}`,
+        `--datadir=${join(directory, 'data')}`,
         ...(process.getuid?.() === 0 ? ['--user=root'] : []),
       ],
     ];
@@ -55,17 +55,17 @@ export class StockMySql implements AsyncDisposable {
       stdio: 'ignore',
     });
     const port = await lowPort();
-    const network = [`--port=${port}`, '--loose-mysqlx=0', `--socket=${join(folder, 'socket')}`];
+    const network = [`--port=${port}`, '--loose-mysqlx=0', `--socket=${join(directory, 'socket')}`];
     const replication = ['--server-id=4000001', '--gtid-mode=ON', '--enforce-gtid-consistency=ON'];
     const command = [program, ...own, ...network, ...replication, ...options];
-    const server = new StockMySql({ port, folder, command });
+    const server = new StockMySql({ port, directory, command });
     await server.#run();
     return server;
   }
 
   async #run(): Promise<void> {
     const [program = '', ...words] = this.#command;
-    const path = join(this.#folder, 'log');
+    const path = join(this.#directory, 'log');
     const log = openSync(path, 'a');
     const child = spawn(program, words, { stdio: ['ignore', log, log] });
     closeSync(log);
@@ -92,7 +92,7 @@ export class StockMySql implements AsyncDisposable {
     account: { readonly user: string; readonly password?: string } = { user: 'root' },
   ): Promise<Connection> {
     const connection = await createConnection({
-      socketPath: join(this.#folder, 'socket'),
+      socketPath: join(this.#directory, 'socket'),
       ...account,
     });
     connection.on('error', () => undefined);
@@ -101,7 +101,7 @@ export class StockMySql implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#end('SIGKILL');
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 
   async #end(signal: NodeJS.Signals): Promise<void> {

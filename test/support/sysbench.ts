@@ -30,8 +30,8 @@ const rowsPerTable = 10_000;
 
 /** The program on PATH, or null: nothing is installed for a measurement. */
 export function findSysbench(): string | null {
-  const folders = (process.env['PATH'] ?? '').split(':');
-  return folders.map((folder) => join(folder, 'sysbench')).find(isExecutable) ?? null;
+  const directories = (process.env['PATH'] ?? '').split(':');
+  return directories.map((directory) => join(directory, 'sysbench')).find(isExecutable) ?? null;
 }
 
 export async function prepareSysbench(target: SysbenchTarget): Promise<void> {

@@ -30,46 +30,46 @@ export function restartWithOwnMounts(): never {
 
 /** An ext4 file system in a file, which can lose everything that was not synced. Needs root. */
 export class Volume {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #image: string;
 
-  private constructor(folder: string) {
-    this.#folder = folder;
-    this.#image = `${folder}.volume`;
+  private constructor(directory: string) {
+    this.#directory = directory;
+    this.#image = `${directory}.volume`;
   }
 
-  static async create(folder: string, volumeBytes: number = 4 * 1024 ** 3): Promise<Volume> {
-    const volume = new Volume(folder);
-    mkdirSync(folder, { recursive: true });
+  static async create(directory: string, volumeBytes: number = 4 * 1024 ** 3): Promise<Volume> {
+    const volume = new Volume(directory);
+    mkdirSync(directory, { recursive: true });
     writeFileSync(volume.#image, '');
     truncateSync(volume.#image, volumeBytes);
     await needTool('mkfs.ext4', ['-q', '-F', '-m', '0', '-J', 'size=16', volume.#image]);
     await volume.mount();
-    rmdirSync(join(folder, 'lost+found'));
+    rmdirSync(join(directory, 'lost+found'));
     return volume;
   }
 
   /** Replays the journal of the file system, as a boot does. */
   async mount(): Promise<void> {
-    await needTool('mount', ['-o', 'loop,discard,noinit_itable', this.#image, this.#folder]);
+    await needTool('mount', ['-o', 'loop,discard,noinit_itable', this.#image, this.#directory]);
   }
 
   /** From now on nothing reaches the disk: no cached data, and no open journal transaction. */
   async losePower(): Promise<void> {
-    await needTool('perl', ['-e', shutDown, this.#folder]);
+    await needTool('perl', ['-e', shutDown, this.#directory]);
   }
 
   /** Blocks every write for this time. Another process ends it, because this one may block too. */
   async hang(seconds: number): Promise<void> {
     const script = 'fsfreeze --freeze "$0" && sleep "$1" && fsfreeze --unfreeze "$0"';
-    await needTool('sh', ['-c', script, this.#folder, String(seconds)]);
+    await needTool('sh', ['-c', script, this.#directory, String(seconds)]);
   }
 
   /** Drops the page cache of the volume. Waits for the last process that uses it. */
   async unmount(): Promise<void> {
     await eventually(
-      async () => ((await runTool('umount', [this.#folder])).status === 0 ? true : null),
-      `nobody uses ${this.#folder}`,
+      async () => ((await runTool('umount', [this.#directory])).status === 0 ? true : null),
+      `nobody uses ${this.#directory}`,
     );
   }
 }

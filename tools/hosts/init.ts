@@ -73,7 +73,7 @@ export async function runInit(
  * provisioning tool to distribute. No host is checked, and only `memoryMiB` gives their size.
  */
 export function runInitInto(
-  { folder, hosts, hasWitness = false, memoryMiB }: NewCluster & { readonly folder: string },
+  { directory, hosts, hasWitness = false, memoryMiB }: NewCluster & { readonly directory: string },
   terminal: Pick<Terminal, 'line'>,
 ): void {
   checkHosts(hosts);
@@ -88,7 +88,7 @@ export function runInitInto(
           openFilesMax: null,
         });
   const plans = hosts.map((host, self) => {
-    const configFile = join(folder, `n${self + 1}`, 'node.yaml');
+    const configFile = join(directory, `n${self + 1}`, 'node.yaml');
     checkNoHostFiles(configFile);
     const unsized = hostSettings({
       clusterId,

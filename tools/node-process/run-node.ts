@@ -241,7 +241,7 @@ async function claimDirectory(config: NodeConfig, logger: Logger): Promise<void>
  */
 function checkFiles({ config, configFile }: RunNodeOptions, logger: Logger): void {
   const { refused, tolerated } = fileFaults(config, {
-    folder: dirname(configFile),
+    directory: dirname(configFile),
     hasData: isClaimed,
   });
   if (refused.length > 0) throw configRefusal(configFile, refused);

@@ -238,7 +238,7 @@ async function moveToIncoming(
     files: await syncAndVerifyFiles(data, () => undefined),
   };
   await replaceFile(join(destination, manifestName), encodeManifest(note));
-  for (const folder of [destination, dirname(destination)]) await syncDirectory(folder);
+  for (const path of [destination, dirname(destination)]) await syncDirectory(path);
 }
 
 function taken(reason: string): BackupError {

@@ -51,7 +51,7 @@ const dialTimeoutMs = scaledDeadline(2000);
 
 export interface RecoverOptions {
   /** Data folders of the nodes that are left. */
-  readonly folders: readonly string[];
+  readonly directories: readonly string[];
   /** A `node.yaml` of their cluster; null looks for one near the folders. */
   readonly configFile: string | null;
   /** From `--mysql-option`. */
@@ -69,15 +69,15 @@ export interface RecoverOptions {
  * member runs, and when the folders are no longer those of the plan.
  */
 export async function runRecover(
-  { folders, configFile, mysqlOptions, decisions, retiresServing, apply }: RecoverOptions,
+  { directories, configFile, mysqlOptions, decisions, retiresServing, apply }: RecoverOptions,
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
-  await checkStopped(folders);
+  await checkStopped(directories);
   await using closers = new AsyncDisposableStack();
   const nodes: SurvivingNode[] = [];
-  for (const folder of new Set(folders))
-    nodes.push(closers.use(await readSurvivingNode(folder, shell.clock)));
+  for (const path of new Set(directories))
+    nodes.push(closers.use(await readSurvivingNode(path, shell.clock)));
   // As in an election: the newest log has all that any of the others knows to be committed.
   nodes.sort(
     (one, other) =>
@@ -129,8 +129,10 @@ async function checkCopy({ node, bytes }: SurvivorData, dataDirectory: string): 
     );
 }
 
-async function checkStopped(folders: readonly string[]): Promise<void> {
-  const members = folders.flatMap((dataDirectory) => readMembersFile({ dataDirectory }).members);
+async function checkStopped(directories: readonly string[]): Promise<void> {
+  const members = directories.flatMap(
+    (dataDirectory) => readMembersFile({ dataDirectory }).members,
+  );
   const answers = await Promise.all(
     members.map(({ host, raftPort: port }) => dialPort({ host, port }, dialTimeoutMs)),
   );
@@ -247,7 +249,7 @@ function planText(
     members.length > 0 && unread.length === 0
       ? 'These directories cover all members, so nothing is lost.'
       : `Transactions that ${unread.join(', ') || 'other members'} committed after ${lastCommit} will be lost. If other hosts survive, run this there too, and use the directory with the highest term, then the highest index.`;
-  const folders = nodes.map(({ directory }) => quoteForShell(shortPath(directory))).join(' ');
+  const directories = nodes.map(({ directory }) => quoteForShell(shortPath(directory))).join(' ');
   const config = configFile === null ? '' : ` --config ${quoteForShell(shortPath(configFile))}`;
   const given = Object.entries(source.options.given).map(
     ([name, value]) => ` --mysql-option ${quoteForShell(`${name}=${value}`)}`,
@@ -260,7 +262,7 @@ function planText(
     `MySQL series: ${source.mysqlSeries ?? 'not recorded'}\n${optionSourcesText(source.options)}`,
     wrap(retirementText(predecessor)).join('\n'),
     'Nothing was changed. To create the new cluster, and disable these directories permanently:',
-    `  ${asTyped('binraft recover')} ${folders}${config}${given.join('')} --apply ${plan} --into NEW`,
+    `  ${asTyped('binraft recover')} ${directories}${config}${given.join('')} --apply ${plan} --into NEW`,
   ].join('\n\n');
 }
 

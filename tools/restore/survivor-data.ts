@@ -159,8 +159,8 @@ async function copyData(
 ): Promise<void> {
   const entries = await readdir(source, { recursive: true, withFileTypes: true });
   const pathOf = ({ parentPath, name }: Dirent): string => relative(source, join(parentPath, name));
-  const folders = ['', ...entries.filter((entry) => entry.isDirectory()).map(pathOf)];
-  for (const path of folders) await mkdir(join(target, path), { recursive: true, mode: 0o750 });
+  const directories = ['', ...entries.filter((entry) => entry.isDirectory()).map(pathOf)];
+  for (const path of directories) await mkdir(join(target, path), { recursive: true, mode: 0o750 });
   let copied = 0;
   async function* counted(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     for await (const piece of pieces) {
@@ -178,5 +178,5 @@ async function copyData(
       createWriteStream(join(target, path), { mode: 0o640, flush: true }),
     );
   }
-  for (const path of folders) await syncDirectory(join(target, path));
+  for (const path of directories) await syncDirectory(join(target, path));
 }

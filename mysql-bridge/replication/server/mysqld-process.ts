@@ -135,8 +135,8 @@ export class MysqldProcess implements MySqlServer {
   async prepare(): Promise<void> {
     assert(this.#run === null, 'a server is prepared while it is stopped');
     const { directory, clock, logger } = this.#options;
-    const folders = [this.dataDirectory, draftDirectoryOf(directory)];
-    const killed = await killLeftBehind(folders, clock);
+    const directories = [this.dataDirectory, draftDirectoryOf(directory)];
+    const killed = await killLeftBehind(directories, clock);
     if (killed.length > 0) logger.warn('mysqld-left-behind-killed', { pids: killed });
     await removeSocketFiles(this.socketPath);
     await mkdir(directory, { recursive: true, mode: 0o700 });

@@ -38,8 +38,8 @@ export class LimitsManager {
   /** The limits from before the first change that is being examined; null while there is none. */
   #before: readonly AttributeRow[] | null = null;
 
-  constructor(options: LimitsManagerOptions) {
-    this.#options = options;
+  constructor(managerOptions: LimitsManagerOptions) {
+    this.#options = managerOptions;
   }
 
   /** Takes each transaction of the primary before it commits. */

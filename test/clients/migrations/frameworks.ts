@@ -9,10 +9,10 @@ const python = '/usr/bin/python3';
  * Each program speaks the protocol of `../session.ts`. A line of input is the name of a stage in
  * `migration-trial.ts`, and the program answers by running its migration for that stage.
  */
-export function migrationFrameworks(npmFolder: string): readonly Client[] {
+export function migrationFrameworks(npmDirectory: string): readonly Client[] {
   const fromNpm = (file: string, name: string, ...companions: readonly string[]) => ({
     npm: { name, companions: ['mysql2', ...companions] },
-    command: [process.execPath, join(here, file), npmFolder],
+    command: [process.execPath, join(here, file), npmDirectory],
   });
   return [
     { name: 'Knex migrations', ...fromNpm('knex.ts', 'knex') },

@@ -7,9 +7,9 @@ import type { Stage } from './migration-trial.ts';
 /** The frameworks are installed outside the project, so their types are not known here. */
 export type Untyped = ReturnType<NodeJS.Require>;
 
-const [folder = '', host, port, user, password, database] = process.argv.slice(2);
+const [directory = '', host, port, user, password, database] = process.argv.slice(2);
 
-export const load: NodeJS.Require = createRequire(folder);
+export const load: NodeJS.Require = createRequire(directory);
 
 export const login = { host, port: Number(port), user, password, database };
 

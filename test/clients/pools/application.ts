@@ -14,9 +14,9 @@ export interface PoolClient extends Client {
  * input ends. PORT, PASSWORD and NAME follow. It prints `ok ID` for each request, or else
  * `before-commit ID MESSAGE` or `in-commit ID MESSAGE`.
  */
-export function poolClients(npmFolder: string): readonly PoolClient[] {
+export function poolClients(npmDirectory: string): readonly PoolClient[] {
   const here = import.meta.dirname;
-  const node = [process.execPath, join(here, 'node-pool.ts'), npmFolder];
+  const node = [process.execPath, join(here, 'node-pool.ts'), npmDirectory];
   const python = ['/usr/bin/python3', join(here, 'sqlalchemy-pool.py')];
   const debian = ['python3-sqlalchemy', 'python3-mysqldb'];
   const jars = ['HikariCP', 'mariadb-java-client', 'slf4j-api', 'slf4j-nop'];

@@ -4,8 +4,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 // mysql2 and mariadb: node-pool.ts DIRECTORY MODULE PORT PASSWORD NAME
 // application.ts describes the output.
 
-const [folder = '', module = '', port, password, name] = process.argv.slice(2);
-const { createPool } = createRequire(folder)(module);
+const [directory = '', module = '', port, password, name] = process.argv.slice(2);
+const { createPool } = createRequire(directory)(module);
 const pool = createPool({ host: '127.0.0.1', port, user: 'app', password, database: 'pools' });
 let isStopped = false;
 process.stdin.resume().on('end', () => {

@@ -66,9 +66,10 @@ const events: readonly ClusterEvent[] = [
 ];
 
 const { XDG_CACHE_HOME: xdgCacheHome } = process.env;
-const npmFolder = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients/');
-const clients = poolClients(npmFolder);
-if (values.install) await installClients([...clients, { debian: ['haproxy'] }], npmFolder, print);
+const npmDirectory = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients/');
+const clients = poolClients(npmDirectory);
+if (values.install)
+  await installClients([...clients, { debian: ['haproxy'] }], npmDirectory, print);
 const applications: Application[] = [];
 if (!values['only-install']) process.exitCode = await main();
 
@@ -104,7 +105,7 @@ async function main(): Promise<number> {
 async function missingPrograms(): Promise<readonly string[]> {
   const missing = spawnSync('haproxy', ['-v']).status === 0 ? [] : ['HAProxy'];
   for (const client of clients)
-    if ((await versionOf(client, { npmFolder, serverVersion: '' })) === null)
+    if ((await versionOf(client, { npmDirectory, serverVersion: '' })) === null)
       missing.push(client.name);
   return missing;
 }

@@ -12,7 +12,7 @@ export interface WebApplication {
    */
   readonly unpacked: readonly string[];
   /** Configures the unpacked packages, and returns the document root. */
-  configure(folder: string, login: Login): string;
+  configure(directory: string, login: Login): string;
   install(browser: Browser): Promise<Page>;
   logIn(browser: Browser, login: Login): Promise<Page>;
   /** Stores a text, and returns the confirmation page. */

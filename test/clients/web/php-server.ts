@@ -14,11 +14,11 @@ export class PhpServer implements AsyncDisposable {
     this.#child = child;
   }
 
-  static async start(folder: string, settings: readonly string[] = []): Promise<PhpServer> {
+  static async start(directory: string, settings: readonly string[] = []): Promise<PhpServer> {
     const port = await lowPort();
-    const log = openSync(join(folder, 'php.log'), 'a');
+    const log = openSync(join(directory, 'php.log'), 'a');
     const defined = ['sendmail_path=true', ...settings].flatMap((setting) => ['-d', setting]);
-    const child = spawn('php', [...defined, '-S', `127.0.0.1:${port}`, '-t', folder], {
+    const child = spawn('php', [...defined, '-S', `127.0.0.1:${port}`, '-t', directory], {
       // PHP's workers outlive their parent, so they need a process group that can be killed.
       detached: true,
       stdio: ['ignore', log, log],

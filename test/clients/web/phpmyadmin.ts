@@ -10,10 +10,10 @@ export const phpMyAdmin: WebApplication = {
   name: 'phpMyAdmin',
   debian: ['phpmyadmin', 'dbconfig-no-thanks', 'php-mysql', 'php-mbstring', 'php-cli'],
   unpacked: [],
-  configure(folder, { port }) {
-    const pages = join(folder, 'pages');
+  configure(directory, { port }) {
+    const pages = join(directory, 'pages');
     cpSync(installed, pages, { recursive: true });
-    const settings = join(folder, 'config.php');
+    const settings = join(directory, 'config.php');
     writeFileSync(
       settings,
       `<?php
@@ -21,7 +21,7 @@ $cfg['blowfish_secret'] = '${'s'.repeat(32)}';
 $cfg['Servers'][1] = ['host' => '127.0.0.1', 'port' => '${port}'];
 `,
     );
-    const temporary = join(folder, 'temporary/');
+    const temporary = join(directory, 'temporary/');
     mkdirSync(temporary);
     const places = join(pages, 'libraries/vendor_config.php');
     const text = readFileSync(places, 'utf8')

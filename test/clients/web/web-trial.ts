@@ -23,10 +23,10 @@ const excerptLength = 100;
 /** Returns null if a part of the application is not installed. */
 export async function applicationVersion(
   { debian, unpacked }: WebApplication,
-  packageFolder: string,
+  packageDirectory: string,
 ): Promise<string | null> {
   const installed = await Promise.all(debian.map(debianVersion));
-  const fetched = unpacked.map((name) => fetchedPackage(name, packageFolder)?.version ?? null);
+  const fetched = unpacked.map((name) => fetchedPackage(name, packageDirectory)?.version ?? null);
   const versions = [...fetched, ...installed];
   return versions.includes(null) ? null : (versions[0] ?? null);
 }
@@ -35,15 +35,15 @@ export async function applicationVersion(
 export async function askApplication(
   application: WebApplication,
   site: Site,
-  places: { readonly buildFolder: string; readonly packageFolder: string },
+  places: { readonly buildDirectory: string; readonly packageDirectory: string },
 ): Promise<Answers> {
   const login = await prepare(site);
-  const folder = mkdtempSync(join(places.buildFolder, 'pages-'));
+  const directory = mkdtempSync(join(places.buildDirectory, 'pages-'));
   for (const name of application.unpacked) {
-    const found = fetchedPackage(name, places.packageFolder);
-    execFileSync('dpkg-deb', ['--extract', found?.path ?? name, folder]);
+    const found = fetchedPackage(name, places.packageDirectory);
+    execFileSync('dpkg-deb', ['--extract', found?.path ?? name, directory]);
   }
-  await using server = await PhpServer.start(application.configure(folder, login));
+  await using server = await PhpServer.start(application.configure(directory, login));
   const browsers = Array.from({ length: people }, () => new Browser(server.port));
   const [browser = new Browser(server.port)] = browsers;
 

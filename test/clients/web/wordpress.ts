@@ -10,8 +10,8 @@ export const wordpress: WebApplication = {
   name: 'WordPress',
   debian: ['php-mysql', 'php-cli'],
   unpacked: ['wordpress', 'wordpress-theme-twentytwentythree'],
-  configure(folder, login) {
-    const pages = join(folder, 'usr/share/wordpress');
+  configure(directory, login) {
+    const pages = join(directory, 'usr/share/wordpress');
     const file = join(pages, 'wp-config.php');
     // Debian's configuration file would load others from /etc.
     rmSync(file);

@@ -14,7 +14,7 @@ import { TimelineExchange } from '../../../cluster/timeline/timeline-exchange.ts
 import { TimelineFile } from '../../../node/directory/timeline-file.ts';
 import { eventLine } from '../../../tools/text/history-text.ts';
 import { nodeStatus } from '../../support/node-status.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const clock = { wallMs: () => 0 };
 const plain = { kind: 'node', level: 'info' } as const;
@@ -144,11 +144,11 @@ test('the commits of a sample do not drop to zero when the primary changes', () 
 });
 
 test('the file keeps the newest events over a restart, despite a torn line, and stays bounded', async () => {
-  using folder = temporaryFolder();
-  const path = join(folder.path, 'history.jsonl');
+  using directory = temporaryDirectory();
+  const path = join(directory.path, 'history.jsonl');
   const run = async (name: string, count: number, fromMs: number): Promise<EventTimeline> => {
     const timeline = timelineOf('n1', name);
-    const file = new TimelineFile(folder.path, timeline);
+    const file = new TimelineFile(directory.path, timeline);
     await file.open();
     for (let index = 0; index < count; index += 1)
       timeline.record({ ...plain, text: `${name}${index}` }, fromMs + index);
@@ -166,14 +166,14 @@ test('the file keeps the newest events over a restart, despite a torn line, and 
 });
 
 test('an event creates no file in a data directory that was emptied', async () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const timeline = timelineOf('n1');
-  const file = new TimelineFile(folder.path, timeline);
+  const file = new TimelineFile(directory.path, timeline);
   await file.open();
-  rmSync(join(folder.path, 'history.jsonl'));
+  rmSync(join(directory.path, 'history.jsonl'));
   timeline.record({ ...plain, text: 'exited' });
   await file.close();
-  expect(readdirSync(folder.path)).toEqual([]);
+  expect(readdirSync(directory.path)).toEqual([]);
 });
 
 test('names in an event cannot control the terminal', () => {

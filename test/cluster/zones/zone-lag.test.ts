@@ -15,13 +15,13 @@ import { nodeStatus } from '../../support/node-status.ts';
 
 /** Transaction n committed in second 10 n. Entry 11 is a membership change instead. */
 const log = entries.map((one) => (one.index === 11 ? { ...one, kind: EntryKind.membership } : one));
-let folder: string;
+let directory: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'binraft-zones-'));
+  directory = mkdtempSync(join(tmpdir(), 'binraft-zones-'));
 });
 
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
 interface Poll {
   readonly second: number;
@@ -55,7 +55,7 @@ async function lagAfter({
     }).raft,
     read: (range) => Promise.resolve(log.slice(range.first - 1, range.last)),
   };
-  const file = stateFile(join(folder, 'zones.json'));
+  const file = stateFile(join(directory, 'zones.json'));
   const lag = new ZoneLag({ raft, file, clock, logger: silentLogger });
   const member = west === undefined ? 'no answer' : { zone: 'west' };
   await lag.load();
@@ -82,7 +82,7 @@ test('if the missing commits are compacted, the lag counts from when the zone la
 });
 
 test('the lag of a zone that has confirmed nothing is unknown, also with a damaged file', async () => {
-  writeFileSync(join(folder, 'zones.json'), '{"members": [');
+  writeFileSync(join(directory, 'zones.json'), '{"members": [');
 
   expect(await lagAfter({ second: 100, commit: 9, west: [0, 0] })).toBeNull();
 });

@@ -9,7 +9,7 @@ import { writeTimes } from '../../../fault-test/checks/operation-times.ts';
 import { type RunVerdict, verdictOf } from '../../../fault-test/checks/verdict.ts';
 import type { FinalRead, RecordedLoad } from '../../../fault-test/load/load.ts';
 import type { JsonValue } from '../../../fault-test/load/operation-log.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 type Call = readonly [atMs: number, f: string, value: JsonValue, outcome?: 'fail' | 'info'];
 
@@ -19,8 +19,8 @@ async function verdictAfter(
   finalRead: FinalRead = { kind: 'complete' },
   others: readonly Check[] = [],
 ): Promise<RunVerdict> {
-  using folder = temporaryFolder();
-  const file = join(folder.path, 'set.jsonl');
+  using directory = temporaryDirectory();
+  const file = join(directory.path, 'set.jsonl');
   const lines = calls.flatMap(([atMs, f, value, outcome = 'ok'], process) =>
     ['invoke', outcome].map((type) =>
       JSON.stringify({ process, type, f, value, time: atMs * 1e6 }),

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readHistory } from '../../../checker/parse/read-history.ts';
 import { mergeLogs } from '../../../fault-test/load/merge-logs.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 function logOf(directory: string, name: string, events: readonly object[], tail = ''): string {
   const file = join(directory, name);
@@ -23,7 +23,7 @@ const event = (time: number, process: number, type: string, change: object = {})
 });
 
 test('logs of several processes become one history by time, in both forms, and one per stream', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const { path } = directory;
   const logs = [
     logOf(path, 'a', [event(10, 0, 'invoke'), event(30, 0, 'ok')]),
@@ -58,7 +58,7 @@ test('logs of several processes become one history by time, in both forms, and o
 });
 
 test('at equal times a call comes first, so that the operations count as concurrent', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const logs = [
     logOf(directory.path, 'a', [event(10, 0, 'invoke'), event(20, 0, 'ok')]),
     logOf(directory.path, 'b', [event(20, 1, 'invoke'), event(30, 1, 'ok')]),
@@ -71,7 +71,7 @@ test('at equal times a call comes first, so that the operations count as concurr
 });
 
 test('an incomplete line and a missing log are skipped', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const whole = `${JSON.stringify(event(50, 1, 'invoke'))}\n`;
   const log = logOf(
     directory.path,

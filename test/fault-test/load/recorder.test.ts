@@ -6,7 +6,7 @@ import { OperationLog } from '../../../fault-test/load/operation-log.ts';
 import { Abandoned, DefiniteFailure, endingOf } from '../../../fault-test/load/outcome.ts';
 import { Recorder, Tally } from '../../../fault-test/load/recorder.ts';
 import { UniqueNumbers } from '../../../fault-test/load/unique-numbers.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const asked = { stream: 'set', f: 'add', input: 7, node: 'n1' };
 
@@ -29,7 +29,7 @@ function recorderIn(directory: string): {
 }
 
 test('an operation is logged before it is attempted, and its outcome afterwards', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const { recorder, file } = recorderIn(directory.path);
   const recorded = await recorder.record(asked, () => {
     expect(linesOf(file).map(({ type }) => type)).toEqual(['invoke']);
@@ -50,7 +50,7 @@ test('an operation is logged before it is attempted, and its outcome afterwards'
 });
 
 test('an unknown outcome is logged as info, retires its process number, and is not retried (C9)', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const { recorder, tally, file } = recorderIn(directory.path);
   let attempts = 0;
   const lose = (): Promise<never> => {
@@ -83,7 +83,7 @@ test('an error from a server is definite, unless its SQLSTATE is 08007', () => {
 });
 
 test('a process killed within an operation leaves its call in the log, and its successor appends to it', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const file = join(directory.path, 'client.jsonl');
   const program = `
     const { OperationLog } = await import(${JSON.stringify(new URL('../../../fault-test/load/operation-log.ts', import.meta.url).href)});

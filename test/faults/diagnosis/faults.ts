@@ -10,7 +10,7 @@ import { loadTable } from '../../monitoring/steady-load.ts';
 import { eventually } from '../../support/eventually.ts';
 import { completeUntilMs, followWithBackup } from '../../support/following-backup.ts';
 import { kill } from '../../support/processes.ts';
-import { emptyDataFolder } from '../site/cluster-files.ts';
+import { emptyDataDirectory } from '../site/cluster-files.ts';
 import type { RunningSite } from '../site/start-site.ts';
 
 /** A healthy cluster, just before a fault. */
@@ -131,7 +131,7 @@ export const namedFaults: Readonly<Record<string, NamedFault>> = {
     stopsNodes: true,
     async make({ site, follower }) {
       // The node writes new files until it has noticed.
-      await eventually(async () => emptyDataFolder(site.node(follower)) ?? true, 'it is empty');
+      await eventually(async () => emptyDataDirectory(site.node(follower)) ?? true, 'it is empty');
       return { detail: `the data directory of ${follower} is deleted while it runs` };
     },
   },

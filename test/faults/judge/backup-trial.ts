@@ -29,7 +29,7 @@ const lastWrites = `${faultsDatabase}.last_writes`;
 
 export class BackupTrial implements Disposable {
   readonly #site: RunningSite;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #archive: string;
   readonly #port: number;
   readonly #isTimed: boolean;
@@ -38,15 +38,15 @@ export class BackupTrial implements Disposable {
   /** `port` and the next one are for restored servers. Only a timed run checks the backup's lag. */
   constructor(
     site: RunningSite,
-    { folder, port, isTimed }: { folder: string; port: number; isTimed: boolean },
+    { directory: scratch, port, isTimed }: { directory: string; port: number; isTimed: boolean },
   ) {
     this.#site = site;
-    this.#folder = folder;
-    this.#archive = join(folder, 'archive');
+    this.#directory = scratch;
+    this.#archive = join(scratch, 'archive');
     this.#port = port;
     this.#isTimed = isTimed;
-    mkdirSync(folder, { recursive: true });
-    const log = openSync(join(folder, 'backup.log'), 'a');
+    mkdirSync(scratch, { recursive: true });
+    const log = openSync(join(scratch, 'backup.log'), 'a');
     this.#following = followWithBackup(this.#archive, site.asking(site.nodes[0]?.id ?? ''), log);
     closeSync(log);
   }
@@ -144,7 +144,7 @@ export class BackupTrial implements Disposable {
     until: readonly string[],
     read: (node: { readonly directory: string }) => Promise<Found>,
   ): Promise<Found> {
-    const directory = join(this.#folder, name);
+    const directory = join(this.#directory, name);
     const into = ['--into', join(directory, 'mysql'), '--port', String(this.#port)];
     const found: Found[] = [];
     const running = /Ctrl-C stops it/;

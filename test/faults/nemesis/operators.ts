@@ -5,7 +5,7 @@ import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/n
 import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
 import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
-import { emptyDataFolder } from '../site/cluster-files.ts';
+import { emptyDataDirectory } from '../site/cluster-files.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { operatorVariants } from './catalogue.ts';
 import { randomFollower } from './sql-faults.ts';
@@ -35,7 +35,7 @@ async function emptyDirectory(
 ): Promise<StruckFault> {
   const atMs = performance.now();
   await site.stop(follower.id);
-  emptyDataFolder(follower);
+  emptyDataDirectory(follower);
   site.revive(follower.id);
   return {
     atMs,

@@ -92,23 +92,23 @@ export function writeNewcomer(
 }
 
 /** Removes everything except `node.yaml`, `node.log` and the machine's own files. */
-export function emptyDataFolder(node: { readonly directory: string }): void {
-  const { log, mysql } = dataFolders(node);
+export function emptyDataDirectory(node: { readonly directory: string }): void {
+  const { log, mysql } = dataDirectories(node);
   // Volumes may be mounted here, so the directories and the image files are kept.
-  for (const folder of [log, mysql]) empty(folder, () => false);
+  for (const directory of [log, mysql]) empty(directory, () => false);
   empty(node.directory, (name) =>
     /^(?:node\.(?:yaml|log)|clock|(?:log|mysql)(?:\..+)?)$/.test(name),
   );
 }
 
-function empty(folder: string, isKept: (name: string) => boolean): void {
-  for (const name of readdirSync(folder)) {
-    if (!isKept(name)) rmSync(join(folder, name), { recursive: true, force: true });
+function empty(directory: string, isKept: (name: string) => boolean): void {
+  for (const name of readdirSync(directory)) {
+    if (!isKept(name)) rmSync(join(directory, name), { recursive: true, force: true });
   }
 }
 
 /** The directories of a node on which a separate volume can be mounted. */
-export function dataFolders(node: { readonly directory: string }): {
+export function dataDirectories(node: { readonly directory: string }): {
   readonly log: string;
   readonly mysql: string;
 } {

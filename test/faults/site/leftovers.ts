@@ -87,12 +87,12 @@ export async function removeDeadRuns(): Promise<readonly string[]> {
 
 /** Describes what a run has left behind. */
 export async function remainsOf(run: RunIdentity): Promise<readonly string[]> {
-  const { folders } = noteOf(run);
+  const { folders: directories } = noteOf(run);
   return [
-    ...(await processesOf(run, folders)).map((pid) => `process ${pid}`),
+    ...(await processesOf(run, directories)).map((pid) => `process ${pid}`),
     ...(await namespacesOf(run)).map((name) => `namespace ${name}`),
-    ...mountsIn(folders).map((point) => `mount ${point}`),
-    ...loopDevicesIn(folders).map((name) => `loop device ${name}`),
+    ...mountsIn(directories).map((point) => `mount ${point}`),
+    ...loopDevicesIn(directories).map((name) => `loop device ${name}`),
   ];
 }
 
@@ -106,9 +106,9 @@ export async function thawAll(run: RunIdentity): Promise<void> {
 async function removeOnce(run: RunIdentity): Promise<void> {
   // A process that waits for a frozen disk cannot be killed.
   await thawAll(run);
-  const { folders } = noteOf(run);
-  await endProcesses(await processesOf(run, folders));
-  for (const point of mountsIn(folders)) await runTool('umount', [point]);
+  const { folders: directories } = noteOf(run);
+  await endProcesses(await processesOf(run, directories));
+  for (const point of mountsIn(directories)) await runTool('umount', [point]);
   for (const name of await namespacesOf(run)) await runTool('ip', ['netns', 'delete', name]);
 }
 
@@ -125,9 +125,9 @@ async function endProcesses(pids: readonly number[]): Promise<void> {
 
 async function processesOf(
   run: RunIdentity,
-  folders: readonly string[],
+  directories: readonly string[],
 ): Promise<readonly number[]> {
-  const pids = new Set(folders.flatMap((folder) => processesNaming(`${folder}/`)));
+  const pids = new Set(directories.flatMap((directory) => processesNaming(`${directory}/`)));
   for (const name of await namespacesOf(run)) {
     const listed = await runTool('ip', ['netns', 'pids', name]);
     for (const pid of listed.output.split('\n')) if (pid !== '') pids.add(Number(pid));
@@ -168,20 +168,20 @@ async function allNamespaces(): Promise<readonly string[]> {
 }
 
 /** Newest first: a mount may lie in another. */
-function mountsIn(folders: readonly string[]): readonly string[] {
+function mountsIn(directories: readonly string[]): readonly string[] {
   const lines = readFileSync('/proc/self/mounts', 'utf8').split('\n');
   return lines
     .map((line) => line.split(' ')[1] ?? '')
-    .filter((point) => isIn(folders, point))
+    .filter((point) => isIn(directories, point))
     .reverse();
 }
 
 /** The loop devices that still hold a file. The kernel releases them shortly after the unmount. */
-function loopDevicesIn(folders: readonly string[]): readonly string[] {
+function loopDevicesIn(directories: readonly string[]): readonly string[] {
   return blockDevices().filter((name) => {
     try {
       const file = readFileSync(`/sys/block/${name}/loop/backing_file`, 'utf8');
-      return isIn(folders, file.trim());
+      return isIn(directories, file.trim());
     } catch {
       return false;
     }
@@ -196,6 +196,6 @@ function blockDevices(): readonly string[] {
   }
 }
 
-function isIn(folders: readonly string[], path: string): boolean {
-  return folders.some((folder) => path.startsWith(`${folder}/`));
+function isIn(directories: readonly string[], path: string): boolean {
+  return directories.some((directory) => path.startsWith(`${directory}/`));
 }

@@ -18,7 +18,7 @@ export interface Possible {
 export interface Place {
   /** The run must have its state file, because the probes create things that need cleaning up. */
   readonly run: RunIdentity;
-  readonly probeFolder: string;
+  readonly probeDirectory: string;
 }
 
 /**
@@ -32,7 +32,7 @@ export async function possibleHere(asked: FaultOptions, context: Place): Promise
     ['clock', canUseClocks() ? null : 'there is no libfaketime'],
   ]);
   if (asked.nemeses.some(({ family }) => family === 'disk')) {
-    lacking.set('disk', await whyNoVolumes(context.probeFolder));
+    lacking.set('disk', await whyNoVolumes(context.probeDirectory));
   }
   const mayDelay = await canDelay();
   const lacks = ({ name, family }: NemesisEntry): string | null => {

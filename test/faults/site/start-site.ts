@@ -14,7 +14,7 @@ import { kill, processesNaming } from '../../support/processes.ts';
 import type { FaultDisks, FaultSite } from '../site.ts';
 import { Clocks } from './clocks.ts';
 import {
-  emptyDataFolder,
+  emptyDataDirectory,
   type NodeSettings,
   type SiteNode,
   writeClusterFiles,
@@ -165,7 +165,7 @@ export class RunningSite extends ScratchCluster<SiteNode> implements FaultSite {
     const node = this.node(id);
     await this.kill(id);
     await until(() => processesNaming(`${node.directory}/`).length === 0, `all of ${id} is gone`);
-    emptyDataFolder(node);
+    emptyDataDirectory(node);
   }
 
   async replaceMachine(id: string, snapshots: Readonly<Record<string, number>>): Promise<SiteNode> {

@@ -15,7 +15,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { codeOf } from '../../../base/errors.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { DiskPart, FaultDisks } from '../site.ts';
-import { dataFolders } from './cluster-files.ts';
+import { dataDirectories } from './cluster-files.ts';
 import { firstLineOf, needTool, runTool } from './run-tool.ts';
 
 // Gives each node's Raft log and MySQL a separate file system in a sparse file, so that one can
@@ -48,14 +48,14 @@ interface VolumeOwner {
  */
 export async function whyNoVolumes(directory: string): Promise<string | null> {
   if (process.getuid?.() !== 0) return 'only root may mount volumes';
-  const folder = join(directory, 'volume');
+  const mountPoint = join(directory, 'volume');
   try {
-    await makeVolume(folder, probeBytes);
-    await needTool('fsfreeze', ['--freeze', folder]);
-    await needTool('fsfreeze', ['--unfreeze', folder]);
-    await needTool('fallocate', ['-l', '4096', join(folder, filler)]);
-    await breakMedium(folder);
-    for (const point of [folder, mediumOf(folder)]) await needTool('umount', [point]);
+    await makeVolume(mountPoint, probeBytes);
+    await needTool('fsfreeze', ['--freeze', mountPoint]);
+    await needTool('fsfreeze', ['--unfreeze', mountPoint]);
+    await needTool('fallocate', ['-l', '4096', join(mountPoint, filler)]);
+    await breakMedium(mountPoint);
+    for (const point of [mountPoint, mediumOf(mountPoint)]) await needTool('umount', [point]);
     await needTool('e2fsck', ['-V']);
     rmSync(directory, { recursive: true });
     return null;
@@ -64,21 +64,21 @@ export async function whyNoVolumes(directory: string): Promise<string | null> {
   }
 }
 
-async function makeVolume(folder: string, bytes: number): Promise<void> {
-  const medium = mediumOf(folder);
-  for (const point of [folder, medium]) mkdirSync(point, { recursive: true, mode: 0o700 });
+async function makeVolume(mountPoint: string, bytes: number): Promise<void> {
+  const medium = mediumOf(mountPoint);
+  for (const point of [mountPoint, medium]) mkdirSync(point, { recursive: true, mode: 0o700 });
   // Allow for the overhead of the medium's file system.
   const mediumBytes = bytes + bytes / 16;
-  await makeFileSystem(imageOf(folder), mediumBytes, ['-O', '^has_journal', '-T', 'largefile']);
-  await needTool('mount', ['-o', mediumOptions, imageOf(folder), medium]);
+  await makeFileSystem(imageOf(mountPoint), mediumBytes, ['-O', '^has_journal', '-T', 'largefile']);
+  await needTool('mount', ['-o', mediumOptions, imageOf(mountPoint), medium]);
   const disk = join(medium, 'disk');
   await makeFileSystem(disk, bytes, []);
-  await needTool('mount', ['-o', 'loop', disk, folder]);
-  rmdirSync(join(folder, 'lost+found'));
+  await needTool('mount', ['-o', 'loop', disk, mountPoint]);
+  rmdirSync(join(mountPoint, 'lost+found'));
 }
 
-async function breakMedium(folder: string): Promise<void> {
-  const found = await needTool('findmnt', ['-n', '-o', 'SOURCE', mediumOf(folder)]);
+async function breakMedium(mountPoint: string): Promise<void> {
+  const found = await needTool('findmnt', ['-n', '-o', 'SOURCE', mediumOf(mountPoint)]);
   writeFileSync(`/sys/fs/ext4/${basename(found.trim())}/trigger_fs_error`, 'the disk fails');
 }
 
@@ -109,73 +109,73 @@ export class Volumes implements FaultDisks {
   }
 
   async fill(id: string, part: DiskPart): Promise<boolean> {
-    const folder = this.#folder(id, part);
-    await fillDisk(folder);
-    return refusalOf(folder) !== null;
+    const mountPoint = this.#directory(id, part);
+    await fillDisk(mountPoint);
+    return refusalOf(mountPoint) !== null;
   }
 
   async free(id: string, part: DiskPart): Promise<boolean> {
-    const folder = this.#folder(id, part);
-    rmSync(join(folder, filler), { force: true });
-    return await Promise.resolve(refusalOf(folder) === null);
+    const mountPoint = this.#directory(id, part);
+    rmSync(join(mountPoint, filler), { force: true });
+    return await Promise.resolve(refusalOf(mountPoint) === null);
   }
 
   async fail(id: string, part: DiskPart): Promise<boolean> {
-    const folder = this.#folder(id, part);
-    await breakMedium(folder);
+    const mountPoint = this.#directory(id, part);
+    await breakMedium(mountPoint);
     // Writes that were under way may still reach the medium.
     return await eventually(
-      () => Promise.resolve(failures.includes(refusalOf(folder)) || null),
-      `${folder} takes no write`,
+      () => Promise.resolve(failures.includes(refusalOf(mountPoint)) || null),
+      `${mountPoint} takes no write`,
       refusedMs,
     ).catch(() => false);
   }
 
   async mend(id: string, part: DiskPart): Promise<boolean> {
-    const folder = this.#folder(id, part);
-    const medium = mediumOf(folder);
-    for (const point of [folder, medium]) await unmount(point);
-    const isMediumWell = await repair(imageOf(folder));
-    await needTool('mount', ['-o', mediumOptions, imageOf(folder), medium]);
+    const mountPoint = this.#directory(id, part);
+    const medium = mediumOf(mountPoint);
+    for (const point of [mountPoint, medium]) await unmount(point);
+    const isMediumWell = await repair(imageOf(mountPoint));
+    await needTool('mount', ['-o', mediumOptions, imageOf(mountPoint), medium]);
     const isWell = await repair(join(medium, 'disk'));
-    await needTool('mount', ['-o', 'loop', join(medium, 'disk'), folder]);
-    return isMediumWell && isWell && refusalOf(folder) === null;
+    await needTool('mount', ['-o', 'loop', join(medium, 'disk'), mountPoint]);
+    return isMediumWell && isWell && refusalOf(mountPoint) === null;
   }
 
   async freeze(id: string, part: DiskPart): Promise<boolean> {
-    const folder = this.#folder(id, part);
-    await needTool('fsfreeze', ['--freeze', folder]);
+    const mountPoint = this.#directory(id, part);
+    await needTool('fsfreeze', ['--freeze', mountPoint]);
     // This process blocks in the kernel, and cannot be killed, until the disk is thawed.
-    const probe = spawn('touch', [join(folder, 'probe')], { stdio: 'ignore', detached: true });
+    const probe = spawn('touch', [join(mountPoint, 'probe')], { stdio: 'ignore', detached: true });
     await Promise.race([once(probe, 'exit'), delay(hangSeenMs)]);
     return probe.exitCode === null && probe.signalCode === null;
   }
 
   async thaw(id: string, part: DiskPart): Promise<boolean> {
-    const folder = this.#folder(id, part);
+    const mountPoint = this.#directory(id, part);
     // This fails harmlessly if the disk is not frozen.
-    await runTool('fsfreeze', ['--unfreeze', folder]);
-    return (await runTool('touch', [join(folder, 'probe')])).status === 0;
+    await runTool('fsfreeze', ['--unfreeze', mountPoint]);
+    return (await runTool('touch', [join(mountPoint, 'probe')])).status === 0;
   }
 
   async #make(id: string, part: DiskPart): Promise<void> {
-    const folder = this.#folder(id, part);
-    await makeVolume(folder, volumeBytes);
+    const mountPoint = this.#directory(id, part);
+    await makeVolume(mountPoint, volumeBytes);
   }
 
-  #folder(id: string, part: DiskPart): string {
+  #directory(id: string, part: DiskPart): string {
     const owner = this.#owners.find((each) => each.id === id);
     if (owner === undefined) throw new Error(`no node ${id}`);
-    return dataFolders(owner)[part];
+    return dataDirectories(owner)[part];
   }
 }
 
-function imageOf(folder: string): string {
-  return `${folder}.volume`;
+function imageOf(mountPoint: string): string {
+  return `${mountPoint}.volume`;
 }
 
-function mediumOf(folder: string): string {
-  return `${folder}.medium`;
+function mediumOf(mountPoint: string): string {
+  return `${mountPoint}.medium`;
 }
 
 /** Waits for the last process that still holds a file on it. */
@@ -208,11 +208,11 @@ async function makeFileSystem(
  * Allocates the free space without writing it, so the image stays sparse. It retries with smaller
  * sizes, because the node keeps writing and deleting files.
  */
-async function fillDisk(folder: string): Promise<void> {
-  const file = join(folder, filler);
+async function fillDisk(mountPoint: string): Promise<void> {
+  const file = join(mountPoint, filler);
   let share = 1;
   for (let attempt = 0; attempt < fillAttemptsMax; attempt += 1) {
-    const length = Math.floor((freeBytes(folder) * share) / blockBytes) * blockBytes;
+    const length = Math.floor((freeBytes(mountPoint) * share) / blockBytes) * blockBytes;
     if (length === 0 && share === 1) return;
     const size = existsSync(file) ? statSync(file).size : 0;
     const args = ['-o', String(size), '-l', String(Math.max(length, blockBytes)), file];
@@ -221,14 +221,14 @@ async function fillDisk(folder: string): Promise<void> {
   }
 }
 
-function freeBytes(folder: string): number {
-  const { bavail, bsize } = statfsSync(folder);
+function freeBytes(mountPoint: string): number {
+  const { bavail, bsize } = statfsSync(mountPoint);
   return bavail * bsize;
 }
 
 /** The error code of a synced test write; null if the write succeeds. */
-function refusalOf(folder: string): string | null {
-  const file = join(folder, 'probe');
+function refusalOf(mountPoint: string): string | null {
+  const file = join(mountPoint, 'probe');
   try {
     writeFileSync(file, new Uint8Array(64 * 1024), { flush: true });
     rmSync(file);

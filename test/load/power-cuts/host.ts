@@ -152,9 +152,9 @@ export class Host {
 
   /** Without the spare files, whose names end in `_tmp`. */
   #redoFiles(): string[] {
-    const folder = join(this.#data, '#innodb_redo');
-    const names = fs.readdirSync(folder).filter((name) => /\d$/.test(name));
-    return names.sort().map((name) => join(folder, name));
+    const directory = join(this.#data, '#innodb_redo');
+    const names = fs.readdirSync(directory).filter((name) => /\d$/.test(name));
+    return names.sort().map((name) => join(directory, name));
   }
 
   #redoChecksum(): number {

@@ -76,9 +76,9 @@ export async function createHosts(
     settings: { snapshots: {} },
     hosts: () => ({ host: '127.0.0.1', peerHost: '127.0.0.1' }),
   });
-  for (const { configPath, directory: folder } of machines) {
+  for (const { configPath, directory: dataDirectory } of machines) {
     writeFileSync(configPath, stringify(joined(settings, parse(readFileSync(configPath, 'utf8')))));
-    await needTool('sync', ['--file-system', folder]);
+    await needTool('sync', ['--file-system', dataDirectory]);
   }
   return volumes.flatMap((volume, place) => {
     const machine = machines[place];

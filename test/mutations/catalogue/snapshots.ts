@@ -1,6 +1,6 @@
 import type { Emphasis, Mutation } from '../mutation.ts';
 
-const folder = 'mysql-bridge/replication/snapshot';
+const directory = 'mysql-bridge/replication/snapshot';
 
 /** The log is compacted every second or two, and kept for nobody who is away. */
 function compacting(
@@ -31,7 +31,9 @@ export const snapshotMutations: readonly Mutation[] = [
     id: 'compacted-past-the-snapshot',
     rule: 'G10',
     breaks: 'A node compacts what its server has applied, and could build no other.',
-    edits: [{ file: `${folder}/log-compactor.ts`, find: 'oldest ?? 0', replace: 'reachedIndex' }],
+    edits: [
+      { file: `${directory}/log-compactor.ts`, find: 'oldest ?? 0', replace: 'reachedIndex' },
+    ],
     // From format 3 on, a node may do so.
     ...compacting(['transfer'], { isUpgraded: 0 }),
   },
@@ -41,7 +43,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A node compacts what its server has applied, but does not have on disk yet.',
     edits: [
       {
-        file: `${folder}/log-compactor.ts`,
+        file: `${directory}/log-compactor.ts`,
         find: 'if (!(await bridge.makeDurable(index))) return;',
         replace: '',
       },
@@ -54,7 +56,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A node compacts its log without a record of what came before it.',
     edits: [
       {
-        file: `${folder}/log-compactor.ts`,
+        file: `${directory}/log-compactor.ts`,
         find: 'await this.#startableUpTo(hold.index)',
         replace: 'hold.index',
       },
@@ -67,7 +69,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'The log is not kept for a member that is away, whatever its limit.',
     edits: [
       {
-        file: `${folder}/core/log-holds.ts`,
+        file: `${directory}/core/log-holds.ts`,
         find: 'sizes.bytes <= sizes.bytesMax',
         replace: 'false',
       },
@@ -78,7 +80,9 @@ export const snapshotMutations: readonly Mutation[] = [
     id: 'copy-counts-unseen',
     rule: 'G10, H10',
     breaks: 'A copy counts before its server was looked at again.',
-    edits: [{ file: `${folder}/snapshot-taker.ts`, find: 'bridge.trustedPolls + 2', replace: '0' }],
+    edits: [
+      { file: `${directory}/snapshot-taker.ts`, find: 'bridge.trustedPolls + 2', replace: '0' },
+    ],
     ...compacting(['unlogged-write'], {}, 2500),
   },
   {
@@ -87,7 +91,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A server is copied before it has applied the index of the snapshot.',
     edits: [
       {
-        file: `${folder}/snapshot-taker.ts`,
+        file: `${directory}/snapshot-taker.ts`,
         find: 'await whileApplying(parts, isApplied, signal);\n  const meta = raft.describeSnapshot(index);',
         replace: 'const meta = raft.describeSnapshot(raft.status.appliedIndex);',
       },

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { findConfigFile, ownAdminAddress } from '../../../node/config/own-node.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const before = process.cwd();
-let directory: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryDirectory>;
 
 beforeEach(() => {
-  directory = temporaryFolder();
+  directory = temporaryDirectory();
   process.chdir(directory.path);
 });
 

@@ -7,7 +7,7 @@ import {
   readSecret,
   secretFileFaults,
 } from '../../../node/config/secret-files.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const mark = '\u{feff}';
 const bigEndian = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
@@ -18,14 +18,14 @@ test.each([
   ['in UTF-16', Buffer.from(`${mark}päss\r\n`, 'utf16le')],
   ['in UTF-16, big-endian', bigEndian(`${mark}päss\n`)],
 ])('a password saved %s is read correctly', (_, bytes) => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, 'app.password');
   writeFileSync(path, bytes);
   expect(readPassword(path)).toBe('päss');
 });
 
 test('invisible characters in a secret are reported by file, and the secret is not changed', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const secretFile = join(directory.path, 'cluster.secret');
   const passwordFile = join(directory.path, 'app.password');
   writeFileSync(passwordFile, 'pass\n');

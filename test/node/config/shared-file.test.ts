@@ -8,7 +8,7 @@ import { silentLogger } from '../../../base/logger.ts';
 import { readDeclaration, readNodeConfig } from '../../../node/config/config.ts';
 import { writeMembersFile } from '../../../node/config/members-file.ts';
 import { MemberBook, usualMember } from '../../../node/member-book.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const five = [1, 2, 3, 4, 5].map((n) => usualMember(`n${n}`, { host: `127.0.1.${n}`, port: 7104 }));
 
@@ -31,7 +31,7 @@ function write(directory: string, change: object = {}, lineEnd = '\n'): string {
 }
 
 test('a command takes the file and the name of the node from the environment', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   writeFileSync(join(directory.path, 'secret'), 'c2f1a7d09b3e48566a1d'.repeat(3), { mode: 0o600 });
   const env = { ...process.env, BINRAFT_CONFIG: write(directory.path), BINRAFT_NODE: 'n2' };
   const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
@@ -43,12 +43,12 @@ test('a command takes the file and the name of the node from the environment', (
 });
 
 test.each(['\r', '\r\n'])('lines of node.yaml may end with %j', (lineEnd) => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   expect(readNodeConfig(write(directory.path, { node: 'n1' }, lineEnd)).members).toHaveLength(3);
 });
 
 test('a node that is no longer declared can start only while it is a member', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = write(directory.path, { node: 'n5' });
   expect(() => readNodeConfig(path)).toThrow('must be one of the members: n1, n2, n3');
 
@@ -63,7 +63,7 @@ test.each([
   [{ members: five, clusterId: 'another-one' }, 'another clusterId'],
   [{ members: five, witnesses: ['n5'] }, 'cannot be used with membership: declared'],
 ])('a running node keeps its list when the file becomes invalid: case %#', (change, fault) => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const configFile = write(directory.path);
   const config = readDeclaration(configFile);
   const book = new MemberBook({

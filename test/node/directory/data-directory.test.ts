@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { replaceFileSync } from '../../../base/durable-files.ts';
 import { claimDataDirectory } from '../../../node/directory/data-directory.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const identity = { formatVersion: 1, clusterId: '12345678', node: 'n1' } as const;
 const isRoot = process.getuid?.() === 0;
 
 test('a data directory can be claimed repeatedly, and contains only its identity', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, 'deep', 'data');
   claimDataDirectory(path, identity);
   claimDataDirectory(path, identity);
@@ -23,7 +23,7 @@ test.each([
   ['another cluster', { clusterId: '87654321' }, 'of cluster 87654321'],
   ['another format', { formatVersion: 4 }, 'has format 4, this version reads 1 to 3'],
 ])('a data directory of %s is refused and left as it is', (_what, change, words) => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const text = JSON.stringify({ ...identity, ...change });
   writeFileSync(join(directory.path, 'node.json'), text);
   expect(() => claimDataDirectory(directory.path, identity)).toThrow(
@@ -36,7 +36,7 @@ test.each([
 test.each([['not JSON'], ['null'], ['{}'], ['[]'], ['']])(
   'an identity that reads %j is refused, not overwritten',
   (text) => {
-    using directory = temporaryFolder();
+    using directory = temporaryDirectory();
     writeFileSync(join(directory.path, 'node.json'), text);
     expect(() => claimDataDirectory(directory.path, identity)).toThrow(
       expect.objectContaining({ code: 'DATA_FOREIGN' }),
@@ -46,7 +46,7 @@ test.each([['not JSON'], ['null'], ['{}'], ['[]'], ['']])(
 );
 
 test('a file in place of the data directory is refused as not writable', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, 'file');
   writeFileSync(path, '');
   for (const place of [path, join(path, 'below')]) {
@@ -58,7 +58,7 @@ test('a file in place of the data directory is refused as not writable', () => {
 
 // Root may write everywhere.
 test.skipIf(isRoot)('a data directory without write access is refused', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   chmodSync(directory.path, 0o500);
   expect(() => claimDataDirectory(directory.path, identity)).toThrow(
     expect.objectContaining({ code: 'DATA_NOT_WRITABLE' }),
@@ -67,7 +67,7 @@ test.skipIf(isRoot)('a data directory without write access is refused', () => {
 });
 
 test('a private file is readable by its owner alone, and replaced as a whole', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, 'secret');
   writeFileSync(path, 'an older and much longer one', { mode: 0o644 });
   replaceFileSync(path, 'new');

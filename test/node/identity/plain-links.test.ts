@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../base/logger.ts';
 import { arePlainLinksAllowed, PlainLinks, ruleAfter } from '../../../node/identity/plain-links.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 function opened(directory: string, isOld: boolean): PlainLinks {
   return new PlainLinks({ directory, isOld, logger: silentLogger });
@@ -19,7 +19,7 @@ test('the refusal of plaintext links is permanent, and spreads to peers', () => 
 });
 
 test('the refusal survives a restart, also in a directory from before TLS', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   opened(directory.path, true).refuse();
   const links = opened(directory.path, true);
   expect(links.rule).toBe('refused');
@@ -28,7 +28,7 @@ test('the refusal survives a restart, also in a directory from before TLS', () =
 });
 
 test('an emptied node adopts and stores the rule of its first peer', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const links = opened(directory.path, false);
   links.receive('unknown');
   expect(opened(directory.path, false).rule).toBe('unknown');
@@ -37,7 +37,7 @@ test('an emptied node adopts and stores the rule of its first peer', () => {
 });
 
 test('the rule can be read from the data directory', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   expect(arePlainLinksAllowed(directory.path)).toBe(true);
   const links = opened(directory.path, false);
   expect(arePlainLinksAllowed(directory.path)).toBe(false);
@@ -48,7 +48,7 @@ test('the rule can be read from the data directory', () => {
 });
 
 test('a damaged file does not allow plaintext links', () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   writeFileSync(join(directory.path, 'links-without-tls'), 'allo');
   expect(opened(directory.path, true).rule).toBe('refused');
 });

@@ -10,7 +10,7 @@ import {
   tlsIdentity,
   writeAuthority,
 } from '../../../node/identity/tls-identity.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const node = {
   node: 'n2',
@@ -36,7 +36,7 @@ test('the key of the authority stays what it was: clients keep its certificate',
 });
 
 test('the certificate that one node writes verifies the others, by each of their names', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = writeAuthority(directory.path, await clusterAuthority('secret', '12345678'));
   const authority = new X509Certificate(readFileSync(path));
   const identity = tlsIdentity(node, await clusterAuthority('secret', '12345678'));
@@ -57,7 +57,7 @@ test('the certificate that one node writes verifies the others, by each of their
 });
 
 test('a certificate of your own is taken with its key, and refused by name otherwise', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const authority = await clusterAuthority('secret', '12345678');
   const [own, other] = [tlsIdentity(node, authority), tlsIdentity(node, authority)];
   const certificateFile = join(directory.path, 'own.pem');
@@ -78,7 +78,7 @@ test('a certificate of your own is taken with its key, and refused by name other
 });
 
 test('the authority of clients is read with the certificate, and again when its file changes', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const authority = await clusterAuthority('secret', '12345678');
   const clientAuthorityFile = writeAuthority(directory.path, authority);
   const config = { ...node, clientAuthorityFile };

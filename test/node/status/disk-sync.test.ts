@@ -5,7 +5,7 @@ import { SystemClock } from '../../../base/clock.ts';
 import { DiskSyncWatch } from '../../../node/status/disk-sync-watch.ts';
 import { FileSyncProbe } from '../../../node/status/file-sync-probe.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 test('the times are those of the last ten seconds, and unknown before there are ten', async () => {
   const clock = new FakeClock();
@@ -26,7 +26,7 @@ test('the times are those of the last ten seconds, and unknown before there are 
 });
 
 test('a probe leaves no file behind, and skips a directory that is missing', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = temporary.path;
   const missing = join(directory, 'mysql');
   const probes = [[missing, directory], [missing]].map(

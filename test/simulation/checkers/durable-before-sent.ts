@@ -20,7 +20,7 @@ export class DurableBeforeSent implements RaftChecker {
   /** A vote that was sent must survive a restart, even if nobody asks for it again. */
   started({ id, disk }: RaftView): void {
     const { term, votedFor } = disk.content.hardState;
-    const told = this.#votes.get(`${disk.folder} ${term}`);
+    const told = this.#votes.get(`${disk.directory} ${term}`);
     this.#judge.check(
       told === undefined || told === votedFor,
       'I7',
@@ -61,7 +61,7 @@ export class DurableBeforeSent implements RaftChecker {
       'I8',
       () => `${node.id} tells of its vote for ${candidate} in term ${term}`,
     );
-    const key = `${node.disk.folder} ${term}`;
+    const key = `${node.disk.directory} ${term}`;
     const earlier = this.#votes.get(key);
     if (earlier === undefined) this.#votes.set(key, candidate);
     this.#judge.check(

@@ -26,7 +26,7 @@ export class MonotoneState implements RaftChecker {
 
   started(node: RaftView): void {
     const { term } = node.status;
-    const durable = this.#durableTerms.get(node.disk.folder) ?? 0;
+    const durable = this.#durableTerms.get(node.disk.directory) ?? 0;
     this.#judge.check(
       term >= durable,
       'I6',
@@ -38,7 +38,7 @@ export class MonotoneState implements RaftChecker {
   stepped(node: RaftView, _input: Input, _effects: readonly Effect[]): void {
     const { status } = node;
     const before = this.#seen.get(node);
-    this.#durableTerms.set(node.disk.folder, node.disk.content.hardState.term);
+    this.#durableTerms.set(node.disk.directory, node.disk.content.hardState.term);
     if (before === undefined) return;
     const isMonotone =
       status.term >= before.term &&

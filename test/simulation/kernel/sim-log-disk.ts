@@ -86,7 +86,7 @@ export class SimLogDisk {
   }
 
   /** An id that changes when the directory is emptied or restored, and so loses its votes. */
-  get folder(): string {
+  get directory(): string {
     return `${this.host} ${this.#former.length}`;
   }
 

@@ -150,14 +150,14 @@ test('an emptied or completely restored directory opens, and only the emptied on
     machine.crash();
   };
   await write(1);
-  const { folder, identity } = machine.disk;
+  const { directory, identity } = machine.disk;
   machine.disk.takeCopy();
   await write(2);
 
   expect(machine.disk.restoreDirectory()).toBe(true);
   expect(machine.open().opened.lastIndex).toBe(1);
   expect(machine.disk.identity.id).toBe(identity.id);
-  expect(machine.disk.folder).not.toBe(folder);
+  expect(machine.disk.directory).not.toBe(directory);
 
   machine.crash();
   machine.disk.empty();

@@ -12,7 +12,7 @@ import {
 import type { DiskConditions } from '../kernel/sim-log-disk.ts';
 import { adminFaultKinds } from './admin-faults.ts';
 import { applierFaultKinds } from './applier-faults.ts';
-import { folderFaultKinds } from './directory-faults.ts';
+import { directoryFaultKinds } from './directory-faults.ts';
 import { diskFaultKinds } from './disk-faults.ts';
 import { faultKinds, sequenceKinds } from './faults.ts';
 import { flowFaultKinds } from './flow-faults.ts';
@@ -156,7 +156,7 @@ function withOperators(plan: RunPlan, random: SeededRandom): RunPlan {
     // The second is longer than any run: an operator who takes long backups.
     readerHoldMs: pickFrom(random, [30_000, 600_000]),
   };
-  const operated = withSometimes({ ...plan, knobs }, random, folderFaultKinds, {
+  const operated = withSometimes({ ...plan, knobs }, random, directoryFaultKinds, {
     oneRunIn: 4,
     everyMs: [5_000, 20_000],
   });

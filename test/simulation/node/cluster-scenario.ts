@@ -25,7 +25,7 @@ import { diskOf, drawClusterPlan, nodeSettingsOf, warmUpMs } from './cluster-pla
 import { CommittedLog } from './committed-log.ts';
 import { declaredFaultKinds } from './declared-faults.ts';
 import { drawDeclaredPlan, orchestrationOf } from './declared-plan.ts';
-import { directoryCounts, folderFaultKinds } from './directory-faults.ts';
+import { directoryCounts, directoryFaultKinds } from './directory-faults.ts';
 import { diskFaultKinds } from './disk-faults.ts';
 import { ClusterFaults, faultKinds, sequenceKinds } from './faults.ts';
 import { drawFlowPlan, missingInFlow } from './flow-plan.ts';
@@ -140,7 +140,7 @@ function missingIn(totals: Readonly<Record<string, number>>, runs: number): stri
           ...adminFaultKinds,
           ...sequenceKinds,
           ...applierFaultKinds,
-          ...folderFaultKinds,
+          ...directoryFaultKinds,
           ...directoryCounts,
           ...churnCounts,
           ...snapshotFaultKinds,
@@ -410,7 +410,7 @@ class ClusterRun {
     const plan = this.#plan;
     const renewals = [
       ...memberFaultKinds,
-      ...folderFaultKinds,
+      ...directoryFaultKinds,
       ...repairFaultKinds,
       ...declaredFaultKinds,
     ];

@@ -7,7 +7,7 @@ import { type FaultTable, strikeOf } from './fault-table.ts';
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
 
-interface FolderFaultContext {
+interface DirectoryFaultContext {
   readonly cluster: SimCluster;
   readonly machine: Machine;
   readonly random: Random;
@@ -19,7 +19,7 @@ interface FolderFaultContext {
  * Operator errors with a data directory or a `node.yaml`, on one node at a time (HAZARDS H27, N10).
  * Each ends by itself: the file is corrected, or the node is restarted.
  */
-const faultsByKind: FaultTable<FolderFaultContext> = {
+const faultsByKind: FaultTable<DirectoryFaultContext> = {
   'edit-members': editMembers,
   'empty-folder': ({ cluster, machine, forUs }) => {
     // Alone in its file it would begin a cluster of one, see `mistakenList`.
@@ -38,13 +38,13 @@ const faultsByKind: FaultTable<FolderFaultContext> = {
   },
 };
 
-export const folderFaultKinds: readonly string[] = Object.keys(faultsByKind);
+export const directoryFaultKinds: readonly string[] = Object.keys(faultsByKind);
 
 /** The events that these faults must have produced. */
 export const directoryCounts: readonly string[] = ['folders put back', 'wrong lists refused'];
 
 /** Injects a fault of a data directory. Returns false for any other kind. */
-export function strikeDirectory(kind: string, context: FolderFaultContext): boolean {
+export function strikeDirectory(kind: string, context: DirectoryFaultContext): boolean {
   return strikeOf(faultsByKind, kind, context);
 }
 
@@ -62,7 +62,7 @@ export function editMembers({
   cluster,
   machine,
   random,
-}: Pick<FolderFaultContext, 'cluster' | 'machine' | 'random'>): void {
+}: Pick<DirectoryFaultContext, 'cluster' | 'machine' | 'random'>): void {
   if (machine.mistake !== null) return;
   const right = cluster.addressesFor(machine);
   const mistake = mistakenList(right, machine, random);
@@ -102,7 +102,7 @@ function mistakenList(
 }
 
 /** Copies the directory of a stopped node, and restores the copy later. */
-function copyDirectory(context: FolderFaultContext): void {
+function copyDirectory(context: DirectoryFaultContext): void {
   const { cluster, machine, forUs } = context;
   if (machine.isWitness || !machine.isWhole) return;
   // Only an operator knows of such a write once its server has ended (docs/developing/sql.md).
@@ -115,7 +115,7 @@ function copyDirectory(context: FolderFaultContext): void {
   });
 }
 
-function putBack({ cluster, machine, count }: FolderFaultContext): void {
+function putBack({ cluster, machine, count }: DirectoryFaultContext): void {
   if (cluster.isHealed || !machine.isSupervised) return;
   cluster.hold(machine, 'an old copy of its folder is put back');
   let looks = 0;

@@ -10,17 +10,17 @@ import {
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkNoHostFiles, writeHostFiles } from '../../../tools/hosts/host-files.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const files = new Map([
   ['cluster.secret', Buffer.from('secret\n')],
   ['app.password', Buffer.from('pass\n')],
 ]);
-let directory: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryDirectory>;
 let config: string;
 
 beforeEach(() => {
-  directory = temporaryFolder();
+  directory = temporaryDirectory();
   config = join(directory.path, 'shop', 'node.yaml');
 });
 

@@ -12,10 +12,10 @@ import type { Terminal } from '../../../tools/text/terminal.ts';
 import { until } from '../../support/eventually.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 import { lowPorts } from '../../support/low-port.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const host = '127.0.0.1';
-let directory: ReturnType<typeof temporaryFolder>;
+let directory: ReturnType<typeof temporaryDirectory>;
 let configFile: string;
 let port: number;
 let adminPortOfOthers: number;
@@ -27,9 +27,9 @@ const terminal: Terminal = {
 };
 
 beforeEach(async () => {
-  directory = temporaryFolder();
+  directory = temporaryDirectory();
   lines = [];
-  runInitInto({ folder: directory.path, hosts: ['10.0.0.1', 'db2', 'db3'] }, terminal);
+  runInitInto({ directory: directory.path, hosts: ['10.0.0.1', 'db2', 'db3'] }, terminal);
   configFile = join(directory.path, 'n1', 'node.yaml');
   const [first = 0, raftPort, adminPort, forwardReadWritePort, forwardReadOnlyPort, last = 0] =
     await lowPorts(6);
@@ -70,7 +70,10 @@ test('the join token expires after an hour, and the hosts that did not join are 
 test('a host with a loopback address is refused, because other hosts could not reach it', () => {
   for (const wrong of ['127.0.0.1', '::1', 'localhost'])
     expect(() =>
-      runInitInto({ folder: join(directory.path, 'new'), hosts: ['db1', wrong, 'db3'] }, terminal),
+      runInitInto(
+        { directory: join(directory.path, 'new'), hosts: ['db1', wrong, 'db3'] },
+        terminal,
+      ),
     ).toThrow(`${wrong} is a loopback address`);
   expect(existsSync(join(directory.path, 'new'))).toBe(false);
 });

@@ -44,7 +44,7 @@ test('the sizes of any host are valid, and fit its memory, disk and open files',
 });
 
 test('an amount of memory that was meant in GiB is refused', () => {
-  const options = { folder: '/nowhere', hosts: ['a'], memoryMiB: 16 };
+  const options = { directory: '/nowhere', hosts: ['a'], memoryMiB: 16 };
   expect(() => runInitInto(options, { line: () => {} })).toThrow(/counts MiB/);
 });
 

@@ -9,7 +9,7 @@ import {
   type FetchProgress,
   fetchMySql,
 } from '../../../tools/install/fetch-mysql.ts';
-import { fakeProgram, temporaryFolder } from '../../mysql-bridge/replication/server/fixtures.ts';
+import { fakeProgram, temporaryDirectory } from '../../mysql-bridge/replication/server/fixtures.ts';
 
 // Shell scripts stand in for apt-get and dpkg-deb. The real programs are exercised whenever the
 // integration tests run on a machine without MySQL.
@@ -70,7 +70,7 @@ function optionsIn(directory: string, changes: Partial<FetchOptions> = {}): Fetc
 }
 
 test('a fetch ends as one complete tree, verified by running it, with nothing left beside it', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   await installFakes(directory.path);
   const phases: FetchProgress['phase'][] = [];
 
@@ -91,7 +91,7 @@ test('a fetch ends as one complete tree, verified by running it, with nothing le
 });
 
 test('the package whose name carries its version is found where there is no other', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const calls = await installFakes(directory.path, { serverPackage: 'mysql-server-core-8.0' });
 
   await fetchMySql(optionsIn(directory.path));
@@ -103,7 +103,7 @@ test('the package whose name carries its version is found where there is no othe
 });
 
 test('two concurrent fetches share one download', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const calls = await installFakes(directory.path, { update: 'sleep 0.3' });
 
   const [left, right] = await Promise.all([
@@ -121,7 +121,7 @@ test.each([
   ['what it has is too old', { version: '8.0.20' }, /8\.0\.26 or newer/],
   ['what it has is MariaDB', { version: '10.6.1-MariaDB' }, /MariaDB/],
 ] as const)('a fetch fails, and leaves nothing, when %s', async (_when, apt, message) => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   await installFakes(directory.path, apt);
 
   await expect(fetchMySql(optionsIn(directory.path))).rejects.toMatchObject({
@@ -132,7 +132,7 @@ test.each([
 });
 
 test('a fetch that is aborted leaves nothing', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   await installFakes(directory.path, { update: 'sleep 30' });
   const abort = new AbortController();
   const options = optionsIn(directory.path, {

@@ -10,7 +10,7 @@ import {
   type FindMySqlOptions,
   findMySql,
 } from '../../../tools/install/find-mysql.ts';
-import { fakeProgram, temporaryFolder } from '../../mysql-bridge/replication/server/fixtures.ts';
+import { fakeProgram, temporaryDirectory } from '../../mysql-bridge/replication/server/fixtures.ts';
 
 const mysqlAnswer = 'echo "mysqld  Ver 8.4.3 for Linux on x86_64 (MySQL Community Server - GPL)"';
 const mariaDbAnswer = 'echo "mysqld  Ver 10.11.6-MariaDB for debian-linux-gnu on x86_64 (Debian)"';
@@ -29,7 +29,7 @@ function optionsIn(directory: string, changes: Partial<FindMySqlOptions> = {}): 
 }
 
 test('the server that the user names is preferred, with the clients from its directory', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const named = await fakeProgram(join(directory.path, 'own/mysqld'), [mysqlAnswer]);
   const client = await fakeProgram(join(directory.path, 'own/mysql'), ['true']);
   await fakeProgram(join(directory.path, 'bin/mysqld'), [mysqlAnswer]);
@@ -50,7 +50,7 @@ test.each([
   ['a program that fails', 'echo broken >&2; exit 3', 'MYSQL_NOT_FOUND', /broken/],
   ['a program that says nothing of use', 'echo hello', 'MYSQL_NOT_FOUND', /hello/],
 ])('a named server is refused when it is %s', async (_what, answer, code, message) => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const named = await fakeProgram(join(directory.path, 'mysqld'), [answer]);
 
   await expect(findMySql(optionsIn(directory.path, { mysqld: named }))).rejects.toMatchObject({
@@ -60,7 +60,7 @@ test.each([
 });
 
 test('a named server that is not there is refused by name', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const named = join(directory.path, 'nowhere/mysqld');
 
   await expect(findMySql(optionsIn(directory.path, { mysqld: named }))).rejects.toMatchObject({
@@ -70,7 +70,7 @@ test('a named server that is not there is refused by name', async () => {
 });
 
 test('a MariaDB on the search path is reported, and skipped for a later MySQL', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const mariaDb = await fakeProgram(join(directory.path, 'first/mysqld'), [mariaDbAnswer]);
   const mysql = await fakeProgram(join(directory.path, 'bin/mysqld'), [mysqlAnswer]);
   const warnings: unknown[] = [];
@@ -84,7 +84,7 @@ test('a MariaDB on the search path is reported, and skipped for a later MySQL', 
 });
 
 test('with nothing installed, nothing fetched and no apt there is one message with what to do', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
 
   await expect(findMySql(optionsIn(directory.path))).rejects.toMatchObject({
     code: 'MYSQL_NOT_FOUND',
@@ -93,7 +93,7 @@ test('with nothing installed, nothing fetched and no apt there is one message wi
 });
 
 test('the newest working server of earlier fetches is used, through its own loader', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const { architecture } = await readHostSystem();
   const cache = join(directory.path, 'cache/mysql');
   for (const [name, version, loader] of [

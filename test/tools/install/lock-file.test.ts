@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import { withLockFile } from '../../../tools/install/lock-file.ts';
-import { temporaryFolder } from '../../mysql-bridge/replication/server/fixtures.ts';
+import { temporaryDirectory } from '../../mysql-bridge/replication/server/fixtures.ts';
 
 const clock = new SystemClock();
 
 test('work under one lock file never overlaps, and the file is gone afterwards', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'lock');
+  await using directory = await temporaryDirectory();
+  const path = join(directory.path, 'lock');
   const order: string[] = [];
   const work = (name: string) => (): Promise<void> => {
     order.push(`${name} begins`);
@@ -25,12 +25,12 @@ test('work under one lock file never overlaps, and the file is gone afterwards',
   expect(order.filter((_step, index) => index % 2 === 0).every((step) => /begins/.test(step))).toBe(
     true,
   );
-  expect(await readdir(folder.path)).toEqual([]);
+  expect(await readdir(directory.path)).toEqual([]);
 });
 
 test('the lock is given back when the work fails', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'lock');
+  await using directory = await temporaryDirectory();
+  const path = join(directory.path, 'lock');
 
   await expect(
     withLockFile({ path, clock }, () => Promise.reject(new Error('broken'))),
@@ -43,8 +43,8 @@ test.each([
   ['of no process', () => 'nonsense', new Date()],
   ['so old that its process id was reused', () => String(process.pid), new Date(0)],
 ])('a lock %s is taken over', async (_what, content, time) => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'lock');
+  await using directory = await temporaryDirectory();
+  const path = join(directory.path, 'lock');
   await writeFile(path, content());
   await utimes(path, time, time);
 
@@ -52,8 +52,8 @@ test.each([
 });
 
 test('waiting for a lock can be aborted', async () => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'lock');
+  await using directory = await temporaryDirectory();
+  const path = join(directory.path, 'lock');
   await writeFile(path, String(process.pid));
 
   const waiting = withLockFile({ path, clock, signal: AbortSignal.timeout(20) }, () =>
@@ -61,5 +61,5 @@ test('waiting for a lock can be aborted', async () => {
   );
 
   await expect(waiting).rejects.toThrow();
-  expect(await readdir(folder.path)).toEqual(['lock']);
+  expect(await readdir(directory.path)).toEqual(['lock']);
 });

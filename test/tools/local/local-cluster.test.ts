@@ -23,7 +23,7 @@ import {
 } from '../../../tools/local/local-cluster.ts';
 import { until } from '../../support/eventually.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 function optionsFor(directory: string, change: Partial<LocalClusterOptions> = {}) {
   return {
@@ -46,8 +46,8 @@ function plannedAndWritten(options: LocalClusterOptions): ReturnType<typeof plan
 }
 
 test('planning leaves no trace', () => {
-  using folder = temporaryFolder();
-  const directory = join(folder.path, 'data');
+  using scratch = temporaryDirectory();
+  const directory = join(scratch.path, 'data');
   expect(planLocalCluster(optionsFor(directory)).nodes.map(({ id }) => id)).toEqual([
     'n1',
     'n2',
@@ -57,13 +57,13 @@ test('planning leaves no trace', () => {
 });
 
 test('every node gets a valid configuration, with paths that exist', () => {
-  using folder = temporaryFolder();
-  const cluster = plannedAndWritten(optionsFor(folder.path, { nodeCount: 5, reads: 'lease' }));
+  using scratch = temporaryDirectory();
+  const cluster = plannedAndWritten(optionsFor(scratch.path, { nodeCount: 5, reads: 'lease' }));
   for (const node of cluster.nodes) {
     const config = readNodeConfig(node.configPath);
     expect(config).toMatchObject({ node: node.id, clusterId: cluster.clusterId, reads: 'lease' });
     expect(config.members).toHaveLength(5);
-    expect(config.dataDirectory).toBe(join(folder.path, node.id));
+    expect(config.dataDirectory).toBe(join(scratch.path, node.id));
     expect(readSecret(config.accounts.clusterSecretFile)).not.toBe('');
     expect(readSecret(config.accounts.app?.passwordFile ?? '')).toBe(
       readSecret(cluster.appPasswordPath),
@@ -72,9 +72,9 @@ test('every node gets a valid configuration, with paths that exist', () => {
 });
 
 test('the length of a tick is that of all nodes, and the default unless given', () => {
-  using folder = temporaryFolder();
+  using scratch = temporaryDirectory();
   const tickOf = (tickMs: number | null): readonly number[] =>
-    plannedAndWritten(optionsFor(folder.path, { tickMs })).nodes.map(
+    plannedAndWritten(optionsFor(scratch.path, { tickMs })).nodes.map(
       ({ configPath }) => readNodeConfig(configPath).timings.tickMs,
     );
 
@@ -83,19 +83,19 @@ test('the length of a tick is that of all nodes, and the default unless given', 
 });
 
 test('a node that may still go back to an earlier release gets no field that it would refuse', () => {
-  using folder = temporaryFolder();
-  mkdirSync(join(folder.path, 'n1'));
+  using scratch = temporaryDirectory();
+  mkdirSync(join(scratch.path, 'n1'));
   const identity = { formatVersion: 1, clusterId: 'old', node: 'n1' };
-  writeFileSync(join(folder.path, 'n1', 'node.json'), JSON.stringify(identity));
-  const { nodes } = plannedAndWritten(optionsFor(folder.path));
+  writeFileSync(join(scratch.path, 'n1', 'node.json'), JSON.stringify(identity));
+  const { nodes } = plannedAndWritten(optionsFor(scratch.path));
   const ports = nodes.map(({ configPath }) => readNodeConfig(configPath).listen.grpcPort);
 
   expect(ports).toEqual([null, 7210, 7310]);
 });
 
 test("a user's additions to node.yaml stay, and the fields that up sets are overwritten (S1)", () => {
-  using folder = temporaryFolder();
-  const options = optionsFor(folder.path, { tickMs: 200 });
+  using scratch = temporaryDirectory();
+  const options = optionsFor(scratch.path, { tickMs: 200 });
   const [node] = plannedAndWritten(options).nodes;
   const path = node?.configPath ?? '';
   const written = readFileSync(path, 'utf8');
@@ -105,7 +105,7 @@ test("a user's additions to node.yaml stay, and the fields that up sets are over
     .replace('readWritePort: 7101', 'readWritePort: 1');
   writeFileSync(path, `${edited}logLevel: warn\n`);
 
-  plannedAndWritten(optionsFor(folder.path));
+  plannedAndWritten(optionsFor(scratch.path));
 
   expect(readNodeConfig(path)).toMatchObject({
     logLevel: 'warn',
@@ -119,8 +119,8 @@ test("a user's additions to node.yaml stay, and the fields that up sets are over
 });
 
 test('secrets are readable by their owner alone', () => {
-  using folder = temporaryFolder();
-  plannedAndWritten(optionsFor(folder.path));
+  using scratch = temporaryDirectory();
+  plannedAndWritten(optionsFor(scratch.path));
   for (const name of [
     'cluster.secret',
     'app.password',
@@ -128,26 +128,26 @@ test('secrets are readable by their owner alone', () => {
     'binlog.password',
     'cluster.json',
   ]) {
-    expect(statSync(join(folder.path, name)).mode & 0o777).toBe(0o600);
+    expect(statSync(join(scratch.path, name)).mode & 0o777).toBe(0o600);
   }
 });
 
 test('a second start finds the same cluster and the same secrets', () => {
-  using folder = temporaryFolder();
-  const first = plannedAndWritten(optionsFor(folder.path, { nodeCount: 5 }));
+  using scratch = temporaryDirectory();
+  const first = plannedAndWritten(optionsFor(scratch.path, { nodeCount: 5 }));
   const read = (): string[] =>
     ['cluster.secret', 'app.password', 'binlog.password'].map((name) =>
-      readFileSync(join(folder.path, name), 'utf8'),
+      readFileSync(join(scratch.path, name), 'utf8'),
     );
   const secrets = read();
-  const second = plannedAndWritten(optionsFor(folder.path));
+  const second = plannedAndWritten(optionsFor(scratch.path));
   expect(second).toEqual(first);
   expect(read()).toEqual(secrets);
 });
 
 test('a new cluster has an administrator account, which stays removed if the user removes it', () => {
-  using folder = temporaryFolder();
-  const [node] = plannedAndWritten(optionsFor(folder.path)).nodes;
+  using scratch = temporaryDirectory();
+  const [node] = plannedAndWritten(optionsFor(scratch.path)).nodes;
   const path = node?.configPath ?? '';
   const { administrator } = readNodeConfig(path).accounts;
   expect(administrator?.user).toBe('administrator');
@@ -155,14 +155,14 @@ test('a new cluster has an administrator account, which stays removed if the use
 
   const removed = readFileSync(path, 'utf8').replace(/ {2}administrator:\n(?: {4}.*\n)+/, '');
   writeFileSync(path, removed);
-  plannedAndWritten(optionsFor(folder.path));
+  plannedAndWritten(optionsFor(scratch.path));
   expect(readNodeConfig(path).accounts.administrator).toBeNull();
 });
 
 test('a password that is given replaces the one that was found', () => {
-  using folder = temporaryFolder();
-  plannedAndWritten(optionsFor(folder.path));
-  const { appPasswordPath } = plannedAndWritten(optionsFor(folder.path, { appPassword: 'mine' }));
+  using scratch = temporaryDirectory();
+  plannedAndWritten(optionsFor(scratch.path));
+  const { appPasswordPath } = plannedAndWritten(optionsFor(scratch.path, { appPassword: 'mine' }));
   expect(readSecret(appPasswordPath)).toBe('mine');
 });
 
@@ -173,20 +173,20 @@ test.each([
   ['a tick no node would take', { tickMs: 4 }],
   ['a password of two lines', { appPassword: 'one\ntwo' }],
 ])('%s is refused before anything is written', (_what, change) => {
-  using folder = temporaryFolder();
-  expect(() => planLocalCluster(optionsFor(folder.path, change))).toThrow(
+  using scratch = temporaryDirectory();
+  expect(() => planLocalCluster(optionsFor(scratch.path, change))).toThrow(
     expect.objectContaining({ code: 'CONFIG_INVALID' }),
   );
-  expect(readdirSync(folder.path)).toEqual([]);
+  expect(readdirSync(scratch.path)).toEqual([]);
 });
 
 test('additional nodes wait to be added to the cluster, also after an interruption', () => {
-  using folder = temporaryFolder();
-  plannedAndWritten(optionsFor(folder.path, { nodeCount: 3 }));
+  using scratch = temporaryDirectory();
+  plannedAndWritten(optionsFor(scratch.path, { nodeCount: 3 }));
 
-  plannedAndWritten(optionsFor(folder.path, { nodeCount: 5 }));
+  plannedAndWritten(optionsFor(scratch.path, { nodeCount: 5 }));
 
-  const { nodes, memberCount } = planLocalCluster(optionsFor(folder.path, { nodeCount: null }));
+  const { nodes, memberCount } = planLocalCluster(optionsFor(scratch.path, { nodeCount: null }));
   const configs = nodes.map(({ configPath }) => readNodeConfig(configPath));
   expect(memberCount).toBe(3);
   expect(configs.map(({ members }) => members.length)).toEqual([3, 3, 3, 5, 5]);
@@ -194,9 +194,9 @@ test('additional nodes wait to be added to the cluster, also after an interrupti
 });
 
 test('asking for fewer nodes than the cluster has is refused', () => {
-  using folder = temporaryFolder();
-  plannedAndWritten(optionsFor(folder.path, { nodeCount: 3 }));
-  expect(() => planLocalCluster(optionsFor(folder.path, { nodeCount: 1 }))).toThrow(
+  using scratch = temporaryDirectory();
+  plannedAndWritten(optionsFor(scratch.path, { nodeCount: 3 }));
+  expect(() => planLocalCluster(optionsFor(scratch.path, { nodeCount: 1 }))).toThrow(
     expect.objectContaining({
       code: 'CONFIG_INVALID',
       message: expect.stringContaining('holds a cluster of 3 nodes'),
@@ -207,9 +207,9 @@ test('asking for fewer nodes than the cluster has is refused', () => {
 test.each([['not JSON'], ['{}'], ['{"clusterId": "x", "nodes": 1000000}'], ['null']])(
   'a cluster.json that reads %j is refused as foreign',
   (text) => {
-    using folder = temporaryFolder();
-    writeFileSync(join(folder.path, 'cluster.json'), text);
-    expect(() => planLocalCluster(optionsFor(folder.path))).toThrow(
+    using scratch = temporaryDirectory();
+    writeFileSync(join(scratch.path, 'cluster.json'), text);
+    expect(() => planLocalCluster(optionsFor(scratch.path))).toThrow(
       expect.objectContaining({ code: 'DATA_FOREIGN' }),
     );
   },
@@ -223,12 +223,12 @@ test('no two nodes share a port, and each port says what it is for', () => {
 });
 
 test('the ca.pem of a running cluster follows a change of the cluster secret', async () => {
-  using folder = temporaryFolder();
-  const cluster = plannedAndWritten(optionsFor(folder.path));
+  using scratch = temporaryDirectory();
+  const cluster = plannedAndWritten(optionsFor(scratch.path));
   const clock = new FakeClock();
   using authority = await keepClusterAuthority(cluster, clock);
   const before = readFileSync(authority.path, 'utf8');
-  const [path, secret] = [join(folder.path, 'cluster.secret'), 'a new secret that is long enough'];
+  const [path, secret] = [join(scratch.path, 'cluster.secret'), 'a new secret that is long enough'];
 
   renameSync(path, `${path}.old`);
   writeFileSync(path, secret);

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { localPorts } from '../../../tools/local/local-cluster.ts';
 import { type ChildMessage, NodeChild } from '../../../tools/local/node-child.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** A process that lives and dies as a test says. */
 class FakeProcess extends ChildProcess {
@@ -38,7 +38,7 @@ function supervised(): {
   readonly processes: FakeProcess[];
   readonly told: string[];
 } & Disposable {
-  const directory = temporaryFolder();
+  const directory = temporaryDirectory();
   const clock = new FakeClock();
   const processes: FakeProcess[] = [];
   const reported: string[] = [];

@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NodeLog } from '../../../tools/local/node-log.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const trimMs = 10_000;
 
 test('an oversize log is copied to .1 and truncated, while its writer continues', () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const clock = new FakeClock();
-  const path = join(folder.path, 'node.log');
+  const path = join(directory.path, 'node.log');
   const log = new NodeLog(path, clock, { bytesMax: 10 });
 
   log.lend((file) => {
@@ -29,9 +29,9 @@ test('an oversize log is copied to .1 and truncated, while its writer continues'
 });
 
 test('a log within its maximum is left alone', () => {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const clock = new FakeClock();
-  const path = join(folder.path, 'node.log');
+  const path = join(directory.path, 'node.log');
   const log = new NodeLog(path, clock, { bytesMax: 100 });
   log.lend((file) => writeSync(file, 'short\n'));
   clock.advance(trimMs);

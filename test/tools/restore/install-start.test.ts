@@ -1,19 +1,19 @@
 import { expect, test, vi } from 'vitest';
 import { installStart } from '../../../tools/restore/install-start.ts';
 import { madeSnapshot } from '../../mysql-bridge/replication/snapshot/made-snapshot.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const damaged = madeSnapshot({ 'old.ibd': 'x'.repeat(16_384) });
 const intact = madeSnapshot({ 'notes.txt': 'x' });
 
 async function install(copies: readonly (typeof intact)[], acceptsDamagedPages: boolean) {
-  using folder = temporaryFolder();
+  using directory = temporaryDirectory();
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
   const open = (start: unknown) => Promise.resolve(start === intact.manifest ? intact : damaged);
   const note = await installStart(
     { starts: copies.map((copy) => copy.manifest), open, acceptsDamagedPages },
     {
-      directory: folder.path,
+      directory: directory.path,
       account: { user: 'binraft', password: 'secret' },
       version: intact.manifest.mysqlVersion,
       terminal,

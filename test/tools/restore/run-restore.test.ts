@@ -13,7 +13,7 @@ import { runRestore } from '../../../tools/restore/run-restore.ts';
 import { timeText } from '../../../tools/text/time-text.ts';
 import { entries } from '../../backup/numbered-log.ts';
 import { gtidOf } from '../../mysql-bridge/replication/ledger/log-arbitrary.ts';
-import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** The backup of a cluster that ran MySQL 8.4. Transaction n committed in second 10 n. */
 async function backupIn(path: string): Promise<ObjectStore> {
@@ -29,9 +29,9 @@ async function backupIn(path: string): Promise<ObjectStore> {
 }
 
 test('a dry run prints the time that was understood and both neighbours, and starts no server', async () => {
-  using folder = temporaryFolder();
-  const store = await backupIn(folder.path);
-  const names = readdirSync(folder.path);
+  using directory = temporaryDirectory();
+  const store = await backupIn(directory.path);
+  const names = readdirSync(directory.path);
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
   const findMySql = vi.fn();
   const point = { kind: 'to-time', ms: 75_000 } as const;
@@ -55,12 +55,12 @@ test('a dry run prints the time that was understood and both neighbours, and sta
     'This was a dry run: nothing was written.',
   ]);
   expect(findMySql).not.toHaveBeenCalled();
-  expect(readdirSync(folder.path)).toEqual(names);
+  expect(readdirSync(directory.path)).toEqual(names);
 });
 
 test('a server of another series restores a backup only if the user names it', async () => {
-  using folder = temporaryFolder();
-  const backup = await openBackup(await backupIn(folder.path));
+  using directory = temporaryDirectory();
+  const backup = await openBackup(await backupIn(directory.path));
   const { source } = await planRestore(backup, { kind: 'end' }, {});
   const textFor = (version: string, origin: MySqlInstallation['origin']): string =>
     seriesText(source, { version, origin });

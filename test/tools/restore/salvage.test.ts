@@ -19,7 +19,7 @@ import { gtidOf, serverA, serverB } from '../../mysql-bridge/replication/ledger/
 import { FakeClock } from '../../support/fake-clock.ts';
 
 const clock = new FakeClock();
-let folder: string;
+let directory: string;
 
 function whole(number: number): Uint8Array {
   return statementPayload(gtidOf(number), number, `DROP TABLE t${number}`);
@@ -34,10 +34,10 @@ function fragments(number: number): readonly [Uint8Array, Uint8Array] {
 }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'binraft-salvage-'));
-  claimDataDirectory(join(folder, 'data'), { formatVersion: 1, clusterId: 'old', node: 'n1' });
+  directory = mkdtempSync(join(tmpdir(), 'binraft-salvage-'));
+  claimDataDirectory(join(directory, 'data'), { formatVersion: 1, clusterId: 'old', node: 'n1' });
   await using store = await openLevelLogStore({
-    directory: join(folder, 'data', 'log'),
+    directory: join(directory, 'data', 'log'),
     clusterId: 'old',
     nodeId: nodeId('n1'),
     logger: silentLogger,
@@ -56,7 +56,7 @@ beforeAll(async () => {
   });
 });
 
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 async function salvage(except: string, file: string): Promise<string> {
   const lines: string[] = [];
@@ -66,9 +66,9 @@ async function salvage(except: string, file: string): Promise<string> {
     progress: () => undefined,
   };
   const options = {
-    directory: join(folder, 'data'),
+    directory: join(directory, 'data'),
     except: GtidSet.parse(except),
-    into: join(folder, file),
+    into: join(directory, file),
   };
   await runSalvage(options, { terminal, clock });
   return lines.join('\n');
@@ -79,17 +79,17 @@ test('the file has the complete transactions that the new cluster lacks, and no 
 
   const events = [2, 3].map((number) => decodeEntryPayload(whole(number)).events);
   const expected = Buffer.concat([binlogFileHead(null, clock.wallMs()), ...events]);
-  expect(readFileSync(join(folder, 'lost'))).toEqual(expected);
+  expect(readFileSync(join(directory, 'lost'))).toEqual(expected);
   expect(output).toMatch(/DROP TABLE t2.*DROP TABLE t3.*Saved 2 transactions/s);
 });
 
 test('no file is written if the new cluster lacks nothing', async () => {
   expect(await salvage(`${serverA}:1-3`, 'none')).toContain('No file was written');
-  expect(existsSync(join(folder, 'none'))).toBe(false);
+  expect(existsSync(join(directory, 'none'))).toBe(false);
 });
 
 test('the GTID set of another cluster, an existing file and a missing directory are refused', async () => {
-  writeFileSync(join(folder, 'taken'), '');
+  writeFileSync(join(directory, 'taken'), '');
 
   await expect(salvage(`${serverB}:1`, 'other')).rejects.toThrow('no transaction in common');
   await expect(salvage(`${serverA}:1`, 'taken')).rejects.toThrow('exists');

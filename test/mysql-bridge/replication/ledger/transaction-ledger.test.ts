@@ -59,7 +59,7 @@ async function openLedger(
   });
 }
 
-async function withFolder(run: (path: string) => Promise<void>): Promise<void> {
+async function withDirectory(run: (path: string) => Promise<void>): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'ledger-'));
   try {
     await run(join(directory, 'ledger.json'));
@@ -171,7 +171,7 @@ test('a ledger opened from any checkpoint is the ledger that read everything', a
     fc.asyncProperty(steps, fc.nat(), async (plan, commitAt) => {
       const log = buildLog(plan);
       const commitIndex = commitAt % (log.entries.length + 1);
-      await withFolder(async (checkpointPath) => {
+      await withDirectory(async (checkpointPath) => {
         const raft = new ArrayRaft(log.entries);
         const first = await openLedger(raft, { checkpointPath });
         raft.commit(commitIndex);
@@ -203,7 +203,7 @@ function logOf(count: number, fromNumber = 1): ArrayRaft {
 }
 
 test('a ledger with a checkpoint reads only the entries after it', async () => {
-  await withFolder(async (checkpointPath) => {
+  await withDirectory(async (checkpointPath) => {
     const raft = logOf(100);
     const first = await openLedger(raft, { checkpointPath });
     raft.commit(90);
@@ -221,7 +221,7 @@ test('a ledger with a checkpoint reads only the entries after it', async () => {
 });
 
 test('a start after a crash reads few bytes again, however large the transactions are', async () => {
-  await withFolder(async (checkpointPath) => {
+  await withDirectory(async (checkpointPath) => {
     const raft = logOf(100);
     raft.commit();
     const few = await raft.read({ first: logIndex(1), last: logIndex(10), bytesMax: Infinity });
@@ -248,7 +248,7 @@ test('a start after a crash reads few bytes again, however large the transaction
 });
 
 test('a checkpoint is known to be committed even before Raft has learned so after a start', async () => {
-  await withFolder(async (checkpointPath) => {
+  await withDirectory(async (checkpointPath) => {
     const raft = logOf(10);
     const first = await openLedger(raft, { checkpointPath });
     raft.commit();
@@ -269,7 +269,7 @@ test.each([
   ['is of another log', () => logOf(10, 100)],
   ['covers more than the log holds', () => logOf(5)],
 ])('a checkpoint that %s is refused and the log is read instead', async (_name, otherLog) => {
-  await withFolder(async (checkpointPath) => {
+  await withDirectory(async (checkpointPath) => {
     const raft = logOf(10);
     const first = await openLedger(raft, { checkpointPath });
     raft.commit();
@@ -288,7 +288,7 @@ test.each([
 });
 
 test('a damaged checkpoint is refused and the log is read instead (HAZARDS N7)', async () => {
-  await withFolder(async (checkpointPath) => {
+  await withDirectory(async (checkpointPath) => {
     const raft = logOf(10);
     raft.commit();
     const first = await openLedger(raft, { checkpointPath });

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { stateFile } from '../../../../base/state-file.ts';
 import { RebuildHistory } from '../../../../mysql-bridge/replication/repair/rebuild-history.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 test('the reason for a rebuild is remembered for a month, across restarts', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, 'note.json');
   const day = 24 * 60 * 60_000;
   await new RebuildHistory(stateFile(path)).add(['shop.orders', 'shop.items'], day);

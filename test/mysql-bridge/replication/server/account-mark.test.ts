@@ -4,10 +4,10 @@ import {
   keepPassword,
   writeAccountMark,
 } from '../../../../mysql-bridge/replication/server/account-mark.ts';
-import { temporaryFolder } from './fixtures.ts';
+import { temporaryDirectory } from './fixtures.ts';
 
 test('an internal account with another password is accepted only if that is a known former password', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const { path } = directory;
   const judge = (password: string, formerPassword: string | null = null): Promise<string> =>
     classifyAccount(path, { directory: path, account: { user: 'u', password, formerPassword } });

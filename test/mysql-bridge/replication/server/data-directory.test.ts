@@ -11,7 +11,7 @@ import {
   readRebuildTarget,
   writeRebuildTarget,
 } from '../../../../mysql-bridge/replication/server/rebuild-target.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 /** Creates a data directory with a file that identifies it. */
 function makeData(directory: string, content: string): string {
@@ -26,7 +26,7 @@ function keptIn(directory: string): string {
 }
 
 test('only one old data directory is kept: the newest that was ever complete', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const { path } = directory;
 
   makeData(path, 'first');
@@ -49,7 +49,7 @@ test('only one old data directory is kept: the newest that was ever complete', a
 });
 
 test('a rebuild needs as much free space as the old data, and a shortage names both sizes', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const data = makeData(directory.path, 'small');
 
   expect(await rebuildFaultOf(directory.path)).toBeNull();
@@ -60,7 +60,7 @@ test('a rebuild needs as much free space as the old data, and a shortage names b
 });
 
 test('the target of a rebuild is remembered, and a damaged file is distinguished from a missing one', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const note = { gtids: '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee:1-5', atMs: 1_000_000_000_000 };
 
   const before = await readRebuildTarget(directory.path);

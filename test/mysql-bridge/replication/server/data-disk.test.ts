@@ -12,10 +12,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { DataDisk, diskProbeFile } from '../../../../mysql-bridge/replication/server/data-disk.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 test('a disk that takes writes has no fault, and the probe keeps its size', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const disk = new DataDisk({ directory: directory.path, clock: new FakeClock() });
 
   const faults = [await disk.fault(5000), await disk.fault(5000)];
@@ -25,7 +25,7 @@ test('a disk that takes writes has no fault, and the probe keeps its size', asyn
 });
 
 test('a disk with little free space is full only if a write fails, and the probe frees its space again (N7)', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const options = { directory: directory.path, clock: new FakeClock() };
   const disk = new DataDisk({ ...options, freeBytesMin: Number.MAX_SAFE_INTEGER });
 
@@ -34,7 +34,7 @@ test('a disk with little free space is full only if a write fails, and the probe
 });
 
 test('a disk on which a write fails with ENOSPC is full (N7)', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const options = { directory: directory.path, clock: new FakeClock() };
   const disk = new DataDisk({ ...options, freeBytesMin: Number.MAX_SAFE_INTEGER });
   // The device that is always full.
@@ -44,14 +44,14 @@ test('a disk on which a write fails with ENOSPC is full (N7)', async () => {
 });
 
 test('a directory that was deleted under a running server is a fault', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const disk = new DataDisk({ directory: join(directory.path, 'data'), clock: new FakeClock() });
 
   expect(await disk.fault(5000)).toBe(`${directory.path}/data: the directory is gone`);
 });
 
 test('the error of a failed write is reported', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, 'data');
   writeFileSync(path, 'no folder');
   const disk = new DataDisk({ directory: path, clock: new FakeClock() });
@@ -60,7 +60,7 @@ test('the error of a failed write is reported', async () => {
 });
 
 test('a hanging write times out, is not started twice, and clears the timeout fault when it returns (N7)', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, diskProbeFile);
   // Opening a pipe to write waits in the kernel until somebody reads.
   execFileSync('mkfifo', [path]);

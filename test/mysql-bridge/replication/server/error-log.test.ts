@@ -10,10 +10,10 @@ import {
 } from '../../../../mysql-bridge/replication/server/error-log.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { temporaryFolder } from './fixtures.ts';
+import { temporaryDirectory } from './fixtures.ts';
 
 test('each start has a log of its own, and five earlier ones are kept', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const path = join(directory.path, 'mysqld.log');
 
   for (let run = 1; run <= 8; run += 1) {
@@ -30,7 +30,7 @@ test('each start has a log of its own, and five earlier ones are kept', async ()
 });
 
 test('errors and crashes explain an exit, but notes and warnings do not', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const path = join(directory.path, 'mysqld.log');
   const lines = [
     '2026-01-01T00:00:00Z 0 [System] [MY-010931] [Server] /x/mysqld: ready for connections.',
@@ -46,7 +46,7 @@ test('errors and crashes explain an exit, but notes and warnings do not', async 
 });
 
 test('of a huge log only the end is read, at most twenty lines of bounded length', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const path = join(directory.path, 'mysqld.log');
   const line = (number: number): string => `[ERROR] ${number} ${'x'.repeat(900)}\n`;
   await writeFile(path, Array.from({ length: 3000 }, (_, index) => line(index)).join(''));
@@ -59,7 +59,7 @@ test('of a huge log only the end is read, at most twenty lines of bounded length
 });
 
 test('the error log of a running server is truncated in place once it is large', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const path = join(directory.path, 'mysqld.log');
   await writeFile(path, 'small');
   await trimErrorLog(path);
@@ -73,7 +73,7 @@ test('the error log of a running server is truncated in place once it is large',
 });
 
 test('new lines are copied whole and once, also after a trim, and a flood is cut short', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const path = join(directory.path, 'mysqld.log');
   const clock = new FakeClock();
   const lines: string[] = [];

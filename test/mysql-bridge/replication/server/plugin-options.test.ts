@@ -2,14 +2,14 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { pluginOptions } from '../../../../mysql-bridge/replication/server/plugin-options.ts';
-import { fakeProgram, temporaryFolder } from './fixtures.ts';
+import { fakeProgram, temporaryDirectory } from './fixtures.ts';
 
 // These programs print only the lines of `mysqld --verbose --help` that matter here.
 
 const help = 'echo "plugin-dir      /built/in/"';
 
 test('a server that loads the semisync plugin needs no options', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const lines = [help, 'echo "rpl-semi-sync-source-enabled  FALSE"'];
 
   expect(await pluginOptions(await fakeProgram(join(directory.path, 'bin/mysqld'), lines))).toEqual(
@@ -18,7 +18,7 @@ test('a server that loads the semisync plugin needs no options', async () => {
 });
 
 test('a server with a wrong plugin directory gets the one beside it, or is refused with the cause', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const mysqld = await fakeProgram(join(directory.path, 'bin/mysqld'), [help]);
   const plugins = join(directory.path, 'lib/plugin');
 

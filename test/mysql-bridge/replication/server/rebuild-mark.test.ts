@@ -6,7 +6,7 @@ import {
   readRebuildMark,
   writeRebuildMark,
 } from '../../../../mysql-bridge/replication/server/rebuild-mark.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const mark = {
   reason: 'the server handed out u:1, which is in the log: its GTIDs were reset',
@@ -16,7 +16,7 @@ const mark = {
 const markName = 'binraft-condemned.json';
 
 test('a rebuild mark round-trips, is readable only by its owner, and leaves no other file', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const before = await readRebuildMark(directory.path);
 
   await writeRebuildMark(directory.path, mark);
@@ -28,7 +28,7 @@ test('a rebuild mark round-trips, is readable only by its owner, and leaves no o
 });
 
 test('the mark moves with the data, and a new data directory has none (G2)', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const data = join(directory.path, 'data');
   await mkdir(data);
   await writeRebuildMark(data, mark);
@@ -41,7 +41,7 @@ test('the mark moves with the data, and a new data directory has none (G2)', asy
 });
 
 test('a missing data directory needs no mark, and an unwritable one is an error', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const file = join(directory.path, 'file');
   await writeFile(file, '');
 
@@ -52,7 +52,7 @@ test('a missing data directory needs no mark, and an unwritable one is an error'
 });
 
 test('a truncated, corrupted or unfinished mark still counts', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const path = join(directory.path, markName);
   await writeRebuildMark(directory.path, mark);
   const whole = await readFile(path);
@@ -75,7 +75,7 @@ test('a truncated, corrupted or unfinished mark still counts', async () => {
 test.each(['a folder', 'too large', 'of another version'])(
   'a mark that is %s still counts',
   async (what) => {
-    using directory = temporaryFolder();
+    using directory = temporaryDirectory();
     const path = join(directory.path, markName);
     if (what === 'a folder') await mkdir(path);
     else if (what === 'too large') await writeFile(path, new Uint8Array(2 * 1024 * 1024));
@@ -88,7 +88,7 @@ test.each(['a folder', 'too large', 'of another version'])(
 );
 
 test('a new mark replaces a half-written one', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   await writeFile(join(directory.path, `${markName}.unfinished`), 'half');
 
   await writeRebuildMark(directory.path, mark);

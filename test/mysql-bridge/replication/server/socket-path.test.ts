@@ -7,7 +7,7 @@ import {
   removeSocketFiles,
   socketPathFor,
 } from '../../../../mysql-bridge/replication/server/socket-path.ts';
-import { temporaryFolder } from './fixtures.ts';
+import { temporaryDirectory } from './fixtures.ts';
 
 test('the socket is in the server’s directory if its path is short enough', () => {
   expect(socketPathFor('/srv/db')).toBe('/srv/db/run/mysqld.sock');
@@ -24,7 +24,7 @@ test('a long directory gets its own short socket path, the same each time', () =
 });
 
 test('a socket directory that others can write to is refused', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const path = join(directory.path, 'run/mysqld.sock');
   await makeSocketDirectory(path);
   await makeSocketDirectory(path);
@@ -34,7 +34,7 @@ test('a socket directory that others can write to is refused', async () => {
 });
 
 test('a socket directory that Kubernetes has opened to its fsGroup is made private again', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   const path = join(directory.path, 'run/mysqld.sock');
   await makeSocketDirectory(path);
   await chmod(dirname(path), 0o2770);
@@ -45,7 +45,7 @@ test('a socket directory that Kubernetes has opened to its fsGroup is made priva
 });
 
 test('the socket and lock file of a killed server are removed, and nothing else', async () => {
-  await using directory = await temporaryFolder();
+  await using directory = await temporaryDirectory();
   await mkdir(join(directory.path, 'run'));
   for (const name of ['mysqld.sock', 'mysqld.sock.lock', 'other']) {
     await writeFile(join(directory.path, 'run', name), '');

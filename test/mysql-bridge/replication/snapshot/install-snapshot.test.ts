@@ -11,7 +11,7 @@ import {
   decodeManifest,
   encodeManifest,
 } from '../../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { madeSnapshot } from './made-snapshot.ts';
 
 const gtids = '83e5dba5-e55d-11f1-b697-02fc00000001:1-7';
@@ -19,7 +19,7 @@ const files = { 'empty/': '', ibdata1: 'system', 'shop/': '', 'shop/a.ibd': 'row
 const account = { user: 'binraft', password: 'of now' };
 
 test("a server gets the snapshot's data, its root password, and a record of their origin", async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const server = directory.path;
 
   await installSnapshot(madeSnapshot(files, { gtids }), { directory: server, account });
@@ -34,7 +34,7 @@ test("a server gets the snapshot's data, its root password, and a record of thei
 });
 
 test('a damaged snapshot gives no data at all', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const copy = {
     ...madeSnapshot({ ...files, 'shop/a.ibd': 'rowz' }),
     manifest: madeSnapshot(files).manifest,
@@ -48,7 +48,7 @@ test('a damaged snapshot gives no data at all', async () => {
 });
 
 test('data from the whole log has no origin, and a damaged origin counts as older than any snapshot', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   expect(await originOf(directory.path)).toBeNull();
   writeFileSync(join(directory.path, 'binraft-snapshot.json'), '{"index"');
   expect(await originOf(directory.path)).toMatchObject({ index: 0, gtids: '' });
@@ -66,7 +66,7 @@ test.each(['../evil', '/etc/passwd', 'a/../../b', 'a//b', '.', ''])(
 );
 
 test('a snapshot with right file checksums and a damaged page is neither verified nor installed', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const copy = madeSnapshot({ 'old.ibd': 'x'.repeat(16_384) });
   const refusal = 'page 0 of old.ibd of snapshot 7 is damaged';
 

@@ -7,7 +7,7 @@ import { silentLogger } from '../../../../base/logger.ts';
 import { SnapshotDirectory } from '../../../../mysql-bridge/replication/snapshot/snapshot-directory.ts';
 import { syncAndVerifyFiles } from '../../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { SnapshotManifest } from '../../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { madeSnapshot } from './made-snapshot.ts';
 
 const clock = new SystemClock();
@@ -23,7 +23,7 @@ function take(directory: SnapshotDirectory, index: number): Promise<void> {
 }
 
 async function reopened(directory: string): Promise<SnapshotDirectory> {
-  const folder = await SnapshotDirectory.open({
+  const snapshots = await SnapshotDirectory.open({
     directory,
     serverDirectory: join(directory, 'mysql'),
     logDirectory: directory,
@@ -32,8 +32,8 @@ async function reopened(directory: string): Promise<SnapshotDirectory> {
     clock,
     logger: silentLogger,
   });
-  await folder.sweep();
-  return folder;
+  await snapshots.sweep();
+  return snapshots;
 }
 
 /** A directory in which a fetch of snapshot 7 ended after five bytes. */
@@ -50,7 +50,7 @@ async function interrupted(directory: string): Promise<SnapshotDirectory> {
 }
 
 test('a fetch resumes after a restart at the byte where it stopped', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = await interrupted(temporary.path);
   expect(directory).toMatchObject({ held: [], partial: noteOf(7) });
   const copy = madeSnapshot(contents);
@@ -63,7 +63,7 @@ test('a fetch resumes after a restart at the byte where it stopped', async () =>
 });
 
 test('a file that a loss of power has spoilt is fetched again, and nothing else', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = await interrupted(temporary.path);
   writeFileSync(join(temporary.path, 'fetching', 'data', 'ibdata1'), '\0\0\0');
   const copy = madeSnapshot(contents);
@@ -77,7 +77,7 @@ test('a file that a loss of power has spoilt is fetched again, and nothing else'
 });
 
 test('a snapshot of another node at the same index is fetched from its start', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = await interrupted(temporary.path);
   const copy = madeSnapshot(contents, { takenBy: 'n3' });
 
@@ -90,48 +90,48 @@ test('a snapshot of another node at the same index is fetched from its start', a
 });
 
 test('snapshots that somebody has removed are no longer held', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = join(temporary.path, 'snapshots');
-  const folder = await reopened(directory);
-  await take(folder, 7);
+  const snapshots = await reopened(directory);
+  await take(snapshots, 7);
 
   rmSync(directory, { recursive: true });
-  await folder.refresh();
+  await snapshots.refresh();
 
-  expect(folder.held).toEqual([]);
+  expect(snapshots.held).toEqual([]);
 });
 
 test('finished snapshots are found again, oldest first, with the same manifests', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = join(temporary.path, 'snapshots');
-  const folder = await reopened(directory);
-  expect(folder.held).toEqual([]);
-  await take(folder, 90);
-  await take(folder, 1000);
+  const snapshots = await reopened(directory);
+  expect(snapshots.held).toEqual([]);
+  await take(snapshots, 90);
+  await take(snapshots, 1000);
 
   expect((await reopened(directory)).held).toEqual([noteOf(90), noteOf(1000)]);
 });
 
 test('what a crash left unfinished is removed at the next start, and before the next copy', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = temporary.path;
-  const folder = await reopened(directory);
-  await take(folder, 7);
+  const snapshots = await reopened(directory);
+  await take(snapshots, 7);
   mkdirSync(join(directory, 'copying'));
 
   expect((await reopened(directory)).held).toEqual([noteOf(7)]);
   expect(readdirSync(directory)).toEqual(['7']);
   mkdirSync(join(directory, 'fetching', 'data'), { recursive: true });
-  await take(folder, 9);
+  await take(snapshots, 9);
   expect(readdirSync(directory).toSorted()).toEqual(['7', '9']);
 });
 
 test('only the snapshots to keep stay, and unreadable ones are removed', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = temporary.path;
-  const folder = await reopened(directory);
-  await take(folder, 1);
-  await take(folder, 2);
+  const snapshots = await reopened(directory);
+  await take(snapshots, 1);
+  await take(snapshots, 2);
   mkdirSync(join(directory, '3'));
   writeFileSync(join(directory, '3', 'snapshot.json'), '{"version":1');
   const again = await reopened(directory);
@@ -145,7 +145,7 @@ test('only the snapshots to keep stay, and unreadable ones are removed', async (
 });
 
 test('files are listed with size and checksum, and so are empty directories', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const directory = temporary.path;
   const large = new Uint8Array(300_000).fill(7);
   mkdirSync(join(directory, 'shop'));
@@ -164,7 +164,7 @@ test('files are listed with size and checksum, and so are empty directories', as
 });
 
 test('the checksum of a file covers each of its many reads once, and in order', async () => {
-  using temporary = temporaryFolder();
+  using temporary = temporaryDirectory();
   const bytes = new Uint8Array(Uint32Array.from({ length: 400_001 }, (_, at) => at).buffer);
   writeFileSync(join(temporary.path, 'a.sdi'), bytes);
 

@@ -12,7 +12,7 @@ import { SnapshotManager } from '../../../../mysql-bridge/replication/snapshot/s
 import type { SnapshotParts } from '../../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import { logIndex, term } from '../../../../raft/core/types.ts';
 import { eventually } from '../../../support/eventually.ts';
-import { temporaryFolder } from '../../../support/temporary-folder.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 /**
  * A manager whose server copies one small file, or waits until its statement is killed. The test
@@ -131,7 +131,7 @@ async function over(manager: SnapshotManager): Promise<void> {
 }
 
 test("a request takes a snapshot at the ledger's index, and the two newest snapshots stay", async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const { keeper, node } = await managerOf(directory.path, { copies: 'at once' });
   keeper.open();
 
@@ -155,7 +155,7 @@ test("a request takes a snapshot at the ledger's index, and the two newest snaps
 });
 
 test('a replica that is promoted kills its snapshot in progress, and removes its files', async () => {
-  using directory = temporaryFolder();
+  using directory = temporaryDirectory();
   const { keeper, become, statements } = await managerOf(directory.path, { copies: 'never' });
   keeper.open();
   keeper.request();
