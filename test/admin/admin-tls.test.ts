@@ -243,10 +243,10 @@ test('a password for another host is sent only over TLS, to a node that the auth
     'certificate',
   );
 
-  let heard = '';
+  let received = '';
   const plain = createPlainServer((socket) => {
     socket.on('data', (bytes) => {
-      heard += bytes.toString('latin1');
+      received += bytes.toString('latin1');
       socket.end('HTTP/1.1 200 OK\r\n\r\n');
     });
     socket.on('error', () => undefined);
@@ -257,6 +257,6 @@ test('a password for another host is sent only over TLS, to a node that the auth
     fetchHttp({ host, port: plainPort, tls: tlsOfClient(undefined), ...asked }),
   ).rejects.toThrow();
   plain.close();
-  expect(heard).not.toContain(authorization);
-  expect(heard).not.toBe('');
+  expect(received).not.toContain(authorization);
+  expect(received).not.toBe('');
 });

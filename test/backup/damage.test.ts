@@ -26,8 +26,8 @@ const options = { clusterId: 'shop', segmentBytes: 1500, executed: formatGtid(gt
 async function fill(store: ObjectStore, start: number): Promise<ReadonlyMap<string, number>> {
   const writer = await BackupWriter.open({ store, ...options });
   for (const index of start === 0 ? [] : [start]) {
-    const archived = await backUpSnapshot(store, snapshotAt(index), () => undefined);
-    await writer.updateIdentity(() => ({ snapshots: [archived] }));
+    const backedUp = await backUpSnapshot(store, snapshotAt(index), () => undefined);
+    await writer.updateIdentity(() => ({ snapshots: [backedUp] }));
     await writer.skipToSnapshot(snapshotAt(index).manifest);
   }
   const firsts = new Map<string, number>();
@@ -43,10 +43,10 @@ async function fill(store: ObjectStore, start: number): Promise<ReadonlyMap<stri
 function damage(objects: Objects, name: string, how: 'remove' | 'cut' | 'flip', at: number): void {
   const bytes = Uint8Array.from(objects.get(name) ?? []);
   // A last newline, and the window size in the header of a zstd frame, carry no data.
-  const place = 6 + (at % (bytes.length - 7));
+  const position = 6 + (at % (bytes.length - 7));
   if (how === 'remove') objects.delete(name);
-  else if (how === 'cut') objects.set(name, bytes.subarray(0, place));
-  else objects.set(name, bytes.with(place, (bytes[place] ?? 0) ^ 0xff));
+  else if (how === 'cut') objects.set(name, bytes.subarray(0, position));
+  else objects.set(name, bytes.with(position, (bytes[position] ?? 0) ^ 0xff));
 }
 
 const noteCopy = `${snapshotName(snapshotAt(2).manifest)}.copy.json`;

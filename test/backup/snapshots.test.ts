@@ -27,8 +27,8 @@ import { entries, snapshotAt } from './numbered-log.ts';
 // Backups with snapshots. Transaction n is at log index n, and committed in second 10 n.
 
 async function addSnapshot(writer: BackupWriter, index: number): Promise<void> {
-  const archived = await backUpSnapshot(writer.backup.store, snapshotAt(index), () => undefined);
-  await writer.updateIdentity(({ snapshots }) => ({ snapshots: [...snapshots, archived] }));
+  const stored = await backUpSnapshot(writer.backup.store, snapshotAt(index), () => undefined);
+  await writer.updateIdentity(({ snapshots }) => ({ snapshots: [...snapshots, stored] }));
 }
 
 /** Adds a snapshot at index `from`, and the log after it up to `to`, entry by entry. */

@@ -91,8 +91,8 @@ class Backup {
     }
     if (step.skipToSnapshot <= writer.ledger.index) return;
     const copy = snapshotAt(step.skipToSnapshot);
-    const archived = await backUpSnapshot(writer.backup.store, copy, () => undefined);
-    await writer.updateIdentity(({ snapshots }) => ({ snapshots: [...snapshots, archived] }));
+    const stored = await backUpSnapshot(writer.backup.store, copy, () => undefined);
+    await writer.updateIdentity(({ snapshots }) => ({ snapshots: [...snapshots, stored] }));
     await writer.sweep();
     await writer.skipToSnapshot(copy.manifest);
   }
@@ -106,11 +106,11 @@ interface Schedule {
 
 /** Stalls a writer before each of its requests in turn, each time in a new store. */
 export async function checkEveryStall(
-  newPlace: (stallAt: number) => StoreOpener,
+  newStore: (stallAt: number) => StoreOpener,
   schedule: Schedule,
 ): Promise<void> {
   let stallAt = 0;
-  while (await checkStall(newPlace(stallAt), { ...schedule, stallAt })) stallAt += 1;
+  while (await checkStall(newStore(stallAt), { ...schedule, stallAt })) stallAt += 1;
   expect(stallAt).toBeGreaterThan(50);
 }
 

@@ -59,6 +59,8 @@ function hexBytes(first: number, last: number): readonly string[] {
   );
 }
 
-function joined(...places: readonly (readonly string[])[]): readonly string[] {
-  return places.reduce((heads, place) => heads.flatMap((head) => place.map((one) => head + one)));
+function joined(...positions: readonly (readonly string[])[]): readonly string[] {
+  return positions.reduce((heads, position) =>
+    heads.flatMap((head) => position.map((one) => head + one)),
+  );
 }

@@ -55,8 +55,8 @@ interface Event {
   readonly value: HistoryValue;
 }
 
-function eventsOf(told: readonly Operation[]): Event[] {
-  return told
+function eventsOf(reported: readonly Operation[]): Event[] {
+  return reported
     .flatMap(({ process: client, f, input, output, outcome, callAt, endAt }) => {
       const called = { at: callAt, event: { type: 'invoke', process: client, f, value: input } };
       const value = outcome === 'ok' ? output : input;
@@ -78,11 +78,11 @@ function edn(value: HistoryValue): string {
 }
 
 function inPieces(text: string): () => string | null {
-  let place = 0;
+  let position = 0;
   return () => {
-    if (place >= text.length) return null;
-    place += pieceCharacters;
-    return text.slice(place - pieceCharacters, place);
+    if (position >= text.length) return null;
+    position += pieceCharacters;
+    return text.slice(position - pieceCharacters, position);
   };
 }
 

@@ -97,8 +97,8 @@ test('elements of the page are closed in the order in which they were opened', a
 test('the HTML report of a long history shows only the operations around the anomaly', () => {
   const calm = Array.from({ length: 20_000 }, (_, index) => write(index));
   const operations = sequence(...calm);
-  const told = operations.slice(9000, 9002);
-  const anomaly = { name: 'x', explanation: 'x', operations: told, steps: [] };
+  const reported = operations.slice(9000, 9002);
+  const anomaly = { name: 'x', explanation: 'x', operations: reported, steps: [] };
   const layout = layOutTimeline({ operations, nemesis: [] }, [anomaly]);
   const shown = layout.bars.map(({ operation }) => operation.index);
   expect(shown).toHaveLength(1500);

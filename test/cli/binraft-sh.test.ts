@@ -24,10 +24,10 @@ function runWith(nodes: Readonly<Record<string, string>>): {
   readonly stdout: string;
   readonly stderr: string;
 } {
-  for (const [place, version] of Object.entries(nodes)) {
-    mkdirSync(join(directory.path, place), { recursive: true });
+  for (const [location, version] of Object.entries(nodes)) {
+    mkdirSync(join(directory.path, location), { recursive: true });
     const script = `#!/bin/sh\n[ "$1" = --version ] && echo ${version} || echo "${version} runs $*"\n`;
-    writeFileSync(join(directory.path, place, 'node'), script, { mode: 0o755 });
+    writeFileSync(join(directory.path, location, 'node'), script, { mode: 0o755 });
   }
   const PATH = `${directory.path}/bin:/usr/bin:/bin`;
   const args = [join(directory.path, 'app/cli/binraft.sh'), 'status'];

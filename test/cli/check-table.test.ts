@@ -45,8 +45,8 @@ test('each difference is printed with its consequence, within 80 columns', () =>
 });
 
 test('many equal tables are counted, not listed', () => {
-  const tables = Array.from({ length: 60 }, (_, place) => {
-    return { name: `shop.t${place}`, rows: 1, result: 'equal' as const };
+  const tables = Array.from({ length: 60 }, (_, position) => {
+    return { name: `shop.t${position}`, rows: 1, result: 'equal' as const };
   });
   const none = { differences: [], notCompared: [], rebuilds: [] };
   const text = renderCheck({ ...report, ...none, outcome: 'equal', tables }, { colours: false });

@@ -18,7 +18,7 @@ export interface Client {
   readonly command: readonly string[];
 }
 
-export interface Places {
+export interface ClientPaths {
   /** The `mysql` client of the server's installation; empty if there is none. */
   readonly mysqlCommand: readonly string[];
   /** The directory whose `node_modules` has the installed npm packages. */
@@ -40,7 +40,7 @@ export function allClients({
   mysqlCommand,
   npmDirectory,
   buildDirectory,
-}: Places): readonly Client[] {
+}: ClientPaths): readonly Client[] {
   const java = ['java', '-cp', `${jar}:${buildDirectory}`, 'Jdbc'];
   const jdbc = {
     debian: ['libmariadb-java', 'default-jdk-headless'],

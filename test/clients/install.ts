@@ -43,16 +43,16 @@ export async function installClients(
 /** Returns null if a part of the client is not installed. */
 export async function versionOf(
   { debian, npm }: Client,
-  places: { readonly npmDirectory: string; readonly serverVersion: string },
+  paths: { readonly npmDirectory: string; readonly serverVersion: string },
 ): Promise<string | null> {
   if (npm !== undefined) {
-    const directory = npm.isOurs === true ? ourDirectory : places.npmDirectory;
+    const directory = npm.isOurs === true ? ourDirectory : paths.npmDirectory;
     const path = join(directory, 'node_modules', npm.name, 'package.json');
     if (!existsSync(path)) return null;
     const { version }: { readonly version: string } = JSON.parse(readFileSync(path, 'utf8'));
     return version;
   }
-  if (debian === undefined) return places.serverVersion;
+  if (debian === undefined) return paths.serverVersion;
   const versions = await Promise.all(debian.map(debianVersion));
   return versions.includes(null) ? null : (versions[0] ?? null);
 }

@@ -26,33 +26,33 @@ async function pass(clock: FakeClock, ms: number): Promise<void> {
 test('the watch polls more often without writes, at once for a new leader, and not after it is closed', async () => {
   const clock = new FakeClock();
   let isServing = false;
-  const looks: (string | null)[] = [];
+  const observed: (string | null)[] = [];
   const watch: ClusterWatch = new ClusterWatch({
     peers: { status: () => Promise.resolve(clusterOf(isServing)) },
     clock,
     logger: silentLogger,
   });
-  watch.subscribe(() => looks.push(watch.reason));
+  watch.subscribe(() => observed.push(watch.reason));
   const running = watch.run();
   await pass(clock, 0);
-  expect(looks).toEqual(['no leader is elected']);
+  expect(observed).toEqual(['no leader is elected']);
   expect(watch.writes.arePossible).toBe(false);
 
   isServing = true;
   await pass(clock, 1000);
-  expect(looks.at(-1)).toBeNull();
+  expect(observed.at(-1)).toBeNull();
   expect(watch.writes.arePossible).toBe(true);
 
   isServing = false;
   await pass(clock, 1000);
-  expect(looks).toHaveLength(2);
+  expect(observed).toHaveLength(2);
   watch.observeLeader('n2');
   await pass(clock, 0);
-  expect(looks).toHaveLength(3);
+  expect(observed).toHaveLength(3);
 
   watch.close();
   await running;
-  expect(looks).toHaveLength(3);
+  expect(observed).toHaveLength(3);
 });
 
 test('an election causes one poll at its end, or an earlier one if it takes long', async () => {

@@ -24,9 +24,9 @@ test('the crash count of a statement is reset when it completes', () => {
 
 test('crashes on all nodes count, and a crash that two nodes report counts once', () => {
   const deadly = new DeadlyStatements();
-  const told = [{ digest: 'a', deaths: 1, diedMs: 5 }];
-  deadly.merge(told, 6);
-  deadly.merge(told, 7);
+  const reported = [{ digest: 'a', deaths: 1, diedMs: 5 }];
+  deadly.merge(reported, 6);
+  deadly.merge(reported, 7);
   expect(refusedOf(deadly, 8)).toEqual([]);
   deadly.died(['a'], 9);
   expect(refusedOf(deadly, 10)).toEqual(['a']);

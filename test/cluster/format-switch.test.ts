@@ -11,8 +11,8 @@ const finished = { current: 2, newest: 2, mayBeNewCluster: false };
 type Member = FormatStatus | 'older release' | 'offline';
 
 function clusterOf(members: readonly Member[]): ClusterStatus {
-  const nodes = members.map((format, place) => {
-    const id = `n${place + 1}`;
+  const nodes = members.map((format, position) => {
+    const id = `n${position + 1}`;
     if (format === 'offline') return { kind: 'unreachable', id, address: '', reason: '' } as const;
     const status = { ...nodeStatus(), ...(format !== 'older release' && { format }) };
     return { kind: 'reached', id, status } as const;

@@ -31,7 +31,7 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
       awaitWorkers: () => local.workersAnswer,
     },
     isFencing: () => local.isFencing,
-    peers: { broadcastStatements: (news) => void reported.push(news), suspectsOf },
+    peers: { broadcastStatements: (request) => void reported.push(request), suspectsOf },
   });
   const die = async (): Promise<void> => {
     watch.receive({ kind: 'cut', digest });
@@ -39,35 +39,35 @@ function node(suspectsOf: Peers['suspectsOf'] = () => Promise.resolve([])) {
     clock.advance(1000);
     await settle();
   };
-  return { watch, die, told: reported, published, clock, local, exit: () => crashed() };
+  return { watch, die, reported, published, clock, local, exit: () => crashed() };
 }
 
 test('a statement that ran at two crashes is refused, and each crash is reported to the other nodes', async () => {
-  const { die, told, published, watch } = node();
+  const { die, reported, published, watch } = node();
   await die();
   expect(published.at(-1)).toEqual([{ digest, isRefused: false }]);
   await die();
   expect(published.at(-1)).toEqual([{ digest, isRefused: true }]);
   expect(watch.refused).toMatchObject([{ digest, deaths: 2 }]);
-  expect(told).toMatchObject([{ suspects: [{ deaths: 1 }] }, { suspects: [{ deaths: 2 }] }]);
+  expect(reported).toMatchObject([{ suspects: [{ deaths: 1 }] }, { suspects: [{ deaths: 2 }] }]);
 });
 
 test('a suspect that completes on any server is cleared on all nodes', async () => {
-  const { die, told, published, watch } = node();
+  const { die, reported, published, watch } = node();
   await die();
   watch.receive({ kind: 'ended', digest });
   expect(published.at(-1)).toEqual([]);
-  expect(told.at(-1)).toEqual({ kind: 'allow', digest });
+  expect(reported.at(-1)).toEqual({ kind: 'allow', digest });
 });
 
 test('a statement that is reported after the crash is broadcast before another node can serve', async () => {
-  const { clock, exit, told, watch } = node();
+  const { clock, exit, reported, watch } = node();
   exit();
   for (const _ of ['one session', 'another']) {
     watch.receive({ kind: 'cut', digest });
     clock.advance(10);
     await settle();
-    expect(told).toMatchObject([{ suspects: [{ digest, deaths: 1 }] }]);
+    expect(reported).toMatchObject([{ suspects: [{ digest, deaths: 1 }] }]);
   }
 });
 

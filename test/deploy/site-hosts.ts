@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { DelayLines } from '../faults/site/delay-lines.ts';
 import { startGuard } from '../faults/site/guard.ts';
-import { forgetRun, noteRun } from '../faults/site/leftovers.ts';
+import { forgetRun, saveRunState } from '../faults/site/leftovers.ts';
 import { Namespaces } from '../faults/site/namespaces.ts';
 import { ownIdentity } from '../faults/site/run-identity.ts';
 import { needTool } from '../faults/site/run-tool.ts';
@@ -42,7 +42,7 @@ export class SiteHosts implements AsyncDisposable {
   static async create(ids: readonly string[]): Promise<SiteHosts> {
     const run = ownIdentity();
     const directory = mkdtempSync(join(tmpdir(), 'binraft-sites-'));
-    noteRun(run, { folders: [directory], temporary: directory });
+    saveRunState(run, { folders: [directory], temporary: directory });
     const dismissGuard = startGuard(run);
     for (const name of ['bin', ...ids]) mkdirSync(join(directory, name));
     symlinkSync(program, join(directory, 'bin', 'binraft'));

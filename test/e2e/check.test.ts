@@ -213,9 +213,9 @@ test('replicas that a statement left different are reseeded one at a time, altho
 
 test('replicas that cannot apply a statement are reseeded, and a backup is restored across it', async () => {
   using directory = temporaryDirectory();
-  const archive = join(directory.path, 'archive');
+  const backupDirectory = join(directory.path, 'archive');
   const admin = ['--admin', String(cluster.nodes[0]?.adminPort)];
-  await mustSucceed(['backup', archive, ...admin]);
+  await mustSucceed(['backup', backupDirectory, ...admin]);
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
 
   // MySQL logs both values as question marks, which a replica refuses as duplicates.
@@ -227,10 +227,10 @@ test('replicas that cannot apply a statement are reseeded, and a backup is resto
   const read =
     "SELECT ROUTINE_NAME AS v FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'shop'";
   expect(await onEach(read)).toEqual(cluster.nodes.map(() => [{ v: 'thumb' }]));
-  await mustSucceed(['backup', archive, ...admin]);
+  await mustSucceed(['backup', backupDirectory, ...admin]);
   const into = join(directory.path, 'restored');
   const port = String(basePortOf('check') + 400);
-  const restore = ['restore', archive, '--into', into, '--port', port];
+  const restore = ['restore', backupDirectory, '--into', into, '--port', port];
   const restored = await whileRunning(restore, /Ctrl-C/, async () => {
     const password = readFileSync(join(into, 'root.password'), 'utf8').trim();
     const socketPath = join(into, 'run', 'mysqld.sock');

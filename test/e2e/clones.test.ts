@@ -104,9 +104,13 @@ test('a replica with a write of its own is rebuilt, and status lists the data th
 
   await writeUnlogged(replica);
 
-  const { snapshots: told } = await seen(replica, 'sets aside', (now) => now.snapshots?.setAside);
+  const { snapshots: reported } = await seen(
+    replica,
+    'sets aside',
+    (now) => now.snapshots?.setAside,
+  );
   await healthy();
-  expect(existsSync(join(told?.setAside?.path ?? '', 'shop', 'errant.ibd'))).toBe(true);
+  expect(existsSync(join(reported?.setAside?.path ?? '', 'shop', 'errant.ibd'))).toBe(true);
   expect(existsSync(join(nodes.directoryOf(replica), 'mysql', 'data', 'shop', 'errant.ibd'))).toBe(
     false,
   );

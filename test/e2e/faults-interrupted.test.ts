@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { interruptRun, startUpMoments } from '../faults/interrupted-run.ts';
+import { interruptRun, startUpPoints } from '../faults/interrupted-run.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 
 // Ctrl-C must leave nothing behind. `node test/faults/interrupt.ts` covers the cases that need a
 // running cluster.
 
-test.each(startUpMoments(basePortOf('faults-interrupted')))(
+test.each(startUpPoints(basePortOf('faults-interrupted')))(
   'a run of fault tests that is interrupted leaves nothing behind: $name',
-  async (moment) => {
-    const { remains, output, status, signal } = await interruptRun(moment);
+  async (point) => {
+    const { remains, output, status, signal } = await interruptRun(point);
 
     expect(remains, output).toEqual([]);
     // A run that ends by a second signal or by SIGKILL has no exit status.

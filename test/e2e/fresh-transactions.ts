@@ -69,8 +69,8 @@ export async function historyOf(
   const record = (f: string, input: HistoryValue, output: HistoryValue): void => {
     const index = operations.length;
     const times = { callAt: 2 * index, endAt: 2 * index + 1, callNanos: null, endNanos: null };
-    const place = { index, process: index % 2, callLine: index, endLine: index };
-    operations.push({ ...times, ...place, f, input, output, outcome: 'ok' });
+    const position = { index, process: index % 2, callLine: index, endLine: index };
+    operations.push({ ...times, ...position, f, input, output, outcome: 'ok' });
   };
   await writer.query('DELETE FROM fresh');
   await reader.query(setUp);

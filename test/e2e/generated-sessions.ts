@@ -142,13 +142,13 @@ export const generatedSession: fc.Arbitrary<GeneratedSession> = fc.boolean().cha
           maxLength: 6,
         },
       ),
-      place: fc.nat(1000),
+      position: fc.nat(1000),
       isRacing: fc.constantFrom(true, false, false, false),
     })
-    .map(({ first, runs, place, isRacing }) => {
+    .map(({ first, runs, position, isRacing }) => {
       // A driver's first query gives FOUND_ROWS() a defined value.
       const steps = ['SELECT 1', 'USE made', ...first, ...runs.flat()];
-      return { steps, cut: steps.length - (place % runs.flat().length), isRacing, isOrdinary };
+      return { steps, cut: steps.length - (position % runs.flat().length), isRacing, isOrdinary };
     }),
 );
 

@@ -126,8 +126,8 @@ describe.each([
   test('an ordinary user runs a fault test', async () => {
     // Outside `scratch`, so that the report and the nodes' logs outlive a failure.
     const out = `${scratch}-report`;
-    const places = [`--base-port=${basePort}`, `--out=${out}`];
-    const result = await binraft('fault-test', '--seconds=10', '--json', ...places);
+    const locations = [`--base-port=${basePort}`, `--out=${out}`];
+    const result = await binraft('fault-test', '--seconds=10', '--json', ...locations);
     expect(JSON.parse(result)).toMatchObject({ verdict: 'passed' });
     rmSync(out, { recursive: true });
   });

@@ -90,14 +90,14 @@ test('a transaction in flight during a membership change commits under the same 
   let transactions = 0;
 
   for (const kind of ['remove', 'add'] as const) {
-    let told: string | null = null;
-    while (told === null) {
+    let outcome: string | null = null;
+    while (outcome === null) {
       transactions += 1;
-      told = await whileUnderWay(cluster, insertBlobs('beside_change', 2, 64), async () => {
+      outcome = await whileUnderWay(cluster, insertBlobs('beside_change', 2, 64), async () => {
         outcomes.push((await requestMemberChange(admin, { kind, node })).outcome);
       });
     }
-    outcomes.push(told);
+    outcomes.push(outcome);
   }
 
   const found = await digests(cluster, 'beside_change');
@@ -108,12 +108,12 @@ test('a transaction in flight during a membership change commits under the same 
 });
 
 test('a transaction of 256 MiB whose leader is killed in the middle is nowhere, or everywhere whole (G3, G4, G9)', async () => {
-  const { told, rowsBefore } = await killInTheMiddle(cluster, insertBlobs('killed', 4, 64));
+  const { outcome, rowsBefore } = await killInTheMiddle(cluster, insertBlobs('killed', 4, 64));
 
   const found = await digests(cluster, 'killed');
   expect(found[1]).toEqual(found[0]);
   expect(found[2]).toEqual(found[0]);
   const rows = found[0]?.rows ?? 0;
-  expect(rows - rowsBefore).toBeOneOf(told === 'acked' ? [4] : [0, 4]);
+  expect(rows - rowsBefore).toBeOneOf(outcome === 'acked' ? [4] : [0, 4]);
   expect(found[0]?.bytes).toBe(rows * 64 * mebibyte);
 });

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { successCount, type Verdict } from '../oracle/case-runner.ts';
 import { refusals } from '../oracle/documented.ts';
 import { repairKind, stopKind } from '../oracle/finds.ts';
-import { successCount, type Verdict } from '../oracle/judge.ts';
 import { Oracle } from '../oracle/oracle.ts';
 import { renderCounterexample, runCase, shrink } from '../oracle/search.ts';
 import { StockReplica } from '../oracle/stock-replica.ts';
@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(() => oracle?.[Symbol.asyncDispose]());
 
 async function findsOf(...texts: readonly string[]): Promise<readonly string[]> {
-  const { finds } = await oracle.judge([() => texts.map((sql) => ({ sql }))]);
+  const { finds } = await oracle.check([() => texts.map((sql) => ({ sql }))]);
   return finds.map(({ kind }) => kind);
 }
 
@@ -38,7 +38,7 @@ test('a default that only information_schema lacks on the primary is not a diffe
 
 test('a default of a TEXT column that differs is found', async () => {
   const create = "SET @sql = CONCAT('CREATE TABLE t (c TEXT DEFAULT (', @@port, '))')";
-  const { finds } = await oracle.judgeOnce(
+  const { finds } = await oracle.checkOnce(
     [() => [create, 'PREPARE s FROM @sql', 'EXECUTE s'].map((sql) => ({ sql }))],
     new Map(),
   );

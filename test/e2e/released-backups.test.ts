@@ -76,7 +76,7 @@ test('nodes of release 0.2.0 serve a proof and a copy, and their release continu
     isPatient: true,
   });
   const admin = ['--admin', String(cluster.node('n1').adminPort)];
-  const archive = join(scratch.path, 'archive');
+  const backupDirectory = join(scratch.path, 'archive');
   await runAsApp(cluster, [
     'CREATE DATABASE IF NOT EXISTS shop',
     'CREATE TABLE IF NOT EXISTS shop.orders (id INT PRIMARY KEY)',
@@ -86,11 +86,11 @@ test('nodes of release 0.2.0 serve a proof and a copy, and their release continu
   const copy = await mustSucceed(['changes', 'shop', '--copy', '--exit', ...admin]);
   expect(copy).toContain('"op":"r","before":null,"after":{"id":1}');
   const proving = ['--prove-in', scratch.path, '--port', String(basePort + 50)];
-  const proof = await mustSucceed(['backup', archive, ...proving, ...admin]);
+  const proof = await mustSucceed(['backup', backupDirectory, ...proving, ...admin]);
   expect(proof).toMatch(/compare it with the primary n\d\n.*proven restorable/s);
 
   await runAsApp(cluster, ['REPLACE INTO shop.orders VALUES (2)']);
-  await released.run(['backup', archive, ...admin]);
-  await released.run(['backup', 'verify', archive]);
-  expect(await mustSucceed(['backup', 'verify', archive])).toContain('The backup is whole');
+  await released.run(['backup', backupDirectory, ...admin]);
+  await released.run(['backup', 'verify', backupDirectory]);
+  expect(await mustSucceed(['backup', 'verify', backupDirectory])).toContain('The backup is whole');
 });

@@ -15,11 +15,11 @@ describe.each(Object.values(releases))('release $version', (release) => {
     'every node serves all the data of a cluster that was %s',
     async (kind) => {
       using directory = temporaryDirectory();
-      const place = { directory: directory.path, basePort };
-      const expected = await provideData(release, { kind, ...place });
+      const target = { directory: directory.path, basePort };
+      const expected = await provideData(release, { kind, ...target });
 
       await using cluster = await BinraftCluster.start({
-        ...place,
+        ...target,
         isFirstStart: true,
         isPatient: true,
       });

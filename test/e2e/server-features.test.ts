@@ -216,12 +216,20 @@ test('a histogram, and a lock after failed logins, stay on the server that made 
 test('a cluster that is restored from a backup runs the events', async () => {
   await untilRecorded();
   const before = await statuses();
-  const [archive, directory] = [join(scratch.path, 'archive'), join(scratch.path, 'restored')];
-  await mustSucceed(['backup', archive, '--admin', `127.0.0.1:${cluster.nodes[0]?.adminPort}`]);
+  const [backupDirectory, directory] = [
+    join(scratch.path, 'archive'),
+    join(scratch.path, 'restored'),
+  ];
+  await mustSucceed([
+    'backup',
+    backupDirectory,
+    '--admin',
+    `127.0.0.1:${cluster.nodes[0]?.adminPort}`,
+  ]);
   await cluster[Symbol.asyncDispose]();
 
   const port = String(basePort + 400);
-  await mustSucceed(['restore', archive, '--cluster', '--into', directory, '--port', port]);
+  await mustSucceed(['restore', backupDirectory, '--cluster', '--into', directory, '--port', port]);
   cluster = await BinraftCluster.start({
     basePort,
     directory,

@@ -352,8 +352,8 @@ async function load(
   { args = [], as = boss }: LoadOptions = {},
 ): ReturnType<typeof runMySqlClient> {
   const login = [`--user=${as.user}`, `--password=${as.password}`];
-  const place = ['--host=127.0.0.1', `--port=${node.readWritePort}`, '--get-server-public-key'];
-  return await runMySqlClient('mysql', [...login, ...place, ...args], { input });
+  const address = ['--host=127.0.0.1', `--port=${node.readWritePort}`, '--get-server-public-key'];
+  return await runMySqlClient('mysql', [...login, ...address, ...args], { input });
 }
 
 async function globalsOf(session: Connection, names: readonly string[]): Promise<string[]> {

@@ -85,7 +85,7 @@ test('a paused leader never answers with a value older than one already acknowle
         'SELECT value FROM register.one WHERE id = 1',
       );
       reads += 1;
-      judge('read', rows, atLeast);
+      checkRows('read', rows, atLeast);
     });
   }
 
@@ -97,7 +97,7 @@ test('a paused leader never answers with a value older than one already acknowle
         'SELECT value FROM register.one WHERE id = 1 FOR UPDATE',
       );
       lockedReads += 1;
-      judge('read under a lock', rows, atLeast);
+      checkRows('read under a lock', rows, atLeast);
       await session.query('ROLLBACK');
     });
   }
@@ -115,7 +115,7 @@ test('a paused leader never answers with a value older than one already acknowle
     });
   }
 
-  function judge(how: string, rows: readonly RowDataPacket[], atLeast: number): void {
+  function checkRows(how: string, rows: readonly RowDataPacket[], atLeast: number): void {
     const value = Number(rows[0]?.['value']);
     if (value < atLeast) violations.push(`${how} ${value} after ${atLeast} was acknowledged`);
   }

@@ -123,13 +123,13 @@ test('sessions at every node keep their schema, variables and prepared statement
 
   for (const round of [1, 2]) {
     await switchOver();
-    for (const [place, session] of sessions.entries()) {
-      expect(await rowOf(session, stateSql)).toEqual(before[place]);
+    for (const [position, session] of sessions.entries()) {
+      expect(await rowOf(session, stateSql)).toEqual(before[position]);
       // A new statement must not get the id of an old one.
       const [fresh] = await session.execute(`SELECT ? + ${round} AS sum`, [10]);
       expect(fresh).toEqual([{ sum: 10 + round }]);
       await session.execute('INSERT INTO kept (n) VALUES (?)', [1]);
-      before[place] = await rowOf(session, stateSql);
+      before[position] = await rowOf(session, stateSql);
     }
   }
   const counts = await Promise.all(
@@ -239,9 +239,9 @@ test("a driver's KILL QUERY finds its session after a move, by the id of the fir
   const sessions = await connectAll(stack);
   await switchOver();
   await using killer = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
-  for (const [place, session] of sessions.entries()) {
+  for (const [position, session] of sessions.entries()) {
     // The process list may still show the previous statement, so each has its own text.
-    const sql = `SELECT SLEEP(${200 + place}) AS interrupted`;
+    const sql = `SELECT SLEEP(${200 + position}) AS interrupted`;
     const sleeping = rowOf(session, sql);
     const running = `SELECT 1 FROM information_schema.processlist
       WHERE INFO = '${sql}' AND STATE = 'User sleep'`;

@@ -32,12 +32,12 @@ afterAll(async () => {
 test('an upgrade node by node loses nothing, and each node can still go back', async () => {
   const writer = new Writer();
   const writing = writer.run();
-  for (const [place, id] of ids.entries()) {
+  for (const [position, id] of ids.entries()) {
     await nodes.stop(id);
     nodes.start(id);
     await settled();
     await writer.progress();
-    const old = ids.slice(place + 1);
+    const old = ids.slice(position + 1);
     if (old.length === 0) break;
     const early = await requireTls();
     expect(early.status).toBe(1);

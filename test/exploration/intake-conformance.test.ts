@@ -80,7 +80,7 @@ class IntakePair {
         return;
       case 'follow':
         node.isLeader = false;
-        this.#step.tellRaft();
+        this.#step.feedRaftStatus();
         this.#real.raft.change({ role: 'follower' });
         return;
       case 'stop-acks':
@@ -97,9 +97,14 @@ class IntakePair {
 
   get modelled(): unknown {
     const { node, unacked } = this.#step;
-    const { acked, isJudging } = node;
+    const { acked, isClassifying } = node;
     const gathered = node.intake === 'propose' ? node.binlog.length - node.received : 0;
-    return { proposed: node.log.length, acked, unacked: unacked + gathered, isErrant: isJudging };
+    return {
+      proposed: node.log.length,
+      acked,
+      unacked: unacked + gathered,
+      isErrant: isClassifying,
+    };
   }
 
   get real(): unknown {
@@ -119,7 +124,7 @@ class IntakePair {
 
   #commit(index: number): void {
     this.#step.node.commitIndex = index;
-    this.#step.tellRaft();
+    this.#step.feedRaftStatus();
     this.#receive();
     this.#real.raft.commit(index);
   }
@@ -143,7 +148,7 @@ class IntakePair {
       term: inTerm,
       confirmed: [0],
     });
-    this.#step.tellRaft();
+    this.#step.feedRaftStatus();
     this.#real.raft.change({ role: 'leader', term: termOf(inTerm) });
   }
 }

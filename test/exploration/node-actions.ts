@@ -58,7 +58,7 @@ export function nodeActions(options: {
   if (node.isUp) {
     listRaft(node, list);
     listTasks(node, list);
-    listSidecar(model, node, list);
+    listNodeProcess(model, node, list);
     listClients(node, list, transactions);
   }
   listFaults(model, node, list);
@@ -69,14 +69,14 @@ function listRaft(node: NodeState, list: Listing): void {
   if (!node.isLeader) return;
   list('its Raft steps down', (step) => {
     raft.stepDown(step.node);
-    step.tellRaft();
+    step.feedRaftStatus();
   });
   const commitIndex = raft.committableIndex(node);
   if (commitIndex === node.commitIndex) return;
   list(`its Raft commits up to index ${commitIndex}`, (step) => {
     step.node.commitIndex = commitIndex;
     step.events.push({ kind: 'committed', log: node.log.slice(0, commitIndex) });
-    step.tellRaft();
+    step.feedRaftStatus();
   });
 }
 
@@ -109,7 +109,7 @@ function listServer(node: NodeState, list: Listing): void {
   }
 }
 
-function listSidecar(model: Model, node: NodeState, list: Listing): void {
+function listNodeProcess(model: Model, node: NodeState, list: Listing): void {
   if (node.isServerUp && node.intake !== 'none' && node.received < node.binlog.length) {
     list('its intake receives the next transaction', (step) => step.receiveNext());
   }
@@ -117,7 +117,7 @@ function listSidecar(model: Model, node: NodeState, list: Listing): void {
     const next = nextToApply(step);
     if (next !== null) apply(step.node, next);
   });
-  if (node.isJudging) {
+  if (node.isClassifying) {
     list('its sidecar judges an errant write', (step) => step.classifyErrant());
   }
   if (node.isExitUntold) {
@@ -162,7 +162,7 @@ function killSession(step: NodeStep, content: number): void {
 
 function listFaults(model: Model, node: NodeState, list: Listing): void {
   if (!node.isUp) {
-    list('its sidecar starts', (step) => startSidecar(model, step));
+    list('its sidecar starts', (step) => startNodeProcess(model, step));
     listMeddling(node, list);
     return;
   }
@@ -243,14 +243,14 @@ function listMeddling(node: NodeState, list: Listing): void {
   );
 }
 
-function startSidecar(model: Model, step: NodeStep): void {
+function startNodeProcess(model: Model, step: NodeStep): void {
   const { node } = step;
   // `prepare` kills a server that was left behind.
   if (!step.has('left-behind-survives')) endServer(node);
   node.isUp = true;
   node.role = model.role.initial();
-  if (node.isCondemned) step.feedMarkWritten();
-  step.tellRaft();
+  if (node.isMarkedForRebuild) step.feedMarkWritten();
+  step.feedRaftStatus();
 }
 
 /** Clears the node process's memory. */

@@ -111,7 +111,7 @@ export interface NodeState {
   /** A state of the real ack queue, while the intake proposes. */
   ackQueue: number;
   /** An errant write arrived, and whether it waits for its ack is being asked. */
-  isJudging: boolean;
+  isClassifying: boolean;
   /** mysqld has exited, and the node has not noticed yet. */
   isExitUntold: boolean;
 
@@ -121,7 +121,7 @@ export interface NodeState {
   /** The newest file. What is in it and not in the engine is prepared, and recovery commits it. */
   binlog: readonly Transaction[];
   /** The data directory is marked for rebuild. */
-  isCondemned: boolean;
+  isMarkedForRebuild: boolean;
 
   // mysqld's memory.
   isServerUp: boolean;
@@ -152,7 +152,7 @@ export const blankNodeProcess: Readonly<
     | 'received'
     | 'intakeTerm'
     | 'ackQueue'
-    | 'isJudging'
+    | 'isClassifying'
     | 'isExitUntold'
   >
 > = {
@@ -169,7 +169,7 @@ export const blankNodeProcess: Readonly<
   received: 0,
   intakeTerm: 0,
   ackQueue: 0,
-  isJudging: false,
+  isClassifying: false,
   isExitUntold: false,
 };
 
@@ -182,7 +182,7 @@ export const blankNode: Readonly<NodeState> = {
   confirmed: [],
   engine: [],
   binlog: [],
-  isCondemned: false,
+  isMarkedForRebuild: false,
   isServerUp: false,
   isReadOnly: true,
   isFollowing: false,

@@ -86,7 +86,7 @@ export class NodeStep {
   }
 
   /** Reports Raft's status to the role machine and then the intake, as they subscribed. */
-  tellRaft(): void {
+  feedRaftStatus(): void {
     const view = viewOf(this.node, this.has('tail-decided-by-earlier-terms'));
     const { leadership } = roleFieldsOf(this.model.role, this.node.role);
     if (JSON.stringify(view) !== JSON.stringify(leadership))
@@ -133,7 +133,7 @@ export class NodeStep {
         return;
       case 'mark-for-rebuild':
         // The write takes no time: a crash before it is like one before the decision to rebuild.
-        node.isCondemned = true;
+        node.isMarkedForRebuild = true;
         this.feedMarkWritten();
         return;
       case 'cancel-task':
@@ -198,7 +198,7 @@ export class NodeStep {
   #disconnect(): void {
     this.node.intake = 'none';
     this.#forgetIntake();
-    if (this.node.isJudging) this.classifyErrant();
+    if (this.node.isClassifying) this.classifyErrant();
   }
 
   beginProposing(term: number): void {
@@ -267,7 +267,7 @@ export class NodeStep {
       needsAck: true,
     });
     // The longer log is a change of Raft's status.
-    this.tellRaft();
+    this.feedRaftStatus();
   }
 
   #refuseErrant(transaction: Transaction): void {
@@ -275,13 +275,13 @@ export class NodeStep {
     node.intake = 'shut';
     const isLogged = committedOf(node).some((each) => gtidOf(each) === gtidOf(transaction));
     if (isLogged) this.feedTrust(this.model.trust.classifyErrantWrite('it', 'in-the-log'));
-    else node.isJudging = true;
+    else node.isClassifying = true;
   }
 
   /** `RoleTasks.#onErrantWrite`, when its questions are answered, or fail with the connection. */
   classifyErrant(): void {
     const { node } = this;
-    node.isJudging = false;
+    node.isClassifying = false;
     const isAnswered = node.isServerUp && node.intake !== 'none';
     // An administrator writes while nothing else waits.
     const isExecuted = waitingOf(node).length === 0;

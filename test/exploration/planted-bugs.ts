@@ -74,7 +74,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a deposed primary is stopped politely',
-    plants: ['polite-kill'],
+    plants: ['graceful-kill'],
     bound: quiet,
     property: 'G2',
   },

@@ -8,7 +8,7 @@ export type Plant =
   /** The cut asks what is in the log, not what is committed in it. */
   | 'cut-keeps-uncommitted'
   /** A server is shut down gracefully where it must be killed. */
-  | 'polite-kill'
+  | 'graceful-kill'
   /** KILL of a waiting session lets its commit go on, as MariaDB does. */
   | 'kill-releases-waiter'
   /** A lost connection in COMMIT is answered with a definite error. */

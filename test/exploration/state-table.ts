@@ -59,8 +59,8 @@ export class StateTable {
 
   #isEqual(id: number, tuple: readonly number[]): boolean {
     const begin = id * this.#width;
-    for (let place = 0; place < this.#width; place += 1) {
-      if (this.#tuples[begin + place] !== tuple[place]) return false;
+    for (let position = 0; position < this.#width; position += 1) {
+      if (this.#tuples[begin + position] !== tuple[position]) return false;
     }
     return true;
   }

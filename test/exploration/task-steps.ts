@@ -94,7 +94,7 @@ function pieceOf(step: NodeStep, task: Task, slot: TaskSlot): Ending {
     case 'rebuild':
       node.engine = [];
       node.binlog = [];
-      node.isCondemned = false;
+      node.isMarkedForRebuild = false;
       return 'done';
     default:
       return assertNever(task.kind);
@@ -179,7 +179,7 @@ function quiesce(step: NodeStep, task: Task, slot: TaskSlot): Ending {
 
 function kill(step: NodeStep): Ending {
   const { node } = step;
-  if (node.isServerUp && step.has('polite-kill')) stopGracefully(node);
+  if (node.isServerUp && step.has('graceful-kill')) stopGracefully(node);
   else endServer(node);
   node.isExitUntold = false;
   return 'done';

@@ -190,12 +190,12 @@ export class World {
       () => {
         const voting = new NodeStep(this.model, voter, position);
         raft.adoptTerm(voting.node, term);
-        voting.tellRaft();
+        voting.feedRaftStatus();
         const winning = new NodeStep(this.model, candidate, self);
         raft.adoptTerm(winning.node, term);
-        winning.tellRaft();
+        winning.feedRaftStatus();
         raft.lead(winning.node, { self, nodes: this.#options.nodes });
-        winning.tellRaft();
+        winning.feedRaftStatus();
         return { voting, winning };
       },
     );
@@ -215,7 +215,7 @@ export class World {
     const outcome = this.#pair('append', [state[self] ?? -1, self, state[peer] ?? -1, peer], () => {
       const following = new NodeStep(this.model, follower, peer);
       raft.followLeader(following.node, leader);
-      following.tellRaft();
+      following.feedRaftStatus();
       const leading = new NodeStep(this.model, leader, self);
       raft.confirm(leading.node, peer);
       return { voting: following, winning: leading };

@@ -16,14 +16,14 @@ import { type PlannedFault, planFaults, plannedMsOf, planRounds } from '../../fa
 import { recordRun } from '../../fault-test/record-run.ts';
 import { writeReport } from '../../fault-test/report/write-report.ts';
 import { lastResortMs } from '../../fault-test/write-meter.ts';
-import { BackupTrial } from './judge/backup-trial.ts';
-import { ChangesTrial } from './judge/changes-trial.ts';
-import type { ControlRun } from './judge/control-run.ts';
-import { runControl, toleratedBy } from './judge/control-run.ts';
-import { minimaFor } from './judge/minima.ts';
-import { checkContents } from './judge/node-contents.ts';
-import { judgedWindows, vacuityChecks } from './judge/vacuity.ts';
-import { verdictTable } from './judge/verdict-table.ts';
+import { BackupTrial } from './checks/backup-trial.ts';
+import { ChangesTrial } from './checks/changes-trial.ts';
+import type { ControlRun } from './checks/control-run.ts';
+import { runControl, toleratedBy } from './checks/control-run.ts';
+import { minimaFor } from './checks/minima.ts';
+import { checkContents } from './checks/node-contents.ts';
+import { ratedWindows, vacuityChecks } from './checks/vacuity.ts';
+import { verdictTable } from './checks/verdict-table.ts';
 import { createAccounts, faultsDatabase } from './load/accounts.ts';
 import {
   allWorkloads,
@@ -34,7 +34,7 @@ import { nemeses } from './nemesis/nemeses.ts';
 import { commandLine, type FaultOptions } from './options.ts';
 import { ServiceMeter } from './service-meter.ts';
 import { startGuard } from './site/guard.ts';
-import { forgetRun, noteRun, remainsOf, removeDeadRuns, removeRun } from './site/leftovers.ts';
+import { forgetRun, remainsOf, removeDeadRuns, removeRun, saveRunState } from './site/leftovers.ts';
 import { type Possible, possibleHere } from './site/possible-here.ts';
 import { ownIdentity, type RunIdentity } from './site/run-identity.ts';
 import { type RunningSite, startSite } from './site/start-site.ts';
@@ -72,7 +72,7 @@ export async function runFaults(given: FaultOptions, controls: RunControls): Pro
     context.cluster,
     ...['control', 'probe', 'backup'].map((name) => join(out, name)),
   ];
-  noteRun(run, { folders: directories, temporary: given.out === null ? out : null });
+  saveRunState(run, { folders: directories, temporary: given.out === null ? out : null });
   const dismissGuard = startGuard(run);
   try {
     return await runIn(context, given, controls);
@@ -122,8 +122,8 @@ async function runIn(
   const remains = await remainsOf(run);
   if (remains.length > 0) print(`left behind: ${remains.join(', ')}`);
   controls.onNothingLeft();
-  const isSoundRun = await judge(record, { out, given, control });
-  return isSoundRun && remains.length === 0 ? 0 : 1;
+  const hasPassed = await checkAndReport(record, { out, given, control });
+  return hasPassed && remains.length === 0 ? 0 : 1;
 }
 
 interface Asked {
@@ -189,8 +189,8 @@ async function strikeAndRecord(
     signal,
     plannedMs: durationMs,
   });
-  const backupPlace = { directory: join(out, 'backup'), port: given.basePort + 50 };
-  using backup = given.withBackup ? new BackupTrial(site, { ...backupPlace, isTimed }) : null;
+  const backupOptions = { directory: join(out, 'backup'), port: given.basePort + 50 };
+  using backup = given.withBackup ? new BackupTrial(site, { ...backupOptions, isTimed }) : null;
   using changes = given.withChanges ? await ChangesTrial.start(site, out) : null;
   const timedBy = new ServiceMeter(() => load.counts(), minimaFor(ratePerSecond).service);
   const run = {
@@ -217,7 +217,7 @@ async function strikeAndRecord(
   };
 }
 
-async function judge(
+async function checkAndReport(
   record: RunRecord,
   run: {
     readonly out: string;
@@ -233,19 +233,19 @@ async function judge(
     workloadRates: shareRate(given.ratePerSecond, workloadsOf(given)),
     minima: minimaFor(given.ratePerSecond),
   };
-  const windows = judgedWindows(input);
+  const windows = ratedWindows(input);
   const vacuity = given.rounds === null ? vacuityChecks(input, windows) : completenessChecks(input);
-  const judged = { ...checked, checks: [...checked.checks, ...vacuity] };
-  print(verdictTable(judged, { colours: terminal.hasColours }));
+  const faultsOf = { ...checked, checks: [...checked.checks, ...vacuity] };
+  print(verdictTable(faultsOf, { colours: terminal.hasColours }));
   const title = `${given.nodes} nodes, ${lengthText(given)}, ${given.workloads.join(' ')}, ${given.ratePerSecond} ops/s, seed ${given.seed}`;
-  const { page } = await writeReport(judged, {
+  const { page } = await writeReport(faultsOf, {
     out,
     title,
     about: { options: given, control },
     more: { windows },
   });
   print(page);
-  return allChecksHeld(judged.checks);
+  return allChecksHeld(faultsOf.checks);
 }
 
 function lengthText({ minutes, rounds }: FaultOptions): string {

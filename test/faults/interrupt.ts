@@ -1,13 +1,13 @@
-import { interruptRun, laterMoments, startUpMoments } from './interrupted-run.ts';
+import { interruptRun, laterPoints, startUpPoints } from './interrupted-run.ts';
 
 // `node test/faults/interrupt.ts` interrupts real runs at each known point. It exits with status 1
 // if one of them leaves something behind.
 
 const basePort = 26_500;
 
-for (const moment of [...startUpMoments(basePort), ...laterMoments(basePort)]) {
-  const { status, signal, remains } = await interruptRun(moment);
+for (const point of [...startUpPoints(basePort), ...laterPoints(basePort)]) {
+  const { status, signal, remains } = await interruptRun(point);
   const left = remains.length === 0 ? 'nothing is left' : `LEFT: ${remains.join(', ')}`;
-  process.stdout.write(`${moment.name}: ended with ${signal ?? status}; ${left}\n`);
+  process.stdout.write(`${point.name}: ended with ${signal ?? status}; ${left}\n`);
   if (remains.length > 0) process.exitCode = 1;
 }

@@ -3,13 +3,13 @@ import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { eventually, until } from '../support/eventually.ts';
 import { isDead, kill, lifeOf } from '../support/processes.ts';
-import { isNoted, remainsOf } from './site/leftovers.ts';
+import { isRecorded, remainsOf } from './site/leftovers.ts';
 import { identityIn } from './site/run-identity.ts';
 
 const program = fileURLToPath(new URL('./run.ts', import.meta.url));
 
 /** A point at which a run is interrupted: the output to wait for, and the signals to send. */
-export interface Moment {
+export interface InterruptPoint {
   readonly name: string;
   readonly after: RegExp;
   /** The arguments of the run. */
@@ -26,7 +26,7 @@ export interface Interrupted {
 }
 
 /** Points during the start of a run. These are quick to test. */
-export function startUpMoments(basePort: number): readonly Moment[] {
+export function startUpPoints(basePort: number): readonly InterruptPoint[] {
   const set = ['--workload', 'set', '--base-port', String(basePort)];
   const compared = ['--workload', 'list-append-rr', '--base-port', String(basePort)];
   const once = ['SIGINT'] as const;
@@ -45,8 +45,8 @@ export function startUpMoments(basePort: number): readonly Moment[] {
 }
 
 /** Points during fault injection. Each needs a full cluster start. */
-export function laterMoments(basePort: number): readonly Moment[] {
-  const during = (nemesis: string, signals: Moment['signals']): Moment => ({
+export function laterPoints(basePort: number): readonly InterruptPoint[] {
+  const during = (nemesis: string, signals: InterruptPoint['signals']): InterruptPoint => ({
     name: `${nemesis} is on, ${signals.join(' ')}`,
     after: / begin: /,
     args: ['--workload', 'set', '--nemesis', nemesis, '--base-port', String(basePort)],
@@ -67,7 +67,7 @@ export function laterMoments(basePort: number): readonly Moment[] {
  * Starts a run, interrupts it, and lists the processes, namespaces, mounts, state file and
  * directory that it left behind.
  */
-export async function interruptRun({ after, args, signals }: Moment): Promise<Interrupted> {
+export async function interruptRun({ after, args, signals }: InterruptPoint): Promise<Interrupted> {
   const child = spawn(process.execPath, [program, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   const life = lifeOf(child.pid ?? 0);
   const run = identityIn(`binraft-${life.pid}-${life.startedAt}`);
@@ -88,7 +88,7 @@ export async function interruptRun({ after, args, signals }: Moment): Promise<In
     const out = /^out: (.*)$/m.exec(output)?.[1] ?? '';
     const left = async (): Promise<readonly string[]> => [
       ...(await remainsOf(run)),
-      ...(isNoted(run) ? ['its note'] : []),
+      ...(isRecorded(run) ? ['its note'] : []),
       ...(out === '' || existsSync(out) ? [`its folder ${out}`] : []),
     ];
     // If the run died at once, its guard cleans up shortly afterwards.

@@ -1,6 +1,6 @@
 import { type Clock, SystemClock } from '../../base/clock.ts';
 import type { LoadCounts } from '../../fault-test/load/recorder.ts';
-import { isEnough, type Rates, serviceMs, serviceWithinMs } from './judge/minima.ts';
+import { isEnough, type Rates, serviceMs, serviceWithinMs } from './checks/minima.ts';
 
 interface Sample {
   /** Monotonic. */

@@ -68,7 +68,7 @@ export interface FaultDisks {
    * Unmounts, checks and remounts the disk, which loses the failed writes. No process may use it
    * meanwhile.
    */
-  mend(id: string, part: DiskPart): Promise<boolean>;
+  repair(id: string, part: DiskPart): Promise<boolean>;
 }
 
 /** How a wall clock differs from the true one. */

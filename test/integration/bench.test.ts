@@ -70,7 +70,7 @@ test.skipIf(lacksTools)(
     );
     expect(leftBehind().directories).toHaveLength(1);
     // A dying process releases its ports last.
-    const ports = Array.from({ length: portsUsed }, (_, place) => Number(basePort) + place);
+    const ports = Array.from({ length: portsUsed }, (_, position) => Number(basePort) + position);
     await eventually(async () => {
       await checkPortsFree(
         '127.0.0.1',
@@ -132,7 +132,7 @@ async function bench(
   args: readonly string[],
   end?: { readonly at: string; readonly signal: NodeJS.Signals },
 ): Promise<Ended> {
-  const places = ['--data-dir', join(directory, 'data'), '--out', join(directory, 'results')];
+  const positions = ['--data-dir', join(directory, 'data'), '--out', join(directory, 'results')];
   const child = spawn(
     process.execPath,
     [
@@ -144,7 +144,7 @@ async function bench(
       '1',
       '--base-port',
       basePort,
-      ...places,
+      ...positions,
       ...args,
     ],
     { stdio: ['ignore', 'pipe', 'pipe'] },

@@ -70,7 +70,7 @@ test.for([
   ['DECIMAL(65, 30)', '0.1', `v + 0.${'0'.repeat(29)}1`],
   ['BIT(64)', "b'1'", '~0'],
   ["ENUM('1', '0')", "'1'", "'0'"],
-  [`SET(${Array.from({ length: 64 }, (_, place) => `'${place}'`).join()})`, "'63'", "'63,0'"],
+  [`SET(${Array.from({ length: 64 }, (_, position) => `'${position}'`).join()})`, "'63'", "'63,0'"],
   ['DATETIME(6)', "'2026-01-02 03:04:05.000001'", "'2026-01-02 03:04:05.000002'"],
   ['TIMESTAMP NULL', "'2026-01-02 03:04:05'", "'2026-01-02 03:04:06'"],
   ['TIME(3)', "'-01:02:03.001'", "'-01:02:03.002'"],
@@ -113,7 +113,7 @@ test.for(['ENUM', 'SET'])('a value of an %s counts by its text', async (type) =>
 test.for([
   "(v ENUM('it''s', 'a,b', '#'))",
   "(v SET('no', '#'))",
-  `(v ENUM(${Array.from({ length: 1200 }, (_, place) => `'${place}'`).join()}, '#'))`,
+  `(v ENUM(${Array.from({ length: 1200 }, (_, position) => `'${position}'`).join()}, '#'))`,
   "(v VARCHAR(9) DEFAULT '#')",
   "(v VARCHAR(9) DEFAULT ('#'))",
   "(v VARCHAR(9), w TEXT AS (CONCAT(v, '#')))",

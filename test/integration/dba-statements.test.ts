@@ -31,14 +31,14 @@ beforeAll(async () => {
   const own = { ...login, isAdministrator: true };
   await ensureAppAccount({ account: own, control, matches: new Map(), socketPath, clock });
   control.close();
-  const keeper = new SettingsManager({
+  const manager = new SettingsManager({
     server,
     account,
     isServerUp: () => true,
     clock,
     logger: silentLogger,
   });
-  resources.defer(() => keeper.close());
+  resources.defer(() => manager.close());
   proxy = resources.use(await startProxy({ workers: 1, administrator: login.user }));
   serve(proxy, mysql);
   root = await mysql.connect();
@@ -155,10 +155,10 @@ test.for([
   ['--user=mysqldump', '--single-transaction', '--source-data=2'],
 ])('mysqldump --flush-logs %s begins a new binlog file', async (options) => {
   const before = await columnOf(root, 'SHOW BINARY LOGS');
-  const place = ['--host=127.0.0.1', `--port=${proxy.proxy.ports.readWrite}`];
+  const target = ['--host=127.0.0.1', `--port=${proxy.proxy.ports.readWrite}`];
   const account = [`--password=${login.password}`, '--get-server-public-key'];
   const dump = await runMySqlClient('mysqldump', [
-    ...place,
+    ...target,
     ...account,
     '--flush-logs',
     ...options,

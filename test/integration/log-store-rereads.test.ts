@@ -14,7 +14,7 @@ test('reading a log repeatedly does not grow native memory', async () => {
   await using directory = await temporaryDirectory();
   const store = await openLevelLogStore(levelOptions(directory.path));
   const payload = new Uint8Array(100).fill(7);
-  const entries = Array.from({ length: 10_000 }, (_, place) => entry(1 + place, 1, payload));
+  const entries = Array.from({ length: 10_000 }, (_, position) => entry(1 + position, 1, payload));
   await store.write(batch({ entries }));
   await store.close();
 

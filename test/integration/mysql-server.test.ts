@@ -172,9 +172,9 @@ test('a crash is reported once and before the exit, and no other end counts as o
 test('a graceful stop exits with status 0, and a stalled one ends with SIGKILL', async () => {
   await using mysql = await startTestMySql();
   const { server } = mysql;
-  const polite = exitOf(server);
+  const graceful = exitOf(server);
   await server.stop({ deadlineMs: 300_000 });
-  expect(await polite).toMatchObject({ status: 0, wanted: true });
+  expect(await graceful).toMatchObject({ status: 0, wanted: true });
 
   await server.start();
   const exits: MySqlExit[] = [];

@@ -48,11 +48,11 @@ async function writeRows(connection: Connection, names: readonly string[]): Prom
 
 async function cloneUnderLoad(
   connection: Connection,
-  place: string,
+  location: string,
   write: () => Promise<void>,
 ): Promise<void> {
   let isCloning = true;
-  const clone = connection.query('CLONE LOCAL DATA DIRECTORY = ?', [place]).finally(() => {
+  const clone = connection.query('CLONE LOCAL DATA DIRECTORY = ?', [location]).finally(() => {
     isCloning = false;
   });
   const load = async (): Promise<void> => {
@@ -99,15 +99,15 @@ test.for([4, 8, 16, 32, 64])(
 
     for (const algorithm of ['crc32', 'innodb', 'none']) {
       using directory = temporaryDirectory();
-      const place = join(directory.path, 'clone');
+      const location = join(directory.path, 'clone');
       await admin.query('SET GLOBAL innodb_checksum_algorithm = ?', [algorithm]);
       await write();
-      await cloneUnderLoad(admin, place, write);
+      await cloneUnderLoad(admin, location, write);
 
-      expect(await findDamagedPages(place, { signal }), algorithm).toEqual([]);
-      expectInnochecksum(join(place, 'd/plain.ibd'), 0);
+      expect(await findDamagedPages(location, { signal }), algorithm).toEqual([]);
+      expectInnochecksum(join(location, 'd/plain.ibd'), 0);
       const scanner = new PageScanner('d/plain.ibd');
-      const bytes = readFileSync(join(place, 'd/plain.ibd'));
+      const bytes = readFileSync(join(location, 'd/plain.ibd'));
       const pieces = [bytes.subarray(0, 7), bytes.subarray(7, 70_001), bytes.subarray(70_001)];
       expect(pieces.flatMap((piece) => scanner.take(piece))).toEqual([]);
       if (algorithm === 'none') continue;
@@ -117,9 +117,9 @@ test.for([4, 8, 16, 32, 64])(
         ...tables.map((table) => [`d/${table.name}.ibd`, table.pageKib] as const),
         ...others.map((file) => [file, pageKib] as const),
       ]);
-      for (const [file, kib] of sizes) flipBit(join(place, file), 2 * kib * 1024 + 40);
-      expectInnochecksum(join(place, 'd/plain.ibd'), 1);
-      expect(await findDamagedPages(place, { signal }), algorithm).toEqual(
+      for (const [file, kib] of sizes) flipBit(join(location, file), 2 * kib * 1024 + 40);
+      expectInnochecksum(join(location, 'd/plain.ibd'), 1);
+      expect(await findDamagedPages(location, { signal }), algorithm).toEqual(
         [...sizes.keys()].toSorted().map((file) => ({ file, page: 2 })),
       );
     }

@@ -52,7 +52,7 @@ test(`a node killed ${kills} times while it gets a snapshot has the state of the
   await using directory = await temporaryDirectory();
   const random = new SeededRandom(seed);
   const ports = Object.fromEntries(
-    (await lowPorts(3)).map((port, place) => [`n${place + 1}`, port] as const),
+    (await lowPorts(3)).map((port, position) => [`n${position + 1}`, port] as const),
   );
   let starts = 0;
   const start = (id: string): MemberProcess => {

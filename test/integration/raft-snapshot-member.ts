@@ -112,7 +112,7 @@ async function start(settings: SnapshotMemberSettings): Promise<void> {
 function propose(node: RaftNode, count: number): void {
   if (node.status.leaderReadyIndex === null) return;
   const first = node.status.lastIndex;
-  node.propose(Array.from({ length: count }, (_, place) => utf8(String(first + place))));
+  node.propose(Array.from({ length: count }, (_, position) => utf8(String(first + position))));
 }
 
 async function compact(

@@ -76,10 +76,10 @@ test('no kind of ordinary commit is mistaken for a semisync bypass (G2)', async 
   await using node = await primary();
   const { mysql, admin, intake } = node;
   const seen: unknown[] = [];
-  let looks = 0;
+  let polls = 0;
   let isOver = false;
-  const look = async (): Promise<void> => {
-    for (; !isOver; looks += 1) {
+  const poll = async (): Promise<void> => {
+    for (; !isOver; polls += 1) {
       const passed = intake.passedWithoutAck(GtidSet.parse(await admin.executedGtids()));
       if (passed !== null) seen.push(passed);
     }
@@ -90,14 +90,14 @@ test('no kind of ordinary commit is mistaken for a semisync bypass (G2)', async 
     await Promise.all(Array.from({ length: 6 }, (_, session) => allKinds(mysql, session)));
   });
   await Promise.all([
-    look(),
+    poll(),
     work.finally(() => {
       isOver = true;
     }),
   ]);
 
   expect(seen).toEqual([]);
-  expect(looks).toBeGreaterThan(0);
+  expect(polls).toBeGreaterThan(0);
   expect(intake.passedWithoutAck(await executedOn(node.writer))).toBe(null);
   expect((await admin.bypasses()).semisync).toEqual([]);
 });

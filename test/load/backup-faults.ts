@@ -38,7 +38,7 @@ const table = 'kept.writes';
 const basePort = Number(values['base-port']);
 
 using scratch = temporaryDirectory();
-const archive = join(scratch.path, 'archive');
+const backupDirectory = join(scratch.path, 'archive');
 await using cluster = await BinraftCluster.start({
   basePort,
   settings: 'snapshots: { everyLogMiB: 16, everyHours: 0.02, kept: 1 }',
@@ -66,7 +66,7 @@ for (let done = 0; done < Number(values.faults); done += 1) {
 
 const healedMs = Date.now();
 await eventually(
-  async () => (await completeUntilMs(archive)) > healedMs || null,
+  async () => (await completeUntilMs(backupDirectory)) > healedMs || null,
   'the backup has all that was written during the faults',
 );
 await delay(10_000 + Math.random() * behindMsMax);
@@ -74,12 +74,12 @@ const destroyedMs = Date.now();
 await cluster.killEverything();
 const history = await writers.stop();
 await killAndAwait(backup.pid ?? 0);
-const untilMs = await completeUntilMs(archive);
+const untilMs = await completeUntilMs(backupDirectory);
 
-process.stdout.write(await mustSucceed(['backup', 'verify', archive]));
+process.stdout.write(await mustSucceed(['backup', 'verify', backupDirectory]));
 const directory = join(scratch.path, 'new');
 const into = ['--cluster', '--into', directory, '--port', String(basePort + 50)];
-await mustSucceed(['restore', archive, ...into]);
+await mustSucceed(['restore', backupDirectory, ...into]);
 await using restored = await BinraftCluster.start({ basePort, directory, isFirstStart: true });
 const { acked, rows, violations } = await verify(restored, table, [
   promisedUntil(history, untilMs),
@@ -94,7 +94,11 @@ assert(acked > 0, 'the backup promises no write');
 if (values.timing) assert(behindMs <= behindMsMax, `the backup lacks more than ${behindMsMax} ms`);
 
 function follow(): ChildProcess {
-  return followWithBackup(archive, ['--admin', String(cluster.nodes[0]?.adminPort)], 'inherit');
+  return followWithBackup(
+    backupDirectory,
+    ['--admin', String(cluster.nodes[0]?.adminPort)],
+    'inherit',
+  );
 }
 
 async function fill(): Promise<void> {

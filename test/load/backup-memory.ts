@@ -30,7 +30,10 @@ const reportMemory = `--import=data:text/javascript,${encodeURIComponent(
 )}`;
 
 using directory = temporaryDirectory();
-const [archive, restored] = [join(directory.path, 'archive'), join(directory.path, 'restored')];
+const [backupDirectory, restored] = [
+  join(directory.path, 'archive'),
+  join(directory.path, 'restored'),
+];
 await using cluster = await BinraftCluster.start({
   basePort,
   nodeCount: 1,
@@ -48,12 +51,12 @@ const excesses: string[] = [];
 const sizes = values.mebibytes.split(',').map(Number);
 for (const [at, size] of sizes.entries()) {
   await addRows(size - (sizes[at - 1] ?? 0));
-  await measure(size, 'backup', ['backup', archive, ...admin]);
+  await measure(size, 'backup', ['backup', backupDirectory, ...admin]);
   await measureRestore(size, 'restore, applying the log');
-  rmSync(archive, { recursive: true });
-  await measure(size, 'backup --snapshot', ['backup', archive, '--snapshot', ...admin]);
+  rmSync(backupDirectory, { recursive: true });
+  await measure(size, 'backup --snapshot', ['backup', backupDirectory, '--snapshot', ...admin]);
   await measureRestore(size, 'restore from the snapshot');
-  rmSync(archive, { recursive: true });
+  rmSync(backupDirectory, { recursive: true });
 }
 const headers = ['MiB of rows', 'action', 'binraft MiB', 'mysqld MiB'];
 process.stdout.write(`${renderTable(headers, rows, { colours: false })}\n`);
@@ -71,7 +74,15 @@ async function addRows(mebibytes: number): Promise<void> {
 
 async function measureRestore(size: number, action: string): Promise<void> {
   const port = String(basePort + 50);
-  await measure(size, action, ['restore', archive, '--into', restored, '--exit', '--port', port]);
+  await measure(size, action, [
+    'restore',
+    backupDirectory,
+    '--into',
+    restored,
+    '--exit',
+    '--port',
+    port,
+  ]);
   rmSync(restored, { recursive: true });
 }
 

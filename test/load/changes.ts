@@ -75,8 +75,8 @@ const service = descendantsOf(pid).find((one) =>
 const status = readFileSync(`/proc/${service}/status`, 'utf8');
 const peakMiB = Math.round(Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1]) / 1024);
 print(`the named consumer got ${seen} rows; the service took at most ${peakMiB} MiB`);
-const isSound = seen === rows && peakMiB <= memoryMiBMax && refusal.includes('CURSOR_EXPIRED');
-process.exitCode = isSound ? 0 : 1;
+const hasPassed = seen === rows && peakMiB <= memoryMiBMax && refusal.includes('CURSOR_EXPIRED');
+process.exitCode = hasPassed ? 0 : 1;
 
 async function cursorNow(name: string): Promise<string> {
   const batches = await Array.fromAsync(client.follow({ name, endWhenCaughtUp: true }));

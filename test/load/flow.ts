@@ -129,7 +129,7 @@ async function bothAreInLongAlter(): Promise<void> {
   });
   const [primaryMs, replicaMs] = [committedMs - beganMs, performance.now() - committedMs];
   print(`ALTER: ${seconds(primaryMs)} on the primary, ${seconds(replicaMs)} on a replica`);
-  print(`estimates: ${estimates.filter((_, place) => place % 8 === 0).join(', ')}`);
+  print(`estimates: ${estimates.filter((_, position) => position % 8 === 0).join(', ')}`);
   if (estimateMs < primaryMs / 2) findings.push('the estimate leaves out the ALTER');
 }
 

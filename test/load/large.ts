@@ -69,12 +69,12 @@ async function refuseRow(cluster: BinraftCluster): Promise<void> {
   await session.query(`CREATE TABLE ${largeDatabase}.wide (a LONGBLOB, b LONGBLOB)`);
   const half = `REPEAT('x', ${520 * 2 ** 20})`;
   const begunMs = performance.now();
-  const told = await session
+  const outcome = await session
     .query(`INSERT INTO ${largeDatabase}.wide VALUES (${half}, ${half})`)
     .then(() => 'acked', messageOf);
   session.destroy();
-  print(`a row of 1040 MiB, after ${Math.round(performance.now() - begunMs)} ms: ${told}`);
-  if (!told.includes('memory limit')) violations.push('that row was not refused with the limit');
+  print(`a row of 1040 MiB, after ${Math.round(performance.now() - begunMs)} ms: ${outcome}`);
+  if (!outcome.includes('memory limit')) violations.push('that row was not refused with the limit');
   if ((await cluster.settled()).some((status) => status.raft.term !== raft.term))
     violations.push('that row cost a failover');
 }
@@ -83,15 +83,15 @@ async function refuseRow(cluster: BinraftCluster): Promise<void> {
  * A killed transaction leaves none of its rows, or all; each round adds to what the others left.
  */
 async function killOnce(cluster: BinraftCluster, round: number): Promise<void> {
-  const { told, rowsBefore: before } = await killInTheMiddle(
+  const { outcome, rowsBefore: before } = await killInTheMiddle(
     cluster,
     insertBlobs('killed', 4, rowMiB),
   );
   const after = (await digests(cluster, 'killed'))[0]?.rows ?? 0;
-  const allowed = told === 'acked' ? [4] : [0, 4];
-  print(`kill ${round + 1}: ${told}, ${after - before} of 4 rows are there`);
+  const allowed = outcome === 'acked' ? [4] : [0, 4];
+  print(`kill ${round + 1}: ${outcome}, ${after - before} of 4 rows are there`);
   if (!allowed.includes(after - before)) {
-    violations.push(`kill ${round + 1}: ${told}, yet ${after - before} of 4 rows are there`);
+    violations.push(`kill ${round + 1}: ${outcome}, yet ${after - before} of 4 rows are there`);
   }
   violations.push(...(await differences(cluster, 'killed')));
 }

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
-import { OutcomeLoad, type Told } from '../support/outcome-load.ts';
+import { type ClientOutcome, OutcomeLoad } from '../support/outcome-load.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
 
 // Kills the leader repeatedly under load, and checks each reported outcome against the table.
@@ -14,7 +14,7 @@ const { values } = parseArgs({
 });
 const kills = Number(values.kills);
 const faults = ['mysqld', 'both', 'mysqld', 'sidecar'] as const;
-const columns: readonly Told[] = ['OK', 'committed', 'not kept', 'unknown', 'lost'];
+const columns: readonly ClientOutcome[] = ['OK', 'committed', 'not kept', 'unknown', 'lost'];
 
 // An outcome is unknown if no primary comes in time, which a busy machine must not cause.
 await using cluster = await BinraftCluster.start({
@@ -35,7 +35,7 @@ print('command', columns);
 for (const kind of OutcomeLoad.kinds)
   print(
     kind,
-    columns.map((told) => String(report.count(told, kind))),
+    columns.map((outcome) => String(report.count(outcome, kind))),
   );
 process.stdout.write(`${[`${report.wrong.length} wrong answers`, ...report.wrong].join('\n')}\n`);
 const needless = report.count('unknown') - report.count('unknown', 'CALL');

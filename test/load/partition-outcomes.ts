@@ -2,7 +2,7 @@ import { parseArgs } from 'node:util';
 import { allNodesBack } from '../../fault-test/nemesis/recovery.ts';
 import { renderTable } from '../../tools/text/table.ts';
 import { cutOff, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
-import { OutcomeLoad, type OutcomeReport, type Told } from '../support/outcome-load.ts';
+import { type ClientOutcome, OutcomeLoad, type OutcomeReport } from '../support/outcome-load.ts';
 
 // Isolates the leader repeatedly under load, and checks each reported outcome against the table.
 // Exits with status 1 if an outcome is wrong, or if a client of the majority does not learn the
@@ -17,7 +17,7 @@ const { values } = parseArgs({
 });
 /** One partition heals before the former leader finds that it is isolated, and one afterwards. */
 const durationsMs = [3000, 8000];
-const columns: readonly Told[] = ['OK', 'committed', 'not kept', 'unknown', 'lost'];
+const columns: readonly ClientOutcome[] = ['OK', 'committed', 'not kept', 'unknown', 'lost'];
 const majority: OutcomeReport[] = [];
 const minority: OutcomeReport[] = [];
 
@@ -47,7 +47,7 @@ const rows = Object.entries({ majority, minority }).flatMap(([side, reports]) =>
   OutcomeLoad.kinds.map((kind) => [
     side,
     kind,
-    ...columns.map((told) => String(sum(reports.map((report) => report.count(told, kind))))),
+    ...columns.map((outcome) => String(sum(reports.map((report) => report.count(outcome, kind))))),
   ]),
 );
 const wrong = [...majority, ...minority].flatMap((report) => report.wrong);

@@ -133,15 +133,15 @@ const results = applications.map((application) => {
   const { name, checksConnections, committed, refused, unknown } = application;
   const wrong = committed.difference(stored).size + refused.intersection(stored).size;
   const findings = wrong + unknown.length + (checksConnections ? refused.size : 0);
-  const isSound = committed.size > 0 && findings === 0;
+  const hasPassed = committed.size > 0 && findings === 0;
   const counts = [committed.size, refused.size, unknown.length, wrong];
-  return { isSound, row: [name, ...counts.map(String)] };
+  return { hasPassed, row: [name, ...counts.map(String)] };
 });
 const header = ['application', 'committed', 'safe to retry', 'unknown', 'wrong'];
 const rows = results.map(({ row }) => row);
 print(`\n${renderTable(header, rows, { colours: false })}`);
 for (const error of new Set(applications.flatMap(({ unknown }) => unknown))) print(error);
-process.exitCode = results.every(({ isSound }) => isSound) ? 0 : 1;
+process.exitCode = results.every(({ hasPassed }) => hasPassed) ? 0 : 1;
 
 function print(line: string): void {
   process.stdout.write(`${line}\n`);

@@ -14,24 +14,24 @@ export interface StoreFixture extends AsyncDisposable {
 }
 
 /** The contract of `LogStore` (raft/log-store.ts), for each implementation. */
-export function describeLogStore(name: string, makePlace: () => Promise<StoreFixture>): void {
+export function describeLogStore(name: string, makeFixture: () => Promise<StoreFixture>): void {
   describe(`${name} keeps the contract of a log store`, () => {
-    describeContent(makePlace);
-    describeWrites(makePlace);
-    describeCompaction(makePlace);
-    describeReads(makePlace);
-    describeEnd(makePlace);
+    describeContent(makeFixture);
+    describeWrites(makeFixture);
+    describeCompaction(makeFixture);
+    describeReads(makeFixture);
+    describeEnd(makeFixture);
 
     test('behaves like an array under any sequence of calls and restarts', async () => {
-      await checkAgainstModel(makePlace);
+      await checkAgainstModel(makeFixture);
     }, 60_000);
   });
 }
 
-function describeContent(makePlace: () => Promise<StoreFixture>): void {
+function describeContent(makeFixture: () => Promise<StoreFixture>): void {
   test('a new store is empty', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
 
     expect(store.opened).toEqual({
       hardState: hardState(0),
@@ -46,7 +46,7 @@ function describeContent(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('written data is found at the next open', async () => {
-    await using place = await makePlace();
+    await using fixture = await makeFixture();
     const written = [
       entry(1, 1, new Uint8Array(0)),
       { ...entry(2, 1), kind: EntryKind.noOp },
@@ -59,10 +59,10 @@ function describeContent(makePlace: () => Promise<StoreFixture>): void {
       entry(5, 9, 'z'),
     ];
 
-    const before = await place.open();
+    const before = await fixture.open();
     await before.write(batch({ hardState: hardState(9, 'n2'), entries: written }));
     await before.close();
-    const after = await place.open();
+    const after = await fixture.open();
 
     expect(after.opened).toEqual({
       hardState: hardState(9, 'n2'),
@@ -81,26 +81,26 @@ function describeContent(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('term and vote are kept whatever is written after them (I7, R1)', async () => {
-    await using place = await makePlace();
+    await using fixture = await makeFixture();
 
-    const before = await place.open();
+    const before = await fixture.open();
     await before.write(batch({ hardState: hardState(3, 'n3') }));
     await before.write(batch({ entries: entries(1, 2) }));
     await before.close();
-    const after = await place.open();
+    const after = await fixture.open();
 
     expect(after.opened.hardState).toEqual(hardState(3, 'n3'));
     await after.write(batch({ hardState: hardState(4) }));
     await after.close();
-    const last = await place.open();
+    const last = await fixture.open();
     expect(last.opened.hardState).toEqual(hardState(4, null));
     expect(last.opened.lastIndex).toBe(2);
     await last.close();
   });
 
   test('the opened state stays what was found at open', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
 
     await store.write(batch({ hardState: hardState(1), entries: entries(1, 3) }));
 
@@ -110,11 +110,11 @@ function describeContent(makePlace: () => Promise<StoreFixture>): void {
   });
 }
 
-function describeWrites(makePlace: () => Promise<StoreFixture>): void {
+function describeWrites(makeFixture: () => Promise<StoreFixture>): void {
   test('a truncation and what replaces the entries are one write', async () => {
-    await using place = await makePlace();
+    await using fixture = await makeFixture();
 
-    const before = await place.open();
+    const before = await fixture.open();
     await before.write(batch({ entries: [...entries(1, 4, 1), ...entries(5, 8, 2)] }));
     await before.write(
       batch({ hardState: hardState(3), truncateFrom: 4, entries: entries(4, 5, 3) }),
@@ -123,7 +123,7 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
     expect(await readAll(before, 1, 5)).toEqual(expected);
     await before.close();
 
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toEqual({
       hardState: hardState(3),
       snapshot: null,
@@ -140,13 +140,13 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a log truncated to nothing starts again at its first index', async () => {
-    await using place = await makePlace();
+    await using fixture = await makeFixture();
 
-    const before = await place.open();
+    const before = await fixture.open();
     await before.write(batch({ entries: entries(1, 3, 1) }));
     await before.write(batch({ truncateFrom: 1 }));
     await before.close();
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toMatchObject({ firstIndex: 1, lastIndex: 0, termRuns: [] });
 
     await after.write(batch({ entries: entries(1, 1, 2) }));
@@ -155,8 +155,8 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a truncation past the end removes nothing', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     await store.write(batch({ entries: entries(1, 2) }));
 
     await store.write(batch({ truncateFrom: 3, entries: entries(3, 3) }));
@@ -167,8 +167,8 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('calls made at once are carried out in their order', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     const settled: number[] = [];
 
     const calls = [
@@ -185,7 +185,7 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
     await store.close();
 
     expect(settled).toEqual([0, 1, 2, 3, 4]);
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toEqual({
       hardState: hardState(5),
       snapshot: null,
@@ -202,8 +202,8 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a batch that leaves a hole, or lets the term fall, is a programming error', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     await store.write(batch({ entries: entries(1, 2, 2) }));
 
     expect(await rejection(store.write(batch({ entries: entries(4, 4, 2) })))).toBeInstanceOf(
@@ -216,8 +216,8 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('an entry above the maximum is refused, and nothing of its batch is taken', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     const large = entry(2, 1, new Uint8Array(entryPayloadBytesMax + 1));
 
     const refusal = await rejection(store.write(batch({ entries: [entry(1, 1), large] })));
@@ -229,10 +229,10 @@ function describeWrites(makePlace: () => Promise<StoreFixture>): void {
   });
 }
 
-function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
+function describeCompaction(makeFixture: () => Promise<StoreFixture>): void {
   test('a log continues after its compacted entries, also after a restart', async () => {
-    await using place = await makePlace();
-    const before = await place.open();
+    await using fixture = await makeFixture();
+    const before = await fixture.open();
     await before.write(batch({ entries: [...entries(1, 4, 1), ...entries(5, 9, 2)] }));
 
     await before.write(batch({ snapshot: snapshot(6, 2, ['n1', 'n2']) }));
@@ -240,7 +240,7 @@ function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
     expect(await readAll(before, 7, 11)).toEqual([...entries(7, 9, 2), ...entries(10, 11, 3)]);
     await before.close();
 
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toEqual({
       hardState: hardState(0),
       snapshot: snapshot(6, 2, ['n1', 'n2']),
@@ -257,8 +257,8 @@ function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a read of compacted entries is refused as soon as the compaction is accepted', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     await store.write(batch({ entries: entries(1, 5) }));
 
     const write = store.write(batch({ snapshot: snapshot(3) }));
@@ -274,8 +274,8 @@ function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a read that waits for its entries is refused when they are compacted away meanwhile', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
 
     const written = store.write(batch({ entries: entries(1, 4) }));
     const read = store.read({ first: logIndex(2), last: logIndex(4), bytesMax: 1000 });
@@ -290,50 +290,50 @@ function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a log that is compacted to its end is empty and goes on', async () => {
-    await using place = await makePlace();
-    const before = await place.open();
+    await using fixture = await makeFixture();
+    const before = await fixture.open();
     await before.write(batch({ entries: entries(1, 3, 2) }));
     await before.write(batch({ snapshot: snapshot(3, 2) }));
     await before.close();
 
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toMatchObject({ firstIndex: 4, lastIndex: 3, termRuns: [] });
     await after.write(batch({ entries: entries(4, 5, 2) }));
     await after.write(batch({ truncateFrom: 4 }));
     await after.write(batch({ entries: entries(4, 4, 5) }));
     await after.close();
 
-    const last = await place.open();
+    const last = await fixture.open();
     expect(last.opened.termRuns).toEqual([{ term: 5, firstIndex: 4 }]);
     expect(await readAll(last, 4, 4)).toEqual(entries(4, 4, 5));
     await last.close();
   });
 
   test('a log that is truncated to where it begins goes on from there', async () => {
-    await using place = await makePlace();
-    const before = await place.open();
+    await using fixture = await makeFixture();
+    const before = await fixture.open();
     await before.write(batch({ entries: entries(1, 9, 1) }));
     await before.write(batch({ snapshot: snapshot(6, 1) }));
     await before.write(batch({ truncateFrom: 7 }));
     await before.write(batch({ entries: entries(7, 8, 2) }));
     await before.close();
 
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toMatchObject({ firstIndex: 7, lastIndex: 8 });
     expect(await readAll(after, 7, 8)).toEqual(entries(7, 8, 2));
     await after.close();
   });
 
   test('a snapshot past the end takes the place of the whole log', async () => {
-    await using place = await makePlace();
-    const before = await place.open();
+    await using fixture = await makeFixture();
+    const before = await fixture.open();
     await before.write(batch({ hardState: hardState(4, 'n2'), entries: entries(1, 8, 3) }));
 
     await before.write(batch({ snapshot: snapshot(50, 4), entries: entries(51, 52, 4) }));
     expect(await readAll(before, 51, 52)).toEqual(entries(51, 52, 4));
     await before.close();
 
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toEqual({
       hardState: hardState(4, 'n2'),
       snapshot: snapshot(50, 4),
@@ -346,8 +346,8 @@ function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('truncation, snapshot and entries of one batch, and of many at once, are taken in this order', async () => {
-    await using place = await makePlace();
-    const before = await place.open();
+    await using fixture = await makeFixture();
+    const before = await fixture.open();
 
     await Promise.all([
       before.write(batch({ entries: entries(1, 20, 1) })),
@@ -359,15 +359,15 @@ function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
     ]);
     await before.close();
 
-    const after = await place.open();
+    const after = await fixture.open();
     expect(after.opened).toMatchObject({ snapshot: snapshot(15, 1), firstIndex: 16 });
     expect(await readAll(after, 16, 19)).toEqual([...entries(16, 17, 2), ...entries(18, 19, 3)]);
     await after.close();
   });
 
   test('compacting again what is compacted already is a programming error', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     await store.write(batch({ entries: entries(1, 5) }));
     await store.write(batch({ snapshot: snapshot(4) }));
 
@@ -378,10 +378,10 @@ function describeCompaction(makePlace: () => Promise<StoreFixture>): void {
   });
 }
 
-function describeReads(makePlace: () => Promise<StoreFixture>): void {
+function describeReads(makeFixture: () => Promise<StoreFixture>): void {
   test('a read ends at its byte limit, but never before its first entry', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     const written = [1, 2, 3, 4].map((index) => entry(index, 1, new Uint8Array(100)));
     await store.write(batch({ entries: written }));
 
@@ -398,8 +398,8 @@ function describeReads(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a read of what is being written waits for it', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
 
     const write = store.write(batch({ entries: entries(1, 3) }));
     const read = store.read({ first: logIndex(2), last: logIndex(3), bytesMax: 1000 });
@@ -410,8 +410,8 @@ function describeReads(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a read beside truncations sees one state of the log', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     await store.write(batch({ entries: entries(1, 300, 1) }));
 
     for (let round = 2; round <= 6; round += 1) {
@@ -428,8 +428,8 @@ function describeReads(makePlace: () => Promise<StoreFixture>): void {
   });
 
   test('a read past the end is a programming error', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     await store.write(batch({ entries: entries(1, 2) }));
 
     const read = store.read({ first: logIndex(2), last: logIndex(3), bytesMax: 1 });
@@ -439,23 +439,23 @@ function describeReads(makePlace: () => Promise<StoreFixture>): void {
   });
 }
 
-function describeEnd(makePlace: () => Promise<StoreFixture>): void {
+function describeEnd(makeFixture: () => Promise<StoreFixture>): void {
   test('close waits for what was accepted, and can be called twice', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
 
     const write = store.write(batch({ entries: entries(1, 5) }));
     await Promise.all([store.close(), store.close()]);
     await write;
 
-    const after = await place.open();
+    const after = await fixture.open();
     expect(await readAll(after, 1, 5)).toEqual(entries(1, 5));
     await after.close();
   });
 
   test('a closed store refuses every call', async () => {
-    await using place = await makePlace();
-    const store = await place.open();
+    await using fixture = await makeFixture();
+    const store = await fixture.open();
     await store.write(batch({ entries: entries(1, 1) }));
     await store.close();
 

@@ -24,7 +24,7 @@ interface Model {
 
 interface Real {
   readonly reach: (name: 'read') => void;
-  readonly place: StoreFixture;
+  readonly fixture: StoreFixture;
   store: LogStore;
 }
 
@@ -113,7 +113,7 @@ class Reopen implements fc.AsyncCommand<Model, Real> {
 
   async run(model: Model, real: Real): Promise<void> {
     await real.store.close();
-    real.store = await real.place.open();
+    real.store = await real.fixture.open();
     const { membershipEntries, ...opened } = real.store.opened;
     const memberships = model.entries.filter(({ kind }) => kind === EntryKind.membership);
     // All there are, or the newest of them: never one that is gone, never fewer than the last two.
@@ -136,7 +136,7 @@ class Reopen implements fc.AsyncCommand<Model, Real> {
 }
 
 /** Runs random sequences of writes, reads and restarts against a store and the array. */
-export async function checkAgainstModel(makePlace: () => Promise<StoreFixture>): Promise<void> {
+export async function checkAgainstModel(makeFixture: () => Promise<StoreFixture>): Promise<void> {
   const commands = [
     fc.array(writePlans, { minLength: 1, maxLength: 4 }).map((plans) => new Write(plans)),
     fc
@@ -147,9 +147,9 @@ export async function checkAgainstModel(makePlace: () => Promise<StoreFixture>):
   const reach = mustReach({ read: 10 });
   await fc.assert(
     fc.asyncProperty(fc.commands(commands, { maxCommands: 30 }), async (sequence) => {
-      await using place = await makePlace();
+      await using fixture = await makeFixture();
       const model: Model = { snapshot: null, entries: [], hardState: hardState(0) };
-      const real: Real = { reach, place, store: await place.open() };
+      const real: Real = { reach, fixture, store: await fixture.open() };
       await fc.asyncModelRun(() => ({ model, real }), sequence);
       await new Reopen().run(model, real);
       await real.store.close();

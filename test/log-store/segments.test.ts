@@ -25,12 +25,12 @@ import {
 const kibibyte = 1024;
 const never = Number.POSITIVE_INFINITY;
 
-describeLogStore('LevelLogStore with segments', () => placeWithSegments(0));
+describeLogStore('LevelLogStore with segments', () => fixtureWithSegments(0));
 describeLogStore('LevelLogStore that begins segments at its second start', () =>
-  placeWithSegments(1),
+  fixtureWithSegments(1),
 );
 
-async function placeWithSegments(earlierOpens: number) {
+async function fixtureWithSegments(earlierOpens: number) {
   const directory = await temporaryDirectory();
   let opens = 0;
   return {
@@ -259,9 +259,9 @@ test('the batches of another log are not replayed', async () => {
 test('a log keeps its format until startSegments is called', async () => {
   await using directory = await temporaryDirectory();
   const formats: unknown[] = [];
-  for (const isTold of [false, true]) {
+  for (const usesSegments of [false, true]) {
     const store = await openLevelLogStore(levelOptions(directory.path));
-    if (isTold) store.startSegments();
+    if (usesSegments) store.startSegments();
     await store.write(batch({ hardState: hardState(1) }));
     await store.close();
     const identity = await withEngine(directory.path, (engine) => engine.get(identityKey));

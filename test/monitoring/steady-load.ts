@@ -18,7 +18,7 @@ export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number):
   let isRunning = true;
   let lastCommitMs = performance.now();
   let longestPauseMs = 0;
-  const notePause = (): void => {
+  const recordPause = (): void => {
     longestPauseMs = Math.max(longestPauseMs, performance.now() - lastCommitMs);
     lastCommitMs = performance.now();
   };
@@ -30,7 +30,7 @@ export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number):
       await session.query(`CREATE TABLE IF NOT EXISTS ${loadTable} (id SERIAL, cents INT)`);
       while (isRunning) {
         await session.query(`INSERT INTO ${loadTable} (cents) VALUES (1999)`);
-        notePause();
+        recordPause();
         await delay(pauseMs * (1 + 0.3 * Math.sin(Date.now() / 9000)));
       }
     } finally {
@@ -44,7 +44,7 @@ export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number):
   }
   return {
     takeLongestPauseMs() {
-      notePause();
+      recordPause();
       const taken = longestPauseMs;
       longestPauseMs = 0;
       return taken;

@@ -23,7 +23,7 @@ export interface HuntLimits {
 
 const preload = new URL('preload.ts', import.meta.url).href;
 const faultForMsMax = 12_000;
-const wishes = { nodeCount: null, faultyMs: null };
+const overrides = { nodeCount: null, faultyMs: null };
 
 /**
  * Runs seeds 1, 2, 3 … on the mutated code until a rule breaks. What breaks must be the fault of
@@ -57,7 +57,7 @@ export async function hunt(mutation: Mutation, limits: HuntLimits): Promise<Catc
 /** The plan of a seed, with what the mutation needs turned on. */
 export function planOf({ scenario, emphasis = {} }: Mutation, seed: number): RunPlan {
   const { nodeCount, knobs, faults } = emphasis;
-  const drawn = scenarioOf(scenario).draw(seed, { ...wishes, nodeCount: nodeCount ?? null });
+  const drawn = scenarioOf(scenario).draw(seed, { ...overrides, nodeCount: nodeCount ?? null });
   if (faults === undefined) return { ...drawn, knobs: { ...drawn.knobs, ...knobs } };
   const drawnFaults = drawFaults({
     ...faults,

@@ -21,7 +21,7 @@ import { mutationOf, mutations } from './mutations.ts';
 // Mutations quote source text. These tests check that they still apply as the code changes.
 
 const root = new URL('../../', import.meta.url);
-const wishes = { nodeCount: null, faultyMs: null };
+const overrides = { nodeCount: null, faultyMs: null };
 const clusterFaults = [
   ...faultKinds,
   ...adminFaultKinds,
@@ -104,7 +104,7 @@ test('the emphasis of a mutation is known to its scenario, and appears in its pl
   for (const mutation of mutations) {
     const { scenario, emphasis } = mutation;
     const plan = planOf(mutation, 1);
-    const usual = scenarioOf(scenario).draw(1, wishes);
+    const usual = scenarioOf(scenario).draw(1, overrides);
     const kinds = scenario === 'raft' ? raftFaults : clusterFaults;
     expect(kinds).toEqual(expect.arrayContaining([...(emphasis?.faults?.kinds ?? [])]));
     expect(Object.keys(plan.knobs).toSorted()).toEqual(Object.keys(usual.knobs).toSorted());

@@ -6,13 +6,13 @@ const columns = ['mutation', 'rule', 'scenario', 'found as', 'seeds', 'CPU s'];
 /** Aligned, for a terminal. */
 export function tableText(catches: readonly Catch[]): string {
   const lines = [columns, ...catches.map(cellsOf)];
-  const widths = columns.map((_, place) =>
-    Math.max(...lines.map((line) => line[place]?.length ?? 0)),
+  const widths = columns.map((_, position) =>
+    Math.max(...lines.map((line) => line[position]?.length ?? 0)),
   );
   return lines
     .map((line) =>
       line
-        .map((cell, place) => cell.padEnd(widths[place] ?? 0))
+        .map((cell, position) => cell.padEnd(widths[position] ?? 0))
         .join('  ')
         .trimEnd(),
     )

@@ -9,10 +9,10 @@ import { eventually } from '../support/eventually.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { CaseBackup } from './case-backup.ts';
+import type { Ending } from './case-runner.ts';
 import { type Contents, firstMismatch, readContents } from './contents.ts';
 import { contentsFind, type Find, stopFind } from './finds.ts';
 import { Incidents } from './incidents.ts';
-import type { Ending } from './judge.ts';
 import { reset } from './reset.ts';
 import { type Answer, connect, type Login, Sessions } from './sessions.ts';
 import type { Statement } from './statement.ts';
@@ -154,7 +154,7 @@ export class ClusterSide implements AsyncDisposable {
   async #read(statuses: readonly NodeStatus[]): Promise<Reading> {
     const primary = statuses.find(({ mysql }) => mysql.role === 'primary');
     if (primary === undefined) return unreadable('no node is the primary');
-    const stop = statuses.map(standstillFind).find((find) => find !== null);
+    const stop = statuses.map(replicationStopFind).find((find) => find !== null);
     if (stop !== undefined) return { contents: null, find: stop, isFinal: true };
     try {
       const replicas = statuses.filter((one) => one !== primary).map(({ node }) => node);
@@ -222,7 +222,7 @@ function unreadable(reason: string): Reading {
   return { contents: null, find, isFinal: false };
 }
 
-function standstillFind({ node, mysql: { standstill } }: NodeStatus): Find | null {
+function replicationStopFind({ node, mysql: { standstill } }: NodeStatus): Find | null {
   return standstill && stopFind(standstill.number, `${node}: ${standstill.error}`);
 }
 

@@ -150,10 +150,10 @@ async function readTable(
     ({ name, type }) => root.escapeId(name) + (type === 'float' ? ' * 1e0' : ''),
   );
   const rows = await readCells(root, `SELECT ${list} FROM ${database}.${root.escapeId(table)}`);
-  const byColumn = columns.map(({ name, type, extra }, place) => ({
+  const byColumn = columns.map(({ name, type, extra }, position) => ({
     topic: `${/auto_increment|(?:VIRTUAL|STORED) GENERATED/.exec(extra)?.[0] ?? type} values`,
     subject: `${table}.${name}`,
-    lines: rows.map((cells) => cells[place] ?? '').sort(),
+    lines: rows.map((cells) => cells[position] ?? '').sort(),
   }));
   return [...byColumn, { topic: 'rows', subject: table, lines: linesOf(rows) }];
 }
@@ -174,8 +174,8 @@ function linesOf(rows: readonly (readonly string[])[]): readonly string[] {
 
 export function firstMismatch(left: Contents, right: Contents): Mismatch | null {
   // Sections correspond by position, because equal `columns` sections imply equal lists.
-  for (const [place, { topic, subject, lines }] of left.entries()) {
-    const others = right[place]?.lines ?? [];
+  for (const [position, { topic, subject, lines }] of left.entries()) {
+    const others = right[position]?.lines ?? [];
     const only = { left: surplus(lines, others), right: surplus(others, lines) };
     if (only.left.length + only.right.length > 0) return { topic, subject, ...only };
   }

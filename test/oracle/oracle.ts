@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TestClusterOptions } from '../support/binraft-cluster.ts';
+import { type CaseRunner, crashVerdict, type Ending, type Verdict } from './case-runner.ts';
 import { type ClusterRun, ClusterSide } from './cluster-side.ts';
 import { type Contents, firstMismatch } from './contents.ts';
 import {
@@ -13,7 +14,6 @@ import {
 } from './documented.ts';
 import { answerFind, contentsFind, type Find, firstOfEachKind } from './finds.ts';
 import type { Step } from './generator/choices.ts';
-import { crashVerdict, type Ending, type Judge, type Verdict } from './judge.ts';
 import { type Expectation, PlainSide } from './plain-side.ts';
 import type { Answer } from './sessions.ts';
 import type { Statement } from './statement.ts';
@@ -22,7 +22,7 @@ import type { Statement } from './statement.ts';
 const repeatsMax = 60;
 
 /** A cluster and a plain server, side by side. */
-export class Oracle implements Judge {
+export class Oracle implements CaseRunner {
   readonly #options: TestClusterOptions;
   readonly #plain: PlainSide;
   #cluster: ClusterSide;
@@ -44,7 +44,7 @@ export class Oracle implements Judge {
   }
 
   /** Reports a difference from the plain server only if that server repeats its own answer. */
-  async judge(steps: readonly Step[], ending: Ending = 'none'): Promise<Verdict> {
+  async check(steps: readonly Step[], ending: Ending = 'none'): Promise<Verdict> {
     const expected = await this.#plain.run(steps);
     if (expected.contents === null) return crashVerdict(expected);
     const actual = await this.#runOnCluster(expected.statements, ending);
@@ -62,7 +62,7 @@ export class Oracle implements Judge {
     return verdict;
   }
 
-  async judgeOnce(
+  async checkOnce(
     steps: readonly Step[],
     known: Map<string, Verdict>,
     ending: Ending = 'none',
@@ -119,10 +119,10 @@ function compareAnswers(
   actual: readonly Answer[],
 ): { readonly finds: Find[]; readonly isFullyCompared: boolean } {
   const finds: Find[] = [];
-  for (const [place, statement] of statements.entries()) {
-    const [plain, cluster] = [answers[place], actual[place]];
+  for (const [position, statement] of statements.entries()) {
+    const [plain, cluster] = [answers[position], actual[position]];
     if (plain === undefined || cluster === undefined) throw new Error('an answer is missing');
-    const sent = statements.slice(0, place + 1);
+    const sent = statements.slice(0, position + 1);
     const isRefused = isDocumentedRefusal(sent, cluster) || namesEngineInString(statement);
     if (isRefused || statement.isRacing === true) return { finds, isFullyCompared: false };
     if (replacesDenial(statement, plain, cluster)) continue;

@@ -6,7 +6,7 @@ import { createTerminal } from '../../tools/text/terminal.ts';
 import { chooseMysql } from '../run/other-mysql.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
-import { type Judge, successCount, type Verdict } from './judge.ts';
+import { type CaseRunner, successCount, type Verdict } from './case-runner.ts';
 import { Oracle } from './oracle.ts';
 import {
   type CaseId,
@@ -66,7 +66,7 @@ async function main(): Promise<number> {
   if (options.mysql !== undefined) await chooseMysql(options.mysql);
   using release = options.release === undefined ? null : new ReleasedProgram(options.release);
   terminal.line(`Seed ${options.seed}. Starting the servers.`);
-  await using judge = options.testsStock
+  await using runner = options.testsStock
     ? await StockReplica.start()
     : await Oracle.start({
         basePort: options.basePort,
@@ -75,7 +75,7 @@ async function main(): Promise<number> {
   await using stock = options.shrinksOnStock ? await StockReplica.start() : null;
   const isInterrupted = watchInterrupt();
   for (const { number, share } of schedule(options)) {
-    await tryCase(judge, stock, { seed: options.seed, number }, options);
+    await tryCase(runner, stock, { seed: options.seed, number }, options);
     const counts = `${totals.cases} cases, ${totals.statements} statements`;
     terminal.progress('searching', share(), `  ${counts}, ${casesByKind.size} kinds of finds`);
     if (isInterrupted() || (casesByKind.size > 0 && !options.keepsGoing)) break;
@@ -96,12 +96,12 @@ function* schedule(options: Options): Generator<{ number: number; share: () => n
 }
 
 async function tryCase(
-  judge: Judge,
-  stock: Judge | null,
+  runner: CaseRunner,
+  stock: CaseRunner | null,
   id: CaseId,
   options: Options,
 ): Promise<void> {
-  const verdict = await runCase(judge, id);
+  const verdict = await runCase(runner, id);
   count(verdict);
   if (!options.testsStock) endingCounts[endingOf(id)] += 1;
   for (const { kind } of verdict.documented)
@@ -117,8 +117,8 @@ async function tryCase(
   terminal.line(`Case ${id.number}: ${find.kind}. Shrinking.`);
   const found = { id, find, statements: verdict.statements };
   const limitMs = options.shrinkSeconds * 1000;
-  const quick = stock && (await shrinkOnStock({ stock, cluster: judge }, id, limitMs));
-  const smallest = quick ?? (await shrink(judge, found, limitMs));
+  const quick = stock && (await shrinkOnStock({ stock, cluster: runner }, id, limitMs));
+  const smallest = quick ?? (await shrink(runner, found, limitMs));
   terminal.line(`\n${renderCounterexample(smallest)}\n`);
 }
 

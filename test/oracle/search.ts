@@ -1,9 +1,9 @@
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
+import type { CaseRunner, Ending, Verdict } from './case-runner.ts';
 import type { Find } from './finds.ts';
 import { caseFamilies } from './generator/cases.ts';
 import { at, type Step } from './generator/choices.ts';
-import type { Ending, Judge, Verdict } from './judge.ts';
 import { renderStatement, type Statement } from './statement.ts';
 
 /** A seed and a number always give the same steps, whatever cases ran before. */
@@ -38,9 +38,9 @@ export function endingOf({ number }: CaseId): Ending {
   return endings[number % endingPeriod] ?? 'none';
 }
 
-export function runCase(judge: Judge, id: CaseId): Promise<Verdict> {
+export function runCase(runner: CaseRunner, id: CaseId): Promise<Verdict> {
   const [steps = []] = fc.sample(casesOf(id), parametersOf(id));
-  return judge.judge(steps, endingOf(id));
+  return runner.check(steps, endingOf(id));
 }
 
 function stepsOf(statements: readonly Statement[]): readonly Step[] {
@@ -49,23 +49,23 @@ function stepsOf(statements: readonly Statement[]): readonly Step[] {
 
 /** Most finds show without the ending of their case, and then shrink much faster. */
 async function neededEnding(
-  judge: Judge,
+  runner: CaseRunner,
   { id, find, statements }: Counterexample,
 ): Promise<Ending> {
   if (endingOf(id) === 'none') return 'none';
-  const { finds } = await judge.judgeOnce(stepsOf(statements), new Map());
+  const { finds } = await runner.checkOnce(stepsOf(statements), new Map());
   return finds.some(({ kind }) => kind === find.kind) ? 'none' : endingOf(id);
 }
 
 /** Returns the best that it has when the time is up. */
 export async function shrink(
-  judge: Judge,
+  runner: CaseRunner,
   found: Counterexample,
   limitMs: number,
 ): Promise<Counterexample> {
   const deadline = performance.now() + limitMs;
   const known = new Map<string, Verdict>();
-  const ending = limitMs > 0 ? await neededEnding(judge, found) : endingOf(found.id);
+  const ending = limitMs > 0 ? await neededEnding(runner, found) : endingOf(found.id);
   let best: Counterexample = { ...found, ending };
   let isOriginal = true;
   const holds = fc.asyncProperty(casesOf(found.id), async (steps) => {
@@ -74,7 +74,7 @@ export async function shrink(
       return false;
     }
     if (performance.now() > deadline) return true;
-    const { statements, finds } = await judge.judgeOnce(steps, known, ending);
+    const { statements, finds } = await runner.checkOnce(steps, known, ending);
     const find = finds.find(({ kind }) => kind === found.find.kind);
     if (find !== undefined) best = { ...best, find, statements };
     return find === undefined;
@@ -90,7 +90,7 @@ export async function shrink(
  * both have a finding, which may be of another kind than that of the whole case.
  */
 export async function shrinkOnStock(
-  { stock, cluster }: { readonly stock: Judge; readonly cluster: Judge },
+  { stock, cluster }: { readonly stock: CaseRunner; readonly cluster: CaseRunner },
   id: CaseId,
   limitMs: number,
 ): Promise<Counterexample | null> {
@@ -102,7 +102,7 @@ export async function shrinkOnStock(
     { id, find: onStock, statements: whole.statements },
     limitMs,
   );
-  const [find] = (await cluster.judge(stepsOf(statements))).finds;
+  const [find] = (await cluster.check(stepsOf(statements))).finds;
   return find === undefined ? null : { id, find, statements, ending: 'none' };
 }
 

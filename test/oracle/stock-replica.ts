@@ -1,10 +1,10 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { eventually } from '../support/eventually.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
+import { type CaseRunner, crashVerdict, type Verdict } from './case-runner.ts';
 import { type Contents, firstMismatch, readContents } from './contents.ts';
 import { contentsFind, type Find, stopFind } from './finds.ts';
 import type { Step } from './generator/choices.ts';
-import { crashVerdict, type Judge, type Verdict } from './judge.ts';
 import { PlainSide, plainOptions } from './plain-side.ts';
 import { reset } from './reset.ts';
 
@@ -40,7 +40,7 @@ interface Parts {
  * A plain source with a plain replica, without binraft. It shows MySQL's own faults, and is ready
  * for the next case much sooner after one than a cluster is.
  */
-export class StockReplica implements Judge {
+export class StockReplica implements CaseRunner {
   readonly #parts: Parts;
   #isFollowing = true;
 
@@ -64,7 +64,7 @@ export class StockReplica implements Judge {
     return pair;
   }
 
-  async judge(steps: readonly Step[]): Promise<Verdict> {
+  async check(steps: readonly Step[]): Promise<Verdict> {
     if (!this.#isFollowing) await this.#reattach();
     const { statements, answers, contents } = await this.#parts.source.run(steps);
     if (contents === null) {
@@ -77,8 +77,8 @@ export class StockReplica implements Judge {
     return { statements, answers, isFullyCompared: true, finds, documented: [] };
   }
 
-  judgeOnce(steps: readonly Step[]): Promise<Verdict> {
-    return this.judge(steps);
+  checkOnce(steps: readonly Step[]): Promise<Verdict> {
+    return this.check(steps);
   }
 
   async #reattach(): Promise<void> {

@@ -24,7 +24,7 @@ class Worker extends TableUnderTest {
     this.gate.open('read-only');
     const accounts =
       settings === null ? [] : [{ user: 'app', settings, buffer: this.share.buffer }];
-    this.tell({ kind: 'accounts', accounts });
+    this.receive({ kind: 'accounts', accounts });
   }
 
   get requests(): readonly AdmissionRequest[] {
@@ -43,7 +43,7 @@ class Worker extends TableUnderTest {
     await settle();
   }
 
-  tell(event: AdmissionEvent): void {
+  receive(event: AdmissionEvent): void {
     this.table.receive({ kind: 'admission', event });
   }
 
@@ -231,7 +231,7 @@ test('with staleMs 0, a read waits until the replica is fresh as of its arrival'
   expect(ask(second, read)).toBe(false);
 
   worker.gate.setFreshAsOf(1050);
-  worker.tell({ kind: 'fresher' });
+  worker.receive({ kind: 'fresher' });
 
   expect([wasSent(first), wasSent(second)]).toEqual([true, false]);
   expect(worker.requests).toEqual([{ kind: 'refresh' }, { kind: 'refresh' }]);

@@ -8,34 +8,34 @@ import { logIndex, term } from '../../raft/core/types.ts';
 interface Parts {
   readonly gate: SharedGate;
   readonly rounds: CommitRounds;
-  readonly news: () => number;
+  readonly notifications: () => number;
   propose(lastIndex: number, inTerm?: number): void;
 }
 
 function parts(): Parts {
   const gate = SharedGate.allocate(1);
-  let news = 0;
+  let notifications = 0;
   const rounds = new CommitRounds(gate, () => {
-    news += 1;
+    notifications += 1;
   });
   const propose = (lastIndex: number, inTerm = 2): void => {
     const firstIndex = logIndex(lastIndex);
     rounds.propose(() => ({ term: term(inTerm), firstIndex, count: 1 }));
   };
-  return { gate, rounds, propose, news: () => news };
+  return { gate, rounds, propose, notifications: () => notifications };
 }
 
 test('a proposal confirms the commands that arrived before it, but only once it commits', () => {
-  const { gate, rounds, propose, news } = parts();
+  const { gate, rounds, propose, notifications } = parts();
   const needed = gate.nextRound;
   propose(5);
   rounds.committed(logIndex(4), term(2));
   expect(gate.isConfirmed(needed)).toBe(false);
-  expect(news()).toBe(0);
+  expect(notifications()).toBe(0);
 
   rounds.committed(logIndex(5), term(2));
   expect(gate.isConfirmed(needed)).toBe(true);
-  expect(news()).toBe(1);
+  expect(notifications()).toBe(1);
 });
 
 test('a commit confirms nothing for a command that came after its proposal', () => {
@@ -56,12 +56,12 @@ test('a round counts as started before its entry can be sent', () => {
 });
 
 test('a proposal of another term confirms nothing, whatever commits at its index', () => {
-  const { gate, rounds, propose, news } = parts();
+  const { gate, rounds, propose, notifications } = parts();
   const needed = gate.nextRound;
   propose(5, 2);
   rounds.committed(logIndex(9), term(3));
   expect(gate.isConfirmed(needed)).toBe(false);
-  expect(news()).toBe(0);
+  expect(notifications()).toBe(0);
 
   const neededThen = gate.nextRound;
   propose(10, 3);

@@ -13,7 +13,7 @@ import { FakeLeader } from './fake-leader.ts';
 // Goal: workers get a view only when needed. Method: workers that only record their messages.
 
 class RecordingWorkers implements Workers {
-  readonly told: ToWorker[] = [];
+  readonly posted: ToWorker[] = [];
   readonly #options: WorkerPoolOptions;
 
   constructor(options: WorkerPoolOptions) {
@@ -21,7 +21,7 @@ class RecordingWorkers implements Workers {
   }
 
   get views(): readonly ProxyView[] {
-    return this.told.flatMap((message) => (message.kind === 'view' ? [message.view] : []));
+    return this.posted.flatMap((message) => (message.kind === 'view' ? [message.view] : []));
   }
 
   say(message: FromWorker): void {
@@ -33,11 +33,11 @@ class RecordingWorkers implements Workers {
   }
 
   post(_worker: number, message: ToWorker): void {
-    this.told.push(message);
+    this.posted.push(message);
   }
 
   postAll(message: ToWorker): void {
-    this.told.push(message);
+    this.posted.push(message);
   }
 
   close(): Promise<void> {

@@ -32,7 +32,7 @@ function snapshotOf(index: number): SnapshotMeta {
 function batchesOf(steps: readonly Step[], lastAtStart: number): LogBatch[] {
   let lastIndex = lastAtStart;
   let firstIndex = 1;
-  return steps.map(({ cutBack, count, hardTerm, left }, place) => {
+  return steps.map(({ cutBack, count, hardTerm, left }, position) => {
     const truncateFrom = cutBack === null ? null : Math.max(firstIndex, lastIndex + 1 - cutBack);
     if (truncateFrom !== null) lastIndex = truncateFrom - 1;
     const covered = left === null ? 0 : lastIndex - left;
@@ -47,7 +47,7 @@ function batchesOf(steps: readonly Step[], lastAtStart: number): LogBatch[] {
       hardState: hardTerm === null ? null : { term: term(hardTerm), votedFor: null },
       truncateFrom: truncateFrom === null ? null : logIndex(truncateFrom),
       snapshot,
-      entries: entries(first, lastIndex, { term: place + 2 }),
+      entries: entries(first, lastIndex, { term: position + 2 }),
     };
   });
 }

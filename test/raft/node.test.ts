@@ -175,22 +175,22 @@ test('proposals of one turn share a disk write', async () => {
 
 test('listeners are called once per turn, and may propose', async () => {
   const { node, machine, transport } = await open();
-  const heard: number[] = [];
+  const received: number[] = [];
   machine.onStep = (input) => {
     if (input.kind === 'propose') return [accepted];
     machine.become({ commitIndex: logIndex(machine.status.commitIndex + 1) });
     return [];
   };
   node.onChange((status) => {
-    heard.push(status.commitIndex);
-    if (heard.length === 1) node.propose([new Uint8Array(1)]);
+    received.push(status.commitIndex);
+    if (received.length === 1) node.propose([new Uint8Array(1)]);
   });
 
   transport.events?.onMessage(n2, { kind: 'timeout-now', term: term(1) });
   transport.events?.onMessage(n2, { kind: 'timeout-now', term: term(1) });
   await settled();
 
-  expect(heard).toEqual([3]);
+  expect(received).toEqual([3]);
   expect(kindsOf(machine.inputs)).toEqual(['message', 'message', 'propose']);
 });
 
@@ -542,15 +542,15 @@ test('a leader that finds its quorum after a pause stays', async () => {
 
 test('the status shows which peers are connected, and a lost peer is reported to the machine', async () => {
   const { node, machine, transport } = await open();
-  const heard: boolean[] = [];
-  node.onChange((status) => heard.push(status.peers[0]?.isConnected ?? false));
+  const received: boolean[] = [];
+  node.onChange((status) => received.push(status.peers[0]?.isConnected ?? false));
 
   transport.events?.onPeer(n2, 'up');
   await settled();
   transport.events?.onPeer(n2, 'down');
   await settled();
 
-  expect(heard).toEqual([true, false]);
+  expect(received).toEqual([true, false]);
   expect(machine.inputs).toEqual([
     { kind: 'peer-connected', peer: n2 },
     { kind: 'peer-unreachable', peer: n2 },

@@ -36,8 +36,8 @@ const timings = {
 };
 
 /** Makes elections deterministic: n1 has the shortest timeout, n2 two ticks more, and so on. */
-function inOrder(place: number): Random {
-  return { below: (low, high) => Math.min(low + 2 * place, high - 1) };
+function inOrder(position: number): Random {
+  return { below: (low, high) => Math.min(low + 2 * position, high - 1) };
 }
 
 const settleRoundsMax = 100;

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { Judge } from '../oracle/judge.ts';
+import type { CaseRunner } from '../oracle/case-runner.ts';
 import { Oracle } from '../oracle/oracle.ts';
 import { StockReplica } from '../oracle/stock-replica.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
@@ -14,10 +14,10 @@ import type { ReplayCase } from './replay-case.ts';
 const page = new URL('../../docs/concepts/replay-comparison.md', import.meta.url);
 const heading = '## Results\n\n';
 
-async function runCases(system: string, judge: Judge): Promise<SystemResults> {
+async function runCases(system: string, runner: CaseRunner): Promise<SystemResults> {
   const results = new Map<ReplayCase, string>();
   for (const one of replayCases) {
-    const verdict = await judge.judge([() => one.statements.map((sql) => ({ sql }))]);
+    const verdict = await runner.check([() => one.statements.map((sql) => ({ sql }))]);
     results.set(one, resultOf(verdict));
     process.stdout.write(`${system}: ${one.name}: ${results.get(one)}\n`);
   }

@@ -1,5 +1,5 @@
+import type { Verdict } from '../oracle/case-runner.ts';
 import { repairKind } from '../oracle/finds.ts';
-import type { Verdict } from '../oracle/judge.ts';
 import { casesBySubject, replayCases } from './cases.ts';
 import type { ReplayCase } from './replay-case.ts';
 

@@ -10,7 +10,7 @@ const faultyMs = 20_000;
 
 async function runSeed(seed: number): Promise<RunReport> {
   const plan = clusterScenario.draw(seed, { nodeCount: null, faultyMs });
-  return await clusterScenario.run(plan, new Trace({ linesMax: 0, level: 'news' }));
+  return await clusterScenario.run(plan, new Trace({ linesMax: 0, level: 'important' }));
 }
 
 /**
@@ -22,7 +22,7 @@ async function expectInSomeRun(
   isShown: (count: (name: string) => number) => boolean,
 ): Promise<void> {
   for (let seed = 1; seed <= 15; seed += 1) {
-    const trace = new Trace({ linesMax: 0, level: 'news' });
+    const trace = new Trace({ linesMax: 0, level: 'important' });
     const { counts, violation } = await clusterScenario.run({ ...plan, seed }, trace);
     expect(violation, `seed ${seed}`).toBeNull();
     if (isShown((name) => counts[name] ?? 0)) return;
@@ -56,7 +56,7 @@ test('nodes that come and go, lose their disks, or keep the log only, serve and 
         forMs: 1_000,
       })),
     },
-    new Trace({ linesMax: 0, level: 'news' }),
+    new Trace({ linesMax: 0, level: 'important' }),
   );
 
   expect(report.violation).toBeNull();

@@ -10,7 +10,7 @@ test.each([
   const faults = [3_000, 20_000, 38_000].map((atMs) => ({ kind, atMs, forMs: 0, pick: atMs }));
   const plan = { ...drawn, knobs: { ...drawn.knobs, fileDelayMsMax: 3_000 }, faults };
 
-  const report = await declaredScenario.run(plan, new Trace({ linesMax: 0, level: 'news' }));
+  const report = await declaredScenario.run(plan, new Trace({ linesMax: 0, level: 'important' }));
 
   expect(report.violation).toBeNull();
   expect(report.counts[effect]).toBeGreaterThan(0);

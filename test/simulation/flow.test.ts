@@ -20,7 +20,7 @@ test('slow replicas stay within the limit, an ALTER slows nothing, and the failo
 
   const { violation, counts } = await flowScenario.run(
     plan,
-    new Trace({ linesMax: 0, level: 'news' }),
+    new Trace({ linesMax: 0, level: 'important' }),
   );
 
   expect(violation).toBeNull();

@@ -8,7 +8,7 @@ test('no repair discards the last good copy, and the cluster gets a primary agai
   for (let seed = 1; seed <= 7; seed += 1) {
     const plan = repairScenario.draw(seed, { nodeCount: 3, faultyMs: 30_000 });
 
-    const report = await repairScenario.run(plan, new Trace({ linesMax: 0, level: 'news' }));
+    const report = await repairScenario.run(plan, new Trace({ linesMax: 0, level: 'important' }));
 
     expect(report.violation, `seed ${seed}`).toBeNull();
     repairs += report.counts['repairs'] ?? 0;

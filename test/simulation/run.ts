@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import type { RunPlan, Wishes } from './kernel/index.ts';
+import type { PlanOverrides, RunPlan } from './kernel/index.ts';
 import { readRegression, writeRegression } from './regression.ts';
 import { replayCommand } from './replay-command.ts';
 import { runPlan } from './run-plan.ts';
@@ -33,7 +33,7 @@ interface Settings {
   readonly firstSeed: number;
   readonly seeds: number;
   readonly jobs: number;
-  readonly wishes: Wishes;
+  readonly overrides: PlanOverrides;
   readonly log: 'short' | 'full' | null;
   readonly plan: RunPlan | null;
   readonly isShrinking: boolean;
@@ -93,7 +93,7 @@ function readSettings(): Settings | null {
     firstSeed: firstSeed ?? Date.now() % 1_000_000_000,
     seeds: wholeNumber('seeds', values.seeds) ?? (firstSeed === null ? 100 : 1),
     jobs: wholeNumber('jobs', values.jobs) ?? 1,
-    wishes: { nodeCount, faultyMs: seconds === null ? null : seconds * 1000 },
+    overrides: { nodeCount, faultyMs: seconds === null ? null : seconds * 1000 },
     log: values.log ?? null,
     plan: values.plan === undefined ? null : readRegression(values.plan).plan,
     isShrinking: !values['no-shrink'],
@@ -112,11 +112,11 @@ function wholeNumber(name: string, text: string | undefined): number | null {
 
 /** Runs in this process, with the trace as it comes. */
 async function runOne(settings: Settings): Promise<number> {
-  const { scenario, firstSeed, wishes, log } = settings;
-  const plan = settings.plan ?? scenarioOf(scenario).draw(firstSeed, wishes);
+  const { scenario, firstSeed, overrides, log } = settings;
+  const plan = settings.plan ?? scenarioOf(scenario).draw(firstSeed, overrides);
   const { report, lines } = await runPlan(plan, {
     linesMax: log === null ? 60 : 0,
-    level: log === 'short' ? 'news' : 'event',
+    level: log === 'short' ? 'important' : 'event',
     ...(log === null ? {} : { onLine: print }),
   });
   const { violation } = report;
@@ -189,9 +189,9 @@ async function shrinkAll(
   }
 }
 
-function* tasksOf({ scenario, firstSeed, seeds, wishes }: Settings): Generator<Task> {
+function* tasksOf({ scenario, firstSeed, seeds, overrides }: Settings): Generator<Task> {
   for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
-    yield { kind: 'seed', scenario, seed, wishes };
+    yield { kind: 'seed', scenario, seed, overrides };
   }
 }
 

@@ -21,7 +21,7 @@ export interface WorkerStart {
 
 /** A run that uses this much processor time counts as endless. Most need seconds. */
 const processorSecondsMax = 120;
-const lookEveryMs = 5_000;
+const pollMs = 5_000;
 /** The heap of a worker grows with its runs, and so does each collection. */
 const runsPerWorker = 200;
 /** Nobody reads the stacks of a run in a worker: a report carries messages. */
@@ -84,7 +84,7 @@ export class WorkerPool implements AsyncDisposable {
       const before = usedBy(worker);
       const timer = setInterval(() => {
         if (usedBy(worker) - before >= processorSecondsMax) worker.kill('SIGKILL');
-      }, lookEveryMs);
+      }, pollMs);
       worker.on('message', onMessage);
       worker.on('exit', onExit);
       worker.send(task);
@@ -129,7 +129,7 @@ function usedBy({ pid = 0 }: ChildProcess): number {
 
 function deathOf(task: Task, how: string, cpuMs: number): TaskResult {
   const plan =
-    task.kind === 'plan' ? task.plan : scenarioOf(task.scenario).draw(task.seed, task.wishes);
+    task.kind === 'plan' ? task.plan : scenarioOf(task.scenario).draw(task.seed, task.overrides);
   const violation = { rule: 'worker', message: `worker: the run ended its process: ${how}` };
   const report = { hash: '', eventCount: 0, simulatedMs: 0, violation, counts: {} };
   return { plan, report, cpuMs };

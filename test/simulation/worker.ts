@@ -1,4 +1,4 @@
-import type { RunPlan, Wishes } from './kernel/index.ts';
+import type { PlanOverrides, RunPlan } from './kernel/index.ts';
 import { runPlan } from './run-plan.ts';
 import { scenarioOf } from './scenarios.ts';
 
@@ -9,7 +9,7 @@ export type Task =
       readonly kind: 'seed';
       readonly scenario: string;
       readonly seed: number;
-      readonly wishes: Wishes;
+      readonly overrides: PlanOverrides;
     }
   | { readonly kind: 'plan'; readonly plan: RunPlan };
 
@@ -18,7 +18,7 @@ process.on('message', (task: Task) => {
   process.channel?.unref();
   const plan = planOf(task);
   const before = process.cpuUsage();
-  runPlan(plan, { linesMax: 0, level: 'news' }).then(
+  runPlan(plan, { linesMax: 0, level: 'important' }).then(
     ({ report }) => {
       const { user, system } = process.cpuUsage(before);
       process.channel?.ref();
@@ -34,5 +34,5 @@ process.on('disconnect', () => process.exit(0));
 
 function planOf(task: Task): RunPlan {
   if (task.kind === 'plan') return task.plan;
-  return scenarioOf(task.scenario).draw(task.seed, task.wishes);
+  return scenarioOf(task.scenario).draw(task.seed, task.overrides);
 }

@@ -15,7 +15,7 @@ export function anyBytes(
       valid.filter(({ length }) => length > 0),
       fc.noBias(fc.nat()),
     )
-    .map(([bytes, place]) => ({ bytes, at: place % bytes.length }));
+    .map(([bytes, position]) => ({ bytes, at: position % bytes.length }));
   return fc.oneof(
     noise,
     fc

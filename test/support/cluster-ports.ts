@@ -21,7 +21,7 @@ const users = [
   'binlog-port',
   'certificates',
   'check',
-  'condemned',
+  'rebuild-mark',
   'ddl-kill',
   'errant',
   'examples',

@@ -11,18 +11,18 @@ export const behindMsMax = 2000;
 
 /** `binraft backup --follow`; `asking` are the options that name a node. */
 export function followWithBackup(
-  archive: string,
+  backupDirectory: string,
   asking: readonly string[],
   log: 'ignore' | 'inherit' | number = 'ignore',
 ): ChildProcess {
-  return spawn(process.execPath, [main, 'backup', archive, '--follow', ...asking], {
+  return spawn(process.execPath, [main, 'backup', backupDirectory, '--follow', ...asking], {
     stdio: ['ignore', 'ignore', log],
   });
 }
 
 /** The wall-clock time up to which the backup claims to have every acknowledged write. */
-export async function completeUntilMs(archive: string): Promise<number> {
-  const { segments } = await openBackup(directoryStore(archive));
+export async function completeUntilMs(backupDirectory: string): Promise<number> {
+  const { segments } = await openBackup(directoryStore(backupDirectory));
   return Date.parse(segments.at(-1)?.completeUntil ?? '');
 }
 

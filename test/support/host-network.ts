@@ -12,8 +12,8 @@ export class HostNetwork implements AsyncDisposable {
   readonly #switch: ChildProcess;
   readonly #hosts = new Map<string, ChildProcess>();
 
-  private constructor(keeper: ChildProcess) {
-    this.#switch = keeper;
+  private constructor(holder: ChildProcess) {
+    this.#switch = holder;
   }
 
   /** `addresses` are IPv4 addresses in one /24 network. */
@@ -48,17 +48,17 @@ export class HostNetwork implements AsyncDisposable {
 
   /** Kills all processes of a host, as a power cut would. Its namespace remains. */
   async crash(address: string): Promise<void> {
-    const keeper = this.#hosts.get(address)?.pid ?? 0;
-    const place = networkOf(keeper);
-    const isInside = (pid: number): boolean => pid !== keeper && networkOf(pid) === place;
-    const dying = place === null ? [] : allProcesses().filter(isInside).map(lifeOf);
+    const holder = this.#hosts.get(address)?.pid ?? 0;
+    const namespace = networkOf(holder);
+    const isInside = (pid: number): boolean => pid !== holder && networkOf(pid) === namespace;
+    const dying = namespace === null ? [] : allProcesses().filter(isInside).map(lifeOf);
     for (const { pid } of dying) kill(pid, 'SIGKILL');
     await until(() => dying.every(isDead), `nothing runs on ${address}`);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const address of this.#hosts.keys()) await this.crash(address);
-    for (const keeper of [...this.#hosts.values(), this.#switch]) keeper.kill('SIGKILL');
+    for (const holder of [...this.#hosts.values(), this.#switch]) holder.kill('SIGKILL');
   }
 }
 
@@ -80,18 +80,18 @@ function allProcesses(): readonly number[] {
 /** A process that holds a namespace for as long as this one lives. */
 async function keep(launcher: readonly string[], setUp: string): Promise<ChildProcess> {
   const [program = '', ...args] = [...launcher, 'sh', '-c', `${setUp} && echo made && exec cat`];
-  const keeper = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
-  const ended = once(keeper, 'exit').then(([status]) => {
+  const holder = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const ended = once(holder, 'exit').then(([status]) => {
     throw new Error(`no network namespace could be made: status ${status}`);
   });
   ended.catch(() => undefined);
-  await Promise.race([once(keeper.stdout, 'data'), ended]);
-  return keeper;
+  await Promise.race([once(holder.stdout, 'data'), ended]);
+  return holder;
 }
 
-function enter(keeper: ChildProcess | undefined): readonly string[] {
+function enter(holder: ChildProcess | undefined): readonly string[] {
   const user = isRoot() ? [] : ['--user', '--preserve-credentials'];
-  return ['nsenter', '--target', String(keeper?.pid), '--net', ...user];
+  return ['nsenter', '--target', String(holder?.pid), '--net', ...user];
 }
 
 function run([program = '', ...args]: readonly string[], commands: readonly string[]): void {

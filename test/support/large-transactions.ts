@@ -92,7 +92,7 @@ export async function runLarge(
 /** A transaction whose leader was killed while it was being replicated. */
 export interface KilledTransaction {
   /** The outcome that the client saw. */
-  readonly told: 'acked' | 'not-acked';
+  readonly outcome: 'acked' | 'not-acked';
   /** The table's row count before the transaction. */
   readonly rowsBefore: number;
 }
@@ -107,8 +107,8 @@ export async function killInTheMiddle(
 ): Promise<KilledTransaction> {
   for (;;) {
     const rowsBefore = (await digests(cluster, 'killed'))[0]?.rows ?? 0;
-    const told = await whileUnderWay(cluster, statement, ({ pid }) => kill(pid, 'SIGKILL'));
-    if (told !== null) return { told, rowsBefore };
+    const reported = await whileUnderWay(cluster, statement, ({ pid }) => kill(pid, 'SIGKILL'));
+    if (reported !== null) return { outcome: reported, rowsBefore };
   }
 }
 
@@ -120,7 +120,7 @@ export async function whileUnderWay(
   cluster: BinraftCluster,
   statement: string,
   act: (leader: ServingNode) => unknown,
-): Promise<KilledTransaction['told'] | null> {
+): Promise<KilledTransaction['outcome'] | null> {
   const leader = await cluster.leader();
   const lastIndexMin = leader.raft.lastIndex + entriesUnderWay;
   await using session = await connectApp(cluster, leader.ports.readWrite);

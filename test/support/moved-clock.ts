@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 // machine's clock.
 
 const variable = 'BINRAFT_TEST_CLOCK';
-const lookMs = 100;
+const pollMs = 100;
 
 /** The environment of programs whose clock `moveClock` moves by this file. */
 export function movedClockEnvironment(path: string): Readonly<Record<string, string>> {
@@ -25,5 +25,5 @@ if (ownPath !== undefined) {
     Date.now = () => now() + shiftMs;
   };
   read();
-  setInterval(read, lookMs).unref();
+  setInterval(read, pollMs).unref();
 }

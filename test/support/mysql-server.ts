@@ -203,18 +203,18 @@ async function initialisedTemplate(installation: MySqlInstallation): Promise<str
   const digest = hash('sha256', `${testAccount.password} ${recipe}`).slice(0, 12);
   const cache = join(homedir(), '.cache', 'binraft-tests');
   await mkdir(cache, { recursive: true });
-  const place = join(cache, `mysql-${installation.version}-${digest}`);
-  if (await pathExists(place)) return place;
-  return await withLockFile({ path: `${place}.lock`, clock }, async () => {
-    if (await pathExists(place)) return place;
-    const draft = await mkdtemp(`${place}-`);
+  const location = join(cache, `mysql-${installation.version}-${digest}`);
+  if (await pathExists(location)) return location;
+  return await withLockFile({ path: `${location}.lock`, clock }, async () => {
+    if (await pathExists(location)) return location;
+    const draft = await mkdtemp(`${location}-`);
     try {
       const directory = join(draft, 'server');
       await mkdir(directory);
       const server = await newServer({ installation, directory });
       await server.prepare();
-      await rename(directory, place);
-      return place;
+      await rename(directory, location);
+      return location;
     } finally {
       await rm(draft, { recursive: true, force: true });
     }

@@ -11,20 +11,20 @@ export interface OtherHost extends Disposable {
  * `own` and `other` are the addresses of the two hosts, such as 10.77.0.1/24.
  */
 export async function makeOtherHost(own: string, other: string): Promise<OtherHost> {
-  const keeper = spawn('unshare', ['--net', 'sh', '-c', 'echo made && exec cat'], {
+  const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo made && exec cat'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
-  await once(keeper.stdout, 'data');
-  const launcher = ['nsenter', '--target', String(keeper.pid), '--net'];
+  await once(holder.stdout, 'data');
+  const launcher = ['nsenter', '--target', String(holder.pid), '--net'];
   const run = (words: string): void => {
     const [program = '', ...args] = words.split(' ');
     execFileSync(program, args, { stdio: 'inherit' });
   };
-  run(`ip link add here type veth peer name there netns ${keeper.pid}`);
+  run(`ip link add here type veth peer name there netns ${holder.pid}`);
   run(`ip addr add ${own} dev here`);
   run('ip link set here up');
   const there = launcher.join(' ');
   run(`${there} ip addr add ${other} dev there`);
   run(`${there} ip link set there up`);
-  return { launcher, [Symbol.dispose]: () => void keeper.kill('SIGKILL') };
+  return { launcher, [Symbol.dispose]: () => void holder.kill('SIGKILL') };
 }

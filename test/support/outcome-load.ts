@@ -10,7 +10,7 @@ const commandKinds = ['COMMIT', 'write', 'prepared write', 'read', 'CALL'] as co
 export type CommandKind = (typeof commandKinds)[number];
 
 /** `lost` means that the connection closed without a response, because the client's node died. */
-export type Told = 'OK' | 'committed' | 'not kept' | 'unknown' | 'lost';
+export type ClientOutcome = 'OK' | 'committed' | 'not kept' | 'unknown' | 'lost';
 
 /** The nodes that the sessions connect to. */
 export interface OutcomeCluster {
@@ -21,16 +21,16 @@ export interface OutcomeCluster {
 interface Operation {
   readonly id: number;
   readonly kind: CommandKind;
-  readonly told: Told;
+  readonly outcome: ClientOutcome;
 }
 
 export interface OutcomeReport {
   /** Operations whose client was told something that the table contradicts. */
   readonly wrong: readonly string[];
-  count(told: Told, kind?: CommandKind): number;
+  count(outcome: ClientOutcome, kind?: CommandKind): number;
 }
 
-const toldByCode: Readonly<Record<string, Told>> = {
+const outcomeByCode: Readonly<Record<string, ClientOutcome>> = {
   PROXY_COMMITTED: 'committed',
   PROXY_NOT_EXECUTED: 'not kept',
   PROXY_TRANSACTION_ROLLED_BACK: 'not kept',
@@ -80,7 +80,7 @@ export class OutcomeLoad implements AsyncDisposable {
     const from = this.#operations.length;
     await eventually(() => {
       this.#hastyUntilMs = performance.now() + fullSpeedMs;
-      const done = this.#operations.slice(from).filter(({ told }) => told === 'OK');
+      const done = this.#operations.slice(from).filter(({ outcome }) => outcome === 'OK');
       return Promise.resolve(done.length >= count ? true : null);
     }, `${count} more operations succeed`);
   }
@@ -92,8 +92,9 @@ export class OutcomeLoad implements AsyncDisposable {
     const operations = this.#operations;
     return {
       wrong: operations.filter((each) => isWrong(each, kept)).map((each) => JSON.stringify(each)),
-      count: (told, kind) =>
-        operations.filter((each) => each.told === told && each.kind === (kind ?? each.kind)).length,
+      count: (outcome, kind) =>
+        operations.filter((each) => each.outcome === outcome && each.kind === (kind ?? each.kind))
+          .length,
     };
   }
 
@@ -110,9 +111,12 @@ export class OutcomeLoad implements AsyncDisposable {
       if (connection === null) continue;
       this.#lastId += 1;
       const id = this.#lastId;
-      const told = await attempt(connection, kind, id).then((): Told => 'OK', toldBy);
-      this.#operations.push({ id, kind, told });
-      if (told === 'OK') continue;
+      const outcome = await attempt(connection, kind, id).then(
+        (): ClientOutcome => 'OK',
+        outcomeOf,
+      );
+      this.#operations.push({ id, kind, outcome });
+      if (outcome === 'OK') continue;
       connection.destroy();
       connection = null;
     }
@@ -158,13 +162,13 @@ async function attempt(connection: Connection, kind: CommandKind, id: number): P
   if (kind === 'COMMIT') await connection.query('COMMIT');
 }
 
-function toldBy(thrown: unknown): Told {
-  return toldByCode[/^PROXY_\w+/.exec(messageOf(thrown))?.[0] ?? ''] ?? 'lost';
+function outcomeOf(thrown: unknown): ClientOutcome {
+  return outcomeByCode[/^PROXY_\w+/.exec(messageOf(thrown))?.[0] ?? ''] ?? 'lost';
 }
 
-function isWrong({ id, kind, told }: Operation, kept: ReadonlySet<number>): boolean {
-  if (told === 'not kept') return kept.has(id);
-  if (told === 'unknown' || told === 'lost') return false;
-  if (kind === 'read') return told !== 'OK';
+function isWrong({ id, kind, outcome }: Operation, kept: ReadonlySet<number>): boolean {
+  if (outcome === 'not kept') return kept.has(id);
+  if (outcome === 'unknown' || outcome === 'lost') return false;
+  if (kind === 'read') return outcome !== 'OK';
   return !kept.has(id) || (kind === 'CALL' && !kept.has(-id));
 }

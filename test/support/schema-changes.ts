@@ -77,7 +77,7 @@ export class SchemaChanges implements AsyncDisposable {
       for (const [object, sql, presence] of steps) {
         const outcome = await execute(connection, sql);
         this.statements += 1;
-        this.#note(object, presence, outcome);
+        this.#record(object, presence, outcome);
         if (outcome === 'acked') continue;
         connection.destroy();
         connection = null;
@@ -87,7 +87,7 @@ export class SchemaChanges implements AsyncDisposable {
     connection?.destroy();
   }
 
-  #note(object: string, presence: Presence, outcome: Outcome): void {
+  #record(object: string, presence: Presence, outcome: Outcome): void {
     if (outcome === 'failed') {
       // A definite failure changed nothing: a known object keeps its state, and a new one is
       // absent.

@@ -9,34 +9,34 @@ import { join } from 'node:path';
  */
 export class SmallDisk implements Disposable {
   readonly launcher: readonly string[];
-  readonly #keeper: ChildProcess;
+  readonly #holder: ChildProcess;
   readonly #directory: string;
 
-  private constructor(keeper: ChildProcess, directory: string) {
+  private constructor(holder: ChildProcess, directory: string) {
     const user = isRoot() ? [] : ['--user', '--preserve-credentials'];
-    this.#keeper = keeper;
+    this.#holder = holder;
     this.#directory = directory;
-    this.launcher = ['nsenter', '--target', String(keeper.pid), '--mount', ...user];
+    this.launcher = ['nsenter', '--target', String(holder.pid), '--mount', ...user];
   }
 
   static async mount(directory: string, mebibytes: number): Promise<SmallDisk> {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     const script = `mount -t tmpfs -o size=${mebibytes}m,mode=700 small "$0" && echo mounted && exec cat`;
     const user = isRoot() ? [] : ['--map-root-user'];
-    const keeper = spawn('unshare', [...user, '--mount', 'sh', '-c', script, directory], {
+    const holder = spawn('unshare', [...user, '--mount', 'sh', '-c', script, directory], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
-    const ended = once(keeper, 'exit').then(([status]) => {
+    const ended = once(holder, 'exit').then(([status]) => {
       throw new Error(`no disk could be mounted: status ${status}`);
     });
     ended.catch(() => undefined);
-    await Promise.race([once(keeper.stdout, 'data'), ended]);
-    return new SmallDisk(keeper, directory);
+    await Promise.race([once(holder.stdout, 'data'), ended]);
+    return new SmallDisk(holder, directory);
   }
 
   /** Translates a path in the disk's mount namespace into one that this process can open. */
   reach(path: string): string {
-    return join(`/proc/${this.#keeper.pid}/root`, path);
+    return join(`/proc/${this.#holder.pid}/root`, path);
   }
 
   /** Fills the disk except for `leftMebibytes`, and returns the path of the filler file. */
@@ -48,7 +48,7 @@ export class SmallDisk implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#keeper.kill('SIGKILL');
+    this.#holder.kill('SIGKILL');
   }
 }
 

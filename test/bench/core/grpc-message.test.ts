@@ -5,9 +5,9 @@ import { encodeGrpcMessage, GrpcMessageReader } from '../../../bench/core/grpc-m
 test('a message is reassembled however its bytes are split', () => {
   const cuts = fc.array(fc.nat({ max: 300 }), { maxLength: 6 });
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 300 }), cuts, (message, places) => {
+    fc.property(fc.uint8Array({ maxLength: 300 }), cuts, (message, positions) => {
       const bytes = encodeGrpcMessage(message);
-      const ends = [...places.filter((place) => place < bytes.length), bytes.length].sort(
+      const ends = [...positions.filter((position) => position < bytes.length), bytes.length].sort(
         (left, right) => left - right,
       );
       const reader = new GrpcMessageReader({ bytesMax: 300 });

@@ -30,10 +30,10 @@ const arbitraryTable: fc.Arbitrary<TransitionTable> = arbitraryOperations(
   }),
   { maxLength: 10 },
 ).map((operations) => {
-  const judged = operations.filter(
+  const relevant = operations.filter(
     ({ f, outcome }) => outcome === 'ok' || (outcome === 'info' && f !== 'read'),
   );
-  return tableOf(judged.map(rowOf), { stateCount, initial: 0 });
+  return tableOf(relevant.map(rowOf), { stateCount, initial: 0 });
 });
 
 function rowOf({ f, input, output, callAt, endAt }: Operation): {

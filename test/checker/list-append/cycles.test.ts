@@ -185,15 +185,15 @@ function writtenOut(graph: Graph): string[] {
 test('readers of the last version come before everyone whose append no read shows, but not before themselves', () => {
   const kinds = ['rx', 'ax', 'rx ax'];
   fc.assert(
-    fc.property(fc.array(fc.constantFrom(...kinds), { minLength: 1, maxLength: 9 }), (told) => {
+    fc.property(fc.array(fc.constantFrom(...kinds), { minLength: 1, maxLength: 9 }), (reported) => {
       const operations = concurrent(
-        ...told.map((steps, position) => steps.replace('ax', `ax${position}`)),
+        ...reported.map((steps, position) => steps.replace('ax', `ax${position}`)),
       );
       const transactions = readTransactions(operations);
       const builder = new GraphBuilder(operations.length);
       addDependencies(transactions, findVersions(transactions), builder);
-      const expected = told.flatMap((one, from) =>
-        told.flatMap((other, to) =>
+      const expected = reported.flatMap((one, from) =>
+        reported.flatMap((other, to) =>
           from !== to && one.includes('r') && other.includes('a') ? [`${from} rw ${to}`] : [],
         ),
       );

@@ -57,8 +57,8 @@ test.each<[why: string, value: HistoryValue, message: RegExp]>([
 ])('a transaction of %s is refused with its line', (_why, value, message) => {
   const [operation] = inTurn('rx');
   if (operation === undefined) throw new Error('no operation');
-  const told: Operation = { ...operation, output: value };
-  expect(() => check([told], 'serializable')).toThrow(message);
+  const reported: Operation = { ...operation, output: value };
+  expect(() => check([reported], 'serializable')).toThrow(message);
 });
 
 test('operations that are not in call order are refused', () => {

@@ -44,7 +44,7 @@ export function hasSnapshotOrder(operations: readonly Operation[]): boolean {
   function extend(): boolean {
     if ([...rest].every(({ outcome }) => outcome === 'info')) return true;
     for (const next of [...rest]) {
-      if (!hasMoment(next)) continue;
+      if (!hasSnapshotPoint(next)) continue;
       rest.delete(next);
       states.push(appendAll(next, states.at(-1) ?? new Map()));
       writes.push(appendedKeys(next));
@@ -56,7 +56,7 @@ export function hasSnapshotOrder(operations: readonly Operation[]): boolean {
     return false;
   }
 
-  function hasMoment(next: Operation): boolean {
+  function hasSnapshotPoint(next: Operation): boolean {
     const keys = appendedKeys(next);
     for (let moment = states.length - 1; moment >= 0; moment -= 1) {
       if (execute(next, states[moment] ?? new Map()) !== null) return true;

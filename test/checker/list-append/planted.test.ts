@@ -35,7 +35,7 @@ test.each(Object.keys(planted))(
     expect(alone.flat()).toContain(name);
     fc.assert(
       fc.property(fc.integer(), fc.nat(1), (seed, position) => {
-        const sound = runStore({
+        const valid = runStore({
           random: new SeededRandom(seed),
           isolation: 'strict-serializable',
           transactionCount: 60,
@@ -46,7 +46,7 @@ test.each(Object.keys(planted))(
           failPercent: 10,
           infoPercent: 10,
         });
-        const operations = merged(sound, anomaly, position === 0);
+        const operations = merged(valid, anomaly, position === 0);
         expect(consistencyLevels.map((level) => namesOf(operations, level))).toEqual(alone);
       }),
       { numRuns: 10 },
@@ -56,17 +56,17 @@ test.each(Object.keys(planted))(
 
 /** Merges two histories. The planted transactions are spread over the run, or come after it. */
 function merged(
-  sound: readonly Operation[],
+  valid: readonly Operation[],
   anomaly: readonly Operation[],
   isSpread: boolean,
 ): Operation[] {
-  const end = 2 * sound.length;
+  const end = 2 * valid.length;
   const moved = anomaly.map((operation) => ({
     ...operation,
     callAt: isSpread ? operation.callAt * 10 + 0.5 : operation.callAt + end + 1,
     endAt: isSpread ? operation.endAt * 10 + 0.5 : operation.endAt + end + 1,
   }));
-  return [...sound, ...moved]
+  return [...valid, ...moved]
     .sort((one, other) => one.callAt - other.callAt)
     .map((operation, index) => ({ ...operation, index }));
 }

@@ -112,7 +112,7 @@ interface TinyStep {
   readonly key: number;
   readonly isAppend: boolean;
   /** How much of the key's order a read shows. */
-  readonly luck: number;
+  readonly draw: number;
 }
 
 interface TinyTransaction {
@@ -131,7 +131,7 @@ function tinyHistory(isComplete: boolean): fc.Arbitrary<Operation[]> {
   const step: fc.Arbitrary<TinyStep> = fc.record({
     key: fc.integer({ min: 0, max: 1 }),
     isAppend: fc.boolean(),
-    luck: fc.nat(6),
+    draw: fc.nat(6),
   });
   const transaction: fc.Arbitrary<TinyTransaction> = fc.record({
     outcome: fc.constantFrom<Outcome>('ok', 'ok', 'ok', 'ok', 'info', 'fail'),
@@ -153,8 +153,8 @@ function tinyOperations(
   isComplete: boolean,
 ): Operation[] {
   const appends = transactions.flatMap(({ steps, outcome }, number) =>
-    steps.flatMap(({ key, isAppend, luck }, place) =>
-      isAppend ? [{ key, element: number * 3 + place, outcome, luck }] : [],
+    steps.flatMap(({ key, isAppend, draw }, position) =>
+      isAppend ? [{ key, element: number * 3 + position, outcome, draw }] : [],
     ),
   );
   const orders = [0, 1].map((wanted) =>
@@ -162,17 +162,17 @@ function tinyOperations(
       .filter(({ key }) => key === wanted)
       // Failed appends are there now and then; of unknown ones half are.
       .filter(
-        ({ outcome, luck }) => outcome === 'ok' || (outcome === 'info' ? luck < 4 : luck === 0),
+        ({ outcome, draw }) => outcome === 'ok' || (outcome === 'info' ? draw < 4 : draw === 0),
       )
       .map(({ element }) => element)
       .sort((one, other) => (order[one] ?? 0) - (order[other] ?? 0) || one - other),
   );
-  const told = transactions.map((transaction, number) => {
+  const reported = transactions.map((transaction, number) => {
     const own = new Map<number, HistoryValue[]>();
-    const values = transaction.steps.map(({ key, isAppend, luck }, place): HistoryValue => {
-      const element = number * 3 + place;
+    const values = transaction.steps.map(({ key, isAppend, draw }, position): HistoryValue => {
+      const element = number * 3 + position;
       const keyOrder = orders[key] ?? [];
-      const seen = own.get(key) ?? keyOrder.slice(0, luck);
+      const seen = own.get(key) ?? keyOrder.slice(0, draw);
       if (!isAppend) {
         own.set(key, seen);
         return ['r', key, seen.length === 0 ? null : [...seen]];
@@ -185,7 +185,7 @@ function tinyOperations(
   });
   const last = { outcome: 'ok' as const, callAt: 0, length: 20 };
   const everything = orders.map((list, key): HistoryValue => ['r', key, list]);
-  const all = isComplete ? [...told, { ...last, values: everything }] : told;
+  const all = isComplete ? [...reported, { ...last, values: everything }] : reported;
   return all
     .toSorted((one, other) => one.callAt - other.callAt)
     .map(

@@ -71,9 +71,9 @@ class Store {
 
   #begin(): Running {
     this.#begunCount += 1;
-    const luck = this.#random.below(0, 100);
+    const draw = this.#random.below(0, 100);
     const { failPercent, infoPercent, stepsMax } = this.#options;
-    const fate = luck < failPercent ? 'fail' : luck < failPercent + infoPercent ? 'info' : 'ok';
+    const fate = draw < failPercent ? 'fail' : draw < failPercent + infoPercent ? 'info' : 'ok';
     const steps = Array.from({ length: this.#random.below(1, stepsMax + 1) }, () => this.#step());
     this.#nextProcess += 1;
     return {
@@ -88,13 +88,13 @@ class Store {
   }
 
   #step(): Step {
-    const place = this.#random.below(0, this.#keys.length);
-    const key = this.#keys[place] ?? 0;
+    const position = this.#random.below(0, this.#keys.length);
+    const key = this.#keys[position] ?? 0;
     if (this.#random.below(0, 2) === 0) return ['r', key, null];
     const count = (this.#appended.get(key) ?? 0) + 1;
     this.#appended.set(key, count);
     if (count >= this.#options.appendsPerKey) {
-      this.#keys[place] = this.#nextKey;
+      this.#keys[position] = this.#nextKey;
       this.#nextKey += 1;
     }
     return ['append', key, count];
@@ -116,11 +116,11 @@ class Store {
   }
 
   #advanceGhost(): void {
-    const place = this.#random.below(0, this.#ghosts.length);
-    const ghost = this.#ghosts[place];
+    const position = this.#random.below(0, this.#ghosts.length);
+    const ghost = this.#ghosts[position];
     if (ghost === undefined) return;
     this.#execute(ghost);
-    if (ghost.result !== null || ghost.hasFailed) this.#ghosts.splice(place, 1);
+    if (ghost.result !== null || ghost.hasFailed) this.#ghosts.splice(position, 1);
   }
 
   /**

@@ -39,14 +39,14 @@ function layOut(plans: readonly Planned[]): Operation[] {
     moments.push({ when: from, plan, isCall: true }, { when: from + length, plan, isCall: false });
   }
   moments.sort((one, other) => one.when - other.when || one.plan - other.plan);
-  const places = plans.map((): [number, number] => [0, 0]);
+  const positions = plans.map((): [number, number] => [0, 0]);
   for (const [position, { plan, isCall }] of moments.entries()) {
-    const found = places[plan];
+    const found = positions[plan];
     if (found !== undefined) found[isCall ? 0 : 1] = position;
   }
   return operationsOf(
     plans.map(({ sketch, process }, plan) => {
-      const [call, end] = places[plan] ?? [0, 0];
+      const [call, end] = positions[plan] ?? [0, 0];
       return { ...sketch, process, at: sketch.outcome === 'info' ? [call] : [call, end] };
     }),
   );

@@ -30,7 +30,7 @@ export function concurrentRegister(
   options: ConcurrentRegisterOptions,
 ): Operation[] {
   let state: number | null = null;
-  let place = 0;
+  let position = 0;
   let written = 0;
   let process = 0;
   const draw = (): number => {
@@ -39,9 +39,9 @@ export function concurrentRegister(
   };
   const begin = (): Running => {
     const kind = random.below(0, options.values === 0 ? 2 : 3);
-    place += 1;
+    position += 1;
     process += 1;
-    const common = { process, callAt: place, effect: undefined };
+    const common = { process, callAt: position, effect: undefined };
     if (kind === 0) return { ...common, sketch: { f: 'read' } };
     if (kind === 1) return { ...common, sketch: { f: 'write', input: draw() } };
     return { ...common, sketch: { f: 'cas', input: [draw(), draw()] } };
@@ -68,11 +68,11 @@ export function concurrentRegister(
     const isLost = options.timeoutEvery > 0 && random.below(0, options.timeoutEvery) === 0;
     if (one.effect === undefined && !isLost) apply(one);
     const { output, outcome } = one.effect ?? { output: null, outcome: 'info' };
-    place += 1;
+    position += 1;
     const { process: name, callAt, sketch } = one;
     const end = isLost
       ? { outcome: 'info' as const, at: [callAt] as const }
-      : { output, outcome, at: [callAt, place] as const };
+      : { output, outcome, at: [callAt, position] as const };
     sketches.push({ ...sketch, process: name, ...end });
     busy[client] = begin();
   }

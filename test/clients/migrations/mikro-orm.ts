@@ -48,6 +48,6 @@ async function migrate(name: string, properties: object, handwritten?: string): 
 }
 
 await serveStages(async (stage) => {
-  for (const [place, properties] of versions[stage].entries())
-    await migrate(`${stage}${place}`, properties, stage === 'drop' ? dropKey : undefined);
+  for (const [position, properties] of versions[stage].entries())
+    await migrate(`${stage}${position}`, properties, stage === 'drop' ? dropKey : undefined);
 });

@@ -42,7 +42,7 @@ export function poolClients(npmDirectory: string): readonly PoolClient[] {
 export interface Request {
   readonly id: string;
   /** `retry`: an error says that it was not committed. `lost`: it did not get to its COMMIT. */
-  readonly told: 'ok' | 'retry' | 'unknown' | 'lost';
+  readonly outcome: 'ok' | 'retry' | 'unknown' | 'lost';
   readonly message: string;
 }
 
@@ -62,7 +62,7 @@ export class Application implements AsyncDisposable {
     createInterface({ input: this.#child.stdout }).on('line', (line) => {
       const [word = '', id = '', ...rest] = line.split(' ');
       const message = rest.join(' ');
-      this.requests.push({ id, told: toldBy(word, message), message });
+      this.requests.push({ id, outcome: outcomeOf(word, message), message });
     });
   }
 
@@ -72,7 +72,7 @@ export class Application implements AsyncDisposable {
   }
 }
 
-function toldBy(word: string, message: string): Request['told'] {
+function outcomeOf(word: string, message: string): Request['outcome'] {
   if (word === 'ok') return 'ok';
   if (message.includes('PROXY_OUTCOME_UNKNOWN')) return 'unknown';
   if (message.includes('PROXY_')) return 'retry';

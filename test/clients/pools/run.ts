@@ -40,7 +40,7 @@ interface ClusterEvent {
   readonly name: string;
   act(site: RunningSite): Promise<void>;
   /** Whether an application may see this error. Without the rule, it may see any. */
-  allows?(told: Request['told'], client: PoolClient): boolean;
+  allows?(outcome: Request['outcome'], client: PoolClient): boolean;
 }
 
 const events: readonly ClusterEvent[] = [
@@ -48,12 +48,12 @@ const events: readonly ClusterEvent[] = [
   {
     name: 'rolling restart',
     act: restartAll,
-    allows: (told, { checksConnections }) => told !== 'unknown' && checksConnections !== true,
+    allows: (outcome, { checksConnections }) => outcome !== 'unknown' && checksConnections !== true,
   },
   {
     name: "the primary's MySQL is killed",
     act: async (site) => signal((await primaryOf(site)).mysql.pid, 'SIGKILL'),
-    allows: (told) => told !== 'unknown',
+    allows: (outcome) => outcome !== 'unknown',
   },
   {
     name: "the primary's node is killed",
@@ -114,12 +114,12 @@ async function missingPrograms(): Promise<readonly string[]> {
 function report(seen: readonly (readonly Request[])[][], stored: ReadonlySet<string>): number {
   const all = seen.flat(2);
   const wrong = all.filter(
-    ({ id, told }) => told !== 'unknown' && (told === 'ok') !== stored.has(id),
+    ({ id, outcome }) => outcome !== 'unknown' && (outcome === 'ok') !== stored.has(id),
   );
   const forbidden = events.flatMap(({ allows }, row) =>
     clients.flatMap((client, column) =>
       (seen[row]?.[column] ?? []).filter(
-        ({ told }) => told !== 'ok' && allows?.(told, client) === false,
+        ({ outcome }) => outcome !== 'ok' && allows?.(outcome, client) === false,
       ),
     ),
   );
@@ -128,14 +128,15 @@ function report(seen: readonly (readonly Request[])[][], stored: ReadonlySet<str
   const total = `Of ${all.length.toLocaleString('en')} requests, ${wrong.length} got an answer that the database contradicts.`;
   print(`\n${renderTable(headers, rows, { colours: false })}\n\n${total}`);
   const faults = [...wrong, ...forbidden];
-  const errors = values.messages ? all.filter(({ told }) => told !== 'ok') : [];
-  for (const { id, told, message } of [...errors, ...faults]) print(`${id} ${told} ${message}`);
+  const errors = values.messages ? all.filter(({ outcome }) => outcome !== 'ok') : [];
+  for (const { id, outcome, message } of [...errors, ...faults])
+    print(`${id} ${outcome} ${message}`);
   return faults.length > 0 ? 1 : 0;
 }
 
 function summaryOf(requests: readonly Request[]): string {
   const counts = Object.entries(words).flatMap(([kind, text]) => {
-    const count = requests.filter(({ told }) => told === kind).length;
+    const count = requests.filter(({ outcome }) => outcome === kind).length;
     return count === 0 ? [] : [`${count} ${text}`];
   });
   return counts.join(', ') || 'no error';
@@ -144,7 +145,7 @@ function summaryOf(requests: readonly Request[]): string {
 /** Waits until every application has had ten more successes. */
 async function progress(): Promise<void> {
   const successes = ({ requests }: Application): number =>
-    requests.filter(({ told }) => told === 'ok').length;
+    requests.filter(({ outcome }) => outcome === 'ok').length;
   const from = applications.map(successes);
   const isMade = (): boolean =>
     applications.every((each, at) => successes(each) >= (from[at] ?? 0) + 10);

@@ -51,9 +51,9 @@ export class Browser {
       });
       for (const line of answer.headers.getSetCookie()) this.#keep(line);
       const html = (await answer.text()).replaceAll(hidden, '');
-      const place = answer.headers.get('location');
-      if (place === null) return { html, problem: problemOn(answer.status, html) };
-      url = new URL(place, url);
+      const location = answer.headers.get('location');
+      if (location === null) return { html, problem: problemOn(answer.status, html) };
+      url = new URL(location, url);
       next = { method: 'GET' };
     }
     throw new Error(`${path}: more than ${redirectionsMax} redirections`);

@@ -23,11 +23,11 @@ $cfg['Servers'][1] = ['host' => '127.0.0.1', 'port' => '${port}'];
     );
     const temporary = join(directory, 'temporary/');
     mkdirSync(temporary);
-    const places = join(pages, 'libraries/vendor_config.php');
-    const text = readFileSync(places, 'utf8')
+    const paths = join(pages, 'libraries/vendor_config.php');
+    const text = readFileSync(paths, 'utf8')
       .replace('/etc/phpmyadmin/config.inc.php', settings)
       .replace('/var/lib/phpmyadmin/tmp/', temporary);
-    writeFileSync(places, text);
+    writeFileSync(paths, text);
     return pages;
   },
   install: (browser) => browser.get('/'),

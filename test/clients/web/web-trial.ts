@@ -35,12 +35,12 @@ export async function applicationVersion(
 export async function askApplication(
   application: WebApplication,
   site: Site,
-  places: { readonly buildDirectory: string; readonly packageDirectory: string },
+  paths: { readonly buildDirectory: string; readonly packageDirectory: string },
 ): Promise<Answers> {
   const login = await prepare(site);
-  const directory = mkdtempSync(join(places.buildDirectory, 'pages-'));
+  const directory = mkdtempSync(join(paths.buildDirectory, 'pages-'));
   for (const name of application.unpacked) {
-    const found = fetchedPackage(name, places.packageDirectory);
+    const found = fetchedPackage(name, paths.packageDirectory);
     execFileSync('dpkg-deb', ['--extract', found?.path ?? name, directory]);
   }
   await using server = await PhpServer.start(application.configure(directory, login));

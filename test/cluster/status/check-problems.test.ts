@@ -46,10 +46,10 @@ test('a diverged primary is a problem until a later comparison finds no differen
 
 test('a diverged follower is a problem only if it refuses to be rebuilt', () => {
   const differences = [{ ...orders, verdict: 'followers-odd', odd: ['n2'] }] as const;
-  const told = (refusal: string | null): unknown =>
+  const problemsWith = (refusal: string | null): unknown =>
     checkProblems([after(1, { differences, rebuilds: [{ node: 'n2', refusal }] })]);
-  expect(told(null)).toEqual([]);
-  expect(told('it was rebuilt for shop.orders before')).toMatchObject([{ nodes: ['n2'] }]);
+  expect(problemsWith(null)).toEqual([]);
+  expect(problemsWith('it was rebuilt for shop.orders before')).toMatchObject([{ nodes: ['n2'] }]);
 });
 
 test('a table that was not compared is a problem, unless the cause is an unreachable node', () => {

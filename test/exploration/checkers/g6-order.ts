@@ -16,8 +16,8 @@ export const g6Order: Checker = {
     const engine = node.engine.filter(
       (each) => contentOf(each) < errantWaiting || committed.includes(each),
     );
-    const place = engine.findIndex((each, position) => each !== committed[position]);
-    if (place === -1) return null;
-    return `the engine's transaction ${place + 1} is ${textOf(engine[place] ?? 0)}, the log's is ${textOf(committed[place] ?? 0)}`;
+    const index = engine.findIndex((each, position) => each !== committed[position]);
+    if (index === -1) return null;
+    return `the engine's transaction ${index + 1} is ${textOf(engine[index] ?? 0)}, the log's is ${textOf(committed[index] ?? 0)}`;
   },
 };

@@ -6,7 +6,7 @@ import { nodeStatus } from '../../support/node-status.ts';
 const nodes = ['n1', 'n2', 'n3'].map((id) => ({ id, directory: '' }));
 
 function statusesOf(behind: Readonly<Record<string, readonly (number | null)[]>>) {
-  const left = new Map(Object.entries(behind).map(([id, looks]) => [id, [...looks]]));
+  const left = new Map(Object.entries(behind).map(([id, polls]) => [id, [...polls]]));
   return (node: string): Promise<NodeStatus | null> => {
     const entriesBehind = left.get(node)?.shift() ?? 0;
     return Promise.resolve(nodeStatus({ node, mysql: { entriesBehind } }));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { failoversOf } from '../../../fault-test/checks/failovers.ts';
 import type { SeenFault } from '../../../fault-test/checks/faults.ts';
 import type { EndedOperation } from '../../../fault-test/checks/operation-times.ts';
-import { contentDifferences } from '../../faults/judge/node-contents.ts';
+import { contentDifferences } from '../../faults/checks/node-contents.ts';
 
 const write = (endMs: number): EndedOperation => ({
   endMs,

@@ -5,7 +5,7 @@ import { checkStream } from '../../../fault-test/checks/stream-checks.ts';
 import { isWrite } from '../../../fault-test/load/is-write.ts';
 import type { RecordedStream } from '../../../fault-test/load/load.ts';
 import { operationsOf, type Sketch } from '../../checker/support/build.ts';
-import { toleratedBy } from '../../faults/judge/control-run.ts';
+import { toleratedBy } from '../../faults/checks/control-run.ts';
 import { allWorkloads } from '../../faults/load/workloads/registry.ts';
 
 // Plants violations in the histories of the workloads. The checks must report each one.

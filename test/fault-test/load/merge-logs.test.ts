@@ -32,12 +32,12 @@ test('logs of several processes become one history by time, in both forms, and o
       event(40, 1, 'ok', { stream: 'bank', f: 'read', value: { 0: 100 } }),
     ]),
   ];
-  const note = { nemesis: 'kill', detail: 'n1 was killed' };
+  const details = { nemesis: 'kill', detail: 'n1 was killed' };
   const merged = await mergeLogs(
     logs,
     [
-      { ...note, timeNanos: 25, phase: 'begin' },
-      { ...note, timeNanos: 99, phase: 'end' },
+      { ...details, timeNanos: 25, phase: 'begin' },
+      { ...details, timeNanos: 99, phase: 'end' },
     ],
     path,
   );

@@ -10,7 +10,7 @@ import { pageScript } from '../../../fault-test/report/page-script.ts';
 import { clockText, durationText, summaryOf } from '../../../fault-test/report/summary.ts';
 import { verdictsJson } from '../../../fault-test/report/verdicts-json.ts';
 import { operationsOf } from '../../checker/support/build.ts';
-import { verdictTable } from '../../faults/judge/verdict-table.ts';
+import { verdictTable } from '../../faults/checks/verdict-table.ts';
 
 const hostile = '</script><img src="x" onerror="alert(1)">';
 const lostOperations = operationsOf([
@@ -88,10 +88,10 @@ test('the table lists passed checks, failed checks with their reasons, and the t
 });
 
 test('verdicts.json has the same results as the table', async () => {
-  const judged = await run();
-  const verdicts = JSON.parse(verdictsJson(judged, { seed: 7 }));
+  const checked = await run();
+  const verdicts = JSON.parse(verdictsJson(checked, { seed: 7 }));
   expect(verdicts.about).toEqual({ seed: 7 });
-  expect(verdicts.summary).toEqual(JSON.parse(JSON.stringify(summaryOf(judged))));
+  expect(verdicts.summary).toEqual(JSON.parse(JSON.stringify(summaryOf(checked))));
   expect(verdicts.summary.isSound).toBe(false);
   expect(verdicts.checks[1].anomalies[0].name).toBe('lost');
   expect(verdicts.failovers).toHaveLength(2);

@@ -163,11 +163,11 @@ export const namedFaults: Readonly<Record<string, NamedFault>> = {
     says: /s behind: its process on \S+ has stopped/,
     alerts: ['BinraftBackupLate'],
     async make({ site, leader, out }) {
-      const archive = join(out, 'backup');
+      const backupDirectory = join(out, 'backup');
       const begunMs = Date.now();
-      const backup = followWithBackup(archive, site.asking(leader));
+      const backup = followWithBackup(backupDirectory, site.asking(leader));
       const isCurrent = async (): Promise<true | null> =>
-        (await completeUntilMs(archive)) > begunMs || null;
+        (await completeUntilMs(backupDirectory)) > begunMs || null;
       await eventually(isCurrent, 'the backup is current').finally(() => backup.kill('SIGKILL'));
       return { detail: '`binraft backup --follow` is killed' };
     },

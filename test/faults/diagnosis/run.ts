@@ -14,7 +14,7 @@ import {
 } from '../../support/prometheus.ts';
 import { mustSucceed } from '../../support/run-command.ts';
 import { startGuard } from '../site/guard.ts';
-import { noteRun } from '../site/leftovers.ts';
+import { saveRunState } from '../site/leftovers.ts';
 import { ownIdentity } from '../site/run-identity.ts';
 import { startSite } from '../site/start-site.ts';
 import { namedFaults } from './faults.ts';
@@ -45,7 +45,7 @@ if (chromiumPath === null) refuse(noChromium);
 const run = ownIdentity();
 const out = realpathSync(mkdtempSync(join(tmpdir(), 'diagnosis-')));
 const directory = join(out, 'cluster');
-noteRun(run, { folders: [directory, join(out, 'backup')], temporary: out });
+saveRunState(run, { folders: [directory, join(out, 'backup')], temporary: out });
 // The guard removes the run's directory, and whatever else is left when this process ends.
 startGuard(run);
 

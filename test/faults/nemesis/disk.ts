@@ -134,7 +134,7 @@ async function fails(site: FaultSite, { disks, id, part }: DiskTarget): Promise<
     detail: `process ${pid} ${isGone ? 'is gone' : 'LIVES ON'}${why === null ? '' : ` (${why})`}; `,
     end: async () => {
       await site.stop(id);
-      return { detail: '', isWell: await disks.mend(id, part) };
+      return { detail: '', isWell: await disks.repair(id, part) };
     },
   };
 }

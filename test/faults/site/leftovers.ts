@@ -24,7 +24,7 @@ const removalMsMax = 120_000;
 const dyingMsMax = 5_000;
 
 /** The content of a run's state file. */
-export interface RunNote {
+export interface RunState {
   /**
    * The run owns all mounts under these directories, and all processes that name a file in them.
    */
@@ -34,7 +34,7 @@ export interface RunNote {
 }
 
 /** Writes the state file. Call it before the run creates anything. */
-export function noteRun({ name }: RunIdentity, state: RunNote): void {
+export function saveRunState({ name }: RunIdentity, state: RunState): void {
   mkdirSync(stateDirectory, { recursive: true });
   writeFileSync(join(stateDirectory, name), JSON.stringify(state));
 }
@@ -63,7 +63,7 @@ export async function forgetRun(
   { hasVerdict }: { readonly hasVerdict: boolean },
 ): Promise<void> {
   await removeRun(run);
-  const { temporary } = noteOf(run);
+  const { temporary } = stateOf(run);
   if (temporary !== null && !hasVerdict) rmSync(temporary, { recursive: true, force: true });
   rmSync(join(stateDirectory, run.name), { force: true });
   try {
@@ -75,7 +75,7 @@ export async function forgetRun(
 
 /** Cleans up after runs whose process has exited, and returns their names. */
 export async function removeDeadRuns(): Promise<readonly string[]> {
-  const names = [...notedRuns(), ...(await allNamespaces())];
+  const names = [...recordedRuns(), ...(await allNamespaces())];
   const dead = new Map<string, RunIdentity>();
   for (const name of names) {
     const run = identityIn(name);
@@ -87,7 +87,7 @@ export async function removeDeadRuns(): Promise<readonly string[]> {
 
 /** Describes what a run has left behind. */
 export async function remainsOf(run: RunIdentity): Promise<readonly string[]> {
-  const { folders: directories } = noteOf(run);
+  const { folders: directories } = stateOf(run);
   return [
     ...(await processesOf(run, directories)).map((pid) => `process ${pid}`),
     ...(await namespacesOf(run)).map((name) => `namespace ${name}`),
@@ -98,7 +98,7 @@ export async function remainsOf(run: RunIdentity): Promise<readonly string[]> {
 
 /** Thaws all disks of the run. */
 export async function thawAll(run: RunIdentity): Promise<void> {
-  for (const point of mountsIn(noteOf(run).folders)) {
+  for (const point of mountsIn(stateOf(run).folders)) {
     await runTool('fsfreeze', ['--unfreeze', point]).catch(() => null);
   }
 }
@@ -106,7 +106,7 @@ export async function thawAll(run: RunIdentity): Promise<void> {
 async function removeOnce(run: RunIdentity): Promise<void> {
   // A process that waits for a frozen disk cannot be killed.
   await thawAll(run);
-  const { folders: directories } = noteOf(run);
+  const { folders: directories } = stateOf(run);
   await endProcesses(await processesOf(run, directories));
   for (const point of mountsIn(directories)) await runTool('umount', [point]);
   for (const name of await namespacesOf(run)) await runTool('ip', ['netns', 'delete', name]);
@@ -137,11 +137,11 @@ async function processesOf(
 }
 
 /** The state file exists until the run has ended and been cleaned up. */
-export function isNoted({ name }: RunIdentity): boolean {
+export function isRecorded({ name }: RunIdentity): boolean {
   return existsSync(join(stateDirectory, name));
 }
 
-function noteOf({ name }: RunIdentity): RunNote {
+function stateOf({ name }: RunIdentity): RunState {
   try {
     return JSON.parse(readFileSync(join(stateDirectory, name), 'utf8'));
   } catch {
@@ -149,7 +149,7 @@ function noteOf({ name }: RunIdentity): RunNote {
   }
 }
 
-function notedRuns(): readonly string[] {
+function recordedRuns(): readonly string[] {
   try {
     return readdirSync(stateDirectory);
   } catch {

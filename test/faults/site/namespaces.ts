@@ -91,12 +91,12 @@ export class Namespaces {
   }
 
   host(id: string): string {
-    return `10.93.${this.#subnet}.${this.#ids.indexOf(this.#placeOf(id)) + 1}`;
+    return `10.93.${this.#subnet}.${this.#ids.indexOf(this.#machineOf(id)) + 1}`;
   }
 
   /** A node with a new name runs where another one did. */
   succeed(old: string, id: string): void {
-    this.#predecessors.set(id, this.#placeOf(old));
+    this.#predecessors.set(id, this.#machineOf(old));
   }
 
   /**
@@ -108,10 +108,10 @@ export class Namespaces {
   }
 
   name(id: string): string {
-    return `${this.#run.name}-${this.#placeOf(id)}`;
+    return `${this.#run.name}-${this.#machineOf(id)}`;
   }
 
-  #placeOf(id: string): string {
+  #machineOf(id: string): string {
     return this.#predecessors.get(id) ?? id;
   }
 
@@ -201,8 +201,8 @@ export class NamespaceNetwork implements FaultNetwork {
       traffic === 'sessions'
         ? ` tcp dport { ${ports.forwardReadWrite}, ${ports.forwardReadOnly} }`
         : '';
-    const luck = lostPermille < 1000 ? ` numgen random mod 1000 < ${lostPermille}` : '';
-    return `${source}${sessions}${luck}`;
+    const sampling = lostPermille < 1000 ? ` numgen random mod 1000 < ${lostPermille}` : '';
+    return `${source}${sessions}${sampling}`;
   }
 
   /** The namespaces themselves are removed with the run. */

@@ -7,7 +7,7 @@ import { statuses } from '../../../tools/scratch/serving-leader.ts';
 import { reportOn } from '../../support/cluster-report.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { NodeSettings } from './cluster-files.ts';
-import { forgetRun, noteRun } from './leftovers.ts';
+import { forgetRun, saveRunState } from './leftovers.ts';
 import { ownIdentity } from './run-identity.ts';
 import { type RunningSite, startSite } from './start-site.ts';
 
@@ -21,7 +21,7 @@ export async function startPlainSite(
 ): Promise<{ readonly site: RunningSite; readonly directory: string }> {
   const run = ownIdentity();
   const directory = mkdtempSync(join(tmpdir(), 'binraft-site-'));
-  noteRun(run, { folders: [directory], temporary: directory });
+  saveRunState(run, { folders: [directory], temporary: directory });
   stack.defer(() => forgetRun(run, { hasVerdict: false }));
   const site = await startSite(
     {

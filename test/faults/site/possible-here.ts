@@ -15,7 +15,7 @@ export interface Possible {
   readonly missing: readonly string[];
 }
 
-export interface Place {
+export interface ProbeContext {
   /** The run must have its state file, because the probes create things that need cleaning up. */
   readonly run: RunIdentity;
   readonly probeDirectory: string;
@@ -25,7 +25,7 @@ export interface Place {
  * Probes for namespaces, disks and clocks, which need root, capabilities and tools that a container
  * may lack. Unsupported faults are left out and reported, even if they were requested by name.
  */
-export async function possibleHere(asked: FaultOptions, context: Place): Promise<Possible> {
+export async function possibleHere(asked: FaultOptions, context: ProbeContext): Promise<Possible> {
   const reasons: string[] = [];
   const network = await networkFor(asked, context, reasons);
   const lacking = new Map<string, string | null>([
@@ -52,7 +52,7 @@ export async function possibleHere(asked: FaultOptions, context: Place): Promise
 
 async function networkFor(
   { network }: FaultOptions,
-  { run }: Place,
+  { run }: ProbeContext,
   reasons: string[],
 ): Promise<Possible['network']> {
   if (network === 'link-proxies') return network;

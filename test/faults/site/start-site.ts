@@ -70,7 +70,7 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
       tickMs,
       confirmsOnce,
       settings: options.settings ?? {},
-      hosts: (id) => placeOf(id, namespaces),
+      hosts: (id) => hostsOf(id, namespaces),
     });
     const disks = options.withDisks ? await Volumes.create(machines, signal) : null;
     const clocks = options.withClocks ? new Clocks(machines) : null;
@@ -100,7 +100,7 @@ export async function startSite(options: SiteOptions, signal: AbortSignal): Prom
   }
 }
 
-function placeOf(id: string, namespaces: Namespaces | null): NodeHosts {
+function hostsOf(id: string, namespaces: Namespaces | null): NodeHosts {
   if (namespaces === null) return { host: '127.0.0.1', peerHost: proxyHost(id) };
   return { host: namespaces.host(id), peerHost: namespaces.host(id) };
 }

@@ -131,7 +131,7 @@ export class Volumes implements FaultDisks {
     ).catch(() => false);
   }
 
-  async mend(id: string, part: DiskPart): Promise<boolean> {
+  async repair(id: string, part: DiskPart): Promise<boolean> {
     const mountPoint = this.#directory(id, part);
     const medium = mediumOf(mountPoint);
     for (const point of [mountPoint, medium]) await unmount(point);

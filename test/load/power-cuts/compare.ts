@@ -23,9 +23,9 @@ type Content = ReadonlyMap<string, ReadonlySet<string>>;
 /** Describes each lost write and each difference. Nothing may be written meanwhile. */
 export async function findFaults(hosts: readonly Host[], clients: Clients): Promise<string[]> {
   const contents = await Promise.all(hosts.map(contentOf));
-  return contents.flatMap((content, place) =>
+  return contents.flatMap((content, position) =>
     [...losses(content, clients), ...differences(content, contents[0] ?? content)].map(
-      (fault) => `${hosts[place]?.node.id}: ${fault}`,
+      (fault) => `${hosts[position]?.node.id}: ${fault}`,
     ),
   );
 }

@@ -80,8 +80,8 @@ export async function createHosts(
     writeFileSync(configPath, stringify(joined(settings, parse(readFileSync(configPath, 'utf8')))));
     await needTool('sync', ['--file-system', dataDirectory]);
   }
-  return volumes.flatMap((volume, place) => {
-    const machine = machines[place];
+  return volumes.flatMap((volume, position) => {
+    const machine = machines[position];
     return machine === undefined ? [] : [new Host(machine, volume)];
   });
 }

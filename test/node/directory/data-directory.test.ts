@@ -49,8 +49,8 @@ test('a file in place of the data directory is refused as not writable', () => {
   using directory = temporaryDirectory();
   const path = join(directory.path, 'file');
   writeFileSync(path, '');
-  for (const place of [path, join(path, 'below')]) {
-    expect(() => claimDataDirectory(place, identity)).toThrow(
+  for (const location of [path, join(path, 'below')]) {
+    expect(() => claimDataDirectory(location, identity)).toThrow(
       expect.objectContaining({ code: 'DATA_NOT_WRITABLE' }),
     );
   }

@@ -66,9 +66,9 @@ function accountStatements(name: string): fc.Arbitrary<Step> {
 
 /** Account statements, and then the account tries what it may read. */
 export const accountStep: fc.Arbitrary<Step> = user.chain((name) =>
-  fc.tuple(accountStatements(name), position).map(([step, place]) => (catalog) => {
+  fc.tuple(accountStatements(name), position).map(([step, index]) => (catalog) => {
     if (catalog.length === 0) return [];
-    const sql = `SELECT * FROM ${database}.${quoteName(at(catalog, place).name)}`;
+    const sql = `SELECT * FROM ${database}.${quoteName(at(catalog, index).name)}`;
     return [...step(catalog), { sql, user: name }];
   }),
 );

@@ -65,7 +65,7 @@ const writeSteps = 30;
 function writeCases(create: fc.Arbitrary<Writer>): fc.Arbitrary<readonly Step[]> {
   return new StepList([
     weighted([1, nothing], [3, sent(timeZone)]),
-    ...[0, 1, 2].flatMap((place) => [sent(create), sent(fill(fc.constant(place)))]),
+    ...[0, 1, 2].flatMap((position) => [sent(create), sent(fill(fc.constant(position)))]),
     ...Array.from({ length: writeSteps }, () => weighted([60, writeStep], [1, sent(alterTable)])),
   ]);
 }

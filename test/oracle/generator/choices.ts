@@ -19,8 +19,8 @@ export const position: fc.Arbitrary<number> = fc.constantFrom(
   ...Array.from({ length: 120 }, (_, index) => index),
 );
 
-export function at<Item>(list: readonly Item[], place: number): Item {
-  const item = list[place % list.length];
+export function at<Item>(list: readonly Item[], drawn: number): Item {
+  const item = list[drawn % list.length];
   if (item === undefined) throw new Error('cannot choose from an empty list');
   return item;
 }

@@ -60,8 +60,8 @@ export function neighbourhoodOf(type: string): Neighbourhood {
   return listed ?? { literals, moves: literals, conditions: ['$ IS NOT NULL'] };
 }
 
-export function literalAt(place: number): Value {
-  return ({ type }) => at(neighbourhoodOf(type).literals, place);
+export function literalAt(index: number): Value {
+  return ({ type }) => at(neighbourhoodOf(type).literals, index);
 }
 
 export const closeValue: fc.Arbitrary<Value> = fc.noShrink(

@@ -104,14 +104,14 @@ export const definition: fc.Arbitrary<Definition> = weighted(
 );
 
 /** The columns of an index, with a prefix length where MySQL demands one. */
-export function keyParts(columns: readonly NamedType[], places: readonly number[]): string {
-  const chosen = new Set(places.map((place) => at(columns, place)));
+export function keyParts(columns: readonly NamedType[], positions: readonly number[]): string {
+  const chosen = new Set(positions.map((index) => at(columns, index)));
   return [...chosen]
     .map(({ name, type }) => quoteName(name) + (/^\w*(?:text|blob)/i.test(type) ? '(10)' : ''))
     .join(', ');
 }
 
-export const keyPlaces: fc.Arbitrary<readonly number[]> = fc.array(position, {
+export const keyPositions: fc.Arbitrary<readonly number[]> = fc.array(position, {
   minLength: 1,
   maxLength: 2,
 });

@@ -3,7 +3,7 @@ import type { Catalog } from '../catalog.ts';
 import { quoteName } from '../statement.ts';
 import { at, position, sometimes, type Writer, weighted, words } from './choices.ts';
 import { neighbourhoodOf } from './close-values.ts';
-import { columnType, keyParts, keyPlaces, type NamedType } from './columns.ts';
+import { columnType, keyParts, keyPositions, type NamedType } from './columns.ts';
 import { newTableName } from './tables.ts';
 import { familyOf } from './values.ts';
 
@@ -95,13 +95,13 @@ const foreignKey: fc.Arbitrary<Addition> = fc
   });
 
 const index: fc.Arbitrary<Addition> = fc
-  .tuple(fc.constantFrom('INDEX', 'UNIQUE'), keyPlaces)
-  .map(([kind, places]) => ({ columns }) => {
-    const { name, type } = at(columns, at(places, 0));
+  .tuple(fc.constantFrom('INDEX', 'UNIQUE'), keyPositions)
+  .map(([kind, positions]) => ({ columns }) => {
+    const { name, type } = at(columns, at(positions, 0));
     if (type.startsWith('POINT')) return [`SPATIAL INDEX (${name})`];
     if (type === 'JSON') return [`${kind} ((CAST(${name} -> '$[*]' AS UNSIGNED ARRAY)))`];
     if (type === 'TEXT' && kind === 'INDEX') return [`FULLTEXT (${name})`];
-    return [`${kind} (${keyParts(columns, places)})`];
+    return [`${kind} (${keyParts(columns, positions)})`];
   });
 
 const computed: fc.Arbitrary<Addition> = fc
@@ -136,8 +136,8 @@ function createTableWith(...additions: readonly fc.Arbitrary<Addition>[]): fc.Ar
         name: 'id',
         type: chosen.keyAttributes.includes('AUTO') ? 'INT' : chosen.keyType,
       };
-      const others = chosen.valueTypes.map((type, place) => ({
-        name: at(['a', 'b'], place),
+      const others = chosen.valueTypes.map((type, offset) => ({
+        name: at(['a', 'b'], offset),
         type,
       }));
       const draft: Draft = {
@@ -148,7 +148,7 @@ function createTableWith(...additions: readonly fc.Arbitrary<Addition>[]): fc.Ar
       const parts = [
         words(id.name, id.type, chosen.keyAttributes),
         ...others.map(({ name, type }) => `${name} ${type}`),
-        ...chosen.additions.flatMap((add, place) => add(draft, place + 1, catalog)),
+        ...chosen.additions.flatMap((add, offset) => add(draft, offset + 1, catalog)),
       ];
       return [`CREATE TABLE ${draft.name} (${parts.join(', ')})`];
     });

@@ -23,7 +23,7 @@ export function nameList(columns: readonly Column[]): string {
 }
 
 function literalsOf(columns: readonly Column[], values: readonly Value[]): readonly string[] {
-  return columns.map((column, place) => at(values, place)(column));
+  return columns.map((column, index) => at(values, index)(column));
 }
 
 /** The part of an `INSERT` from `INTO` on. */
@@ -82,8 +82,8 @@ const condition: fc.Arbitrary<(table: Table) => string> = weighted(
     1,
     fc
       .tuple(position, fc.constantFrom('<>', '=', '>'), value)
-      .map(([place, operator, write]) => ({ columns }: Table) => {
-        const column = at(columns, place);
+      .map(([index, operator, write]) => ({ columns }: Table) => {
+        const column = at(columns, index);
         return `WHERE ${quoteName(column.name)} ${operator} ${write(column)}`;
       }),
   ],
@@ -167,9 +167,9 @@ export const rowStatements: fc.Arbitrary<Writer> = weighted(
 /** An insert whose strings and numbers travel as parameters of a prepared statement. */
 export const insertWithParameters: fc.Arbitrary<Step> = fc
   .tuple(position, row)
-  .map(([place, values]) => (catalog) => {
+  .map(([index, values]) => (catalog) => {
     if (catalog.length === 0) return [];
-    const table = at(catalog, place);
+    const table = at(catalog, index);
     const parameters: string[] = [];
     const bound = values.map(
       (write): Value =>
@@ -186,9 +186,9 @@ export const insertWithParameters: fc.Arbitrary<Step> = fc
 /** Two transactions overlap, and the later one commits first: replicas see another order. */
 export const overlappingWriters: fc.Arbitrary<Step> = fc
   .tuple(position, row, row, fc.constantFrom('COMMIT', 'ROLLBACK'))
-  .map(([place, first, second, end]) => (catalog): readonly Statement[] => {
+  .map(([index, first, second, end]) => (catalog): readonly Statement[] => {
     if (catalog.length === 0) return [];
-    const table = at(catalog, place);
+    const table = at(catalog, index);
     return [
       { session: 1, sql: 'BEGIN' },
       { session: 1, sql: `INSERT ${into(table, [first])}` },

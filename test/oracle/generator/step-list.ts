@@ -58,10 +58,10 @@ function* smaller(progress: Progress): Generator<Candidate> {
   const { items, simplified } = progress;
   for (let span = progress.span; span > 0; span = Math.floor(span / 2))
     yield* without({ ...progress, span }, span);
-  for (const [place, { arbitrary, drawn }] of items.entries().drop(simplified))
+  for (const [position, { arbitrary, drawn }] of items.entries().drop(simplified))
     for (const simpler of arbitrary.shrink(drawn.value, drawn.context)) {
-      const changed = items.with(place, { arbitrary, drawn: simpler });
-      yield candidate({ items: changed, span: 0, simplified: place });
+      const changed = items.with(position, { arbitrary, drawn: simpler });
+      yield candidate({ items: changed, span: 0, simplified: position });
     }
   // Simpler steps may have made others needless.
   if (progress.span === 0) yield* without({ ...progress, simplified: items.length }, 1);

@@ -16,7 +16,7 @@ import {
   columnNames,
   definition,
   keyParts,
-  keyPlaces,
+  keyPositions,
   type NamedType,
   ordinaryColumn,
 } from './columns.ts';
@@ -26,8 +26,8 @@ const tableNames: readonly string[] = ['t', 'u', 'v', 'w', 'clone', 'büro', 'us
 /** Half of all names are plain, because a name outside ASCII is lost in some character sets. */
 const namePosition: fc.Arbitrary<number> = weighted([1, fc.constant(0)], [1, position]);
 
-export function newTableName(catalog: Catalog, place: number): string {
-  return quoteName(freeName(tableNames, place, catalog));
+export function newTableName(catalog: Catalog, index: number): string {
+  return quoteName(freeName(tableNames, index, catalog));
 }
 
 const tableOptions: readonly string[] = [
@@ -42,7 +42,7 @@ const tableOptions: readonly string[] = [
 type KeyClause = (columns: readonly NamedType[]) => string;
 
 const keyOver = (kind: string): fc.Arbitrary<KeyClause> =>
-  keyPlaces.map((places) => (columns) => `${kind} (${keyParts(columns, places)})`);
+  keyPositions.map((positions) => (columns) => `${kind} (${keyParts(columns, positions)})`);
 
 const fixedClause = (...clauses: readonly string[]): fc.Arbitrary<KeyClause> =>
   fc.constantFrom(...clauses).map((clause) => () => clause);
@@ -60,9 +60,9 @@ const otherKey: fc.Arbitrary<KeyClause> = weighted(
   [
     1,
     position.map(
-      (place): KeyClause =>
+      (index): KeyClause =>
         (columns) =>
-          checkOf(at(columns, place)),
+          checkOf(at(columns, index)),
     ),
   ],
 );
@@ -82,8 +82,8 @@ export const createTable: fc.Arbitrary<Writer> = fc
   })
   .map((chosen) => (catalog) => {
     const columns: NamedType[] = [];
-    for (const [place, define] of chosen.columns)
-      columns.push({ name: freeName(columnNames, place, columns), type: define(columns) });
+    for (const [index, define] of chosen.columns)
+      columns.push({ name: freeName(columnNames, index, columns), type: define(columns) });
     const parts = [
       ...columns.map(({ name, type }) => `${quoteName(name)} ${type}`),
       chosen.primary(columns),
@@ -140,7 +140,9 @@ function dropKey({ columns, indexes }: Table): readonly string[] {
 const newKey: fc.Arbitrary<Alteration> = weighted<Alteration>(
   [
     3,
-    keyPlaces.map((places) => (table) => [`ADD PRIMARY KEY (${keyParts(table.columns, places)})`]),
+    keyPositions.map((positions) => (table) => [
+      `ADD PRIMARY KEY (${keyParts(table.columns, positions)})`,
+    ]),
   ],
   [
     4,
@@ -156,8 +158,8 @@ const newKey: fc.Arbitrary<Alteration> = weighted<Alteration>(
   ],
   [
     1,
-    position.map((place) => (table) => [
-      `MODIFY ${quoteName(at(table.columns, place).name)} INT AUTO_INCREMENT PRIMARY KEY`,
+    position.map((index) => (table) => [
+      `MODIFY ${quoteName(at(table.columns, index).name)} INT AUTO_INCREMENT PRIMARY KEY`,
     ]),
   ],
 );
@@ -181,23 +183,23 @@ const columnChange: fc.Arbitrary<Alteration> = weighted<Alteration>(
     4,
     fc
       .tuple(namePosition, definition, sometimes(4, 'FIRST'))
-      .map(([place, define, where]) => ({ columns }) => [
-        words('ADD', quoteName(freeName(columnNames, place, columns)), define(columns), where),
+      .map(([index, define, where]) => ({ columns }) => [
+        words('ADD', quoteName(freeName(columnNames, index, columns)), define(columns), where),
       ]),
   ],
   [
     2,
-    fc.tuple(position, ordinaryColumn).map(([place, define]) => ({ columns }) => [
-      `MODIFY ${quoteName(at(columns, place).name)} ${define([])}`,
+    fc.tuple(position, ordinaryColumn).map(([index, define]) => ({ columns }) => [
+      `MODIFY ${quoteName(at(columns, index).name)} ${define([])}`,
     ]),
   ],
   [
     2,
-    fc.tuple(position, position).map(([place, form]) => ({ columns }) => {
-      const name = quoteName(at(columns, place).name);
+    fc.tuple(position, position).map(([index, form]) => ({ columns }) => {
+      const name = quoteName(at(columns, index).name);
       const forms = [
         `DROP COLUMN ${name}`,
-        `RENAME COLUMN ${name} TO ${quoteName(freeName(columnNames, place, columns))}`,
+        `RENAME COLUMN ${name} TO ${quoteName(freeName(columnNames, index, columns))}`,
         `ALTER ${name} DROP DEFAULT`,
         `ADD FULLTEXT (${name})`,
         `ADD INDEX ((CRC32(${name})))`,
@@ -210,8 +212,8 @@ const columnChange: fc.Arbitrary<Alteration> = weighted<Alteration>(
 
 const foreignKey: fc.Arbitrary<Alteration> = fc
   .tuple(position, fc.constantFrom('', 'ON DELETE CASCADE ON UPDATE CASCADE', 'ON DELETE SET NULL'))
-  .map(([place, action]) => (table, catalog) => {
-    const parent = at(catalog, place);
+  .map(([index, action]) => (table, catalog) => {
+    const parent = at(catalog, index);
     const key = parent.columns.find((one) => one.isKey);
     if (key === undefined) return [];
     const name = freeName(['parent', 'parent2'], 0, table.columns);
@@ -227,9 +229,9 @@ const otherChange: fc.Arbitrary<Alteration> = weighted<Alteration>(
   [
     1,
     position.map(
-      (place) =>
+      (index) =>
         ({ indexes }) =>
-          indexes.length === 0 ? [] : [`DROP INDEX \`${at(indexes, place)}\``],
+          indexes.length === 0 ? [] : [`DROP INDEX \`${at(indexes, index)}\``],
     ),
   ],
   [2, foreignKey],

@@ -142,15 +142,15 @@ export function familyOf(type: string): Family {
 /** Writes a value for a column of any type. */
 export type Value = (column: { readonly type: string; readonly isNullable: boolean }) => string;
 
-const place = fc.nat(119);
+const position = fc.nat(119);
 
-export const fittingValue: fc.Arbitrary<Value> = fc.noShrink(place).map(
+export const fittingValue: fc.Arbitrary<Value> = fc.noShrink(position).map(
   (chosen): Value =>
     ({ type }) =>
       at(familyOf(type).fitting, chosen),
 );
 
-const daringValue: fc.Arbitrary<Value> = fc.noShrink(place).map(
+const daringValue: fc.Arbitrary<Value> = fc.noShrink(position).map(
   (chosen): Value =>
     ({ type }) =>
       at(familyOf(type).daring, chosen),

@@ -21,8 +21,8 @@ const columnPosition: fc.Arbitrary<number> = weighted([1, fc.constant(0)], [2, p
 function onColumn(
   write: fc.Arbitrary<(name: string, column: Column) => string>,
 ): fc.Arbitrary<Clause> {
-  return fc.tuple(columnPosition, write).map(([place, clause]) => (table, prefix) => {
-    const column = at(storedColumns(table), place);
+  return fc.tuple(columnPosition, write).map(([index, clause]) => (table, prefix) => {
+    const column = at(storedColumns(table), index);
     return clause(prefix + quoteName(column.name), column);
   });
 }
@@ -35,9 +35,9 @@ const equality = onColumn(
 
 const move = onColumn(
   position.map(
-    (place) =>
+    (index) =>
       (name, { type }) =>
-        `${name} = ${at(neighbourhoodOf(type).moves, place).replace('$', name)}`,
+        `${name} = ${at(neighbourhoodOf(type).moves, index).replace('$', name)}`,
   ),
 );
 
@@ -45,9 +45,9 @@ export const assignment: fc.Arbitrary<Clause> = weighted([1, equality], [2, move
 
 const range = onColumn(
   position.map(
-    (place) =>
+    (index) =>
       (name, { type }) =>
-        at(neighbourhoodOf(type).conditions, place).replace('$', name),
+        at(neighbourhoodOf(type).conditions, index).replace('$', name),
   ),
 );
 
@@ -66,9 +66,9 @@ const ignore: fc.Arbitrary<string> = sometimes(2, 'IGNORE');
 const rows = fc.array(closeRow, { minLength: 1, maxLength: 4 });
 
 /** Offers the table at this position a row for each key value. */
-export function fill(place: fc.Arbitrary<number>): fc.Arbitrary<Writer> {
+export function fill(index: fc.Arbitrary<number>): fc.Arbitrary<Writer> {
   return fc
-    .tuple(place, fc.array(closeRow, { minLength: 4, maxLength: 6 }))
+    .tuple(index, fc.array(closeRow, { minLength: 4, maxLength: 6 }))
     .map(([chosen, values]) => (catalog) => {
       if (catalog.length === 0) return [];
       const table = at(catalog, chosen);
@@ -146,12 +146,12 @@ interface Join {
 }
 
 /** Along each foreign key in either direction, and with some table by the first columns. */
-function joinsOf(table: Table, catalog: Catalog, place: number): readonly Join[] {
+function joinsOf(table: Table, catalog: Catalog, index: number): readonly Join[] {
   const join = (other: Table, left: string, right: string): Join => ({
     other,
     condition: `x.${quoteName(left)} = y.${quoteName(right)}`,
   });
-  const some = at(catalog, place);
+  const some = at(catalog, index);
   return [
     ...catalog.flatMap((other) => [
       ...other.references

@@ -122,7 +122,7 @@ test('the client reads what the server wrote, byte for byte, however it is cut a
 });
 
 test('once the gate is closed, nothing that says OK follows; a whole error or silence ends the stream (H16)', () => {
-  const reach = mustReach({ unconfirmed: 50, told: 20 });
+  const reach = mustReach({ unconfirmed: 50, reported: 20 });
   fc.assert(
     fc.property(dialogue, fc.nat(), fc.boolean(), (drawn, closeAt, mayLeave) => {
       const { capabilities, exchanges, serverCut } = drawn;
@@ -162,7 +162,7 @@ test('once the gate is closed, nothing that says OK follows; a whole error or si
       expect(['close', 'part', 'abort']).toContain(session.kinds.at(-1));
       if (isBusy && !mayBeSilent && session.kinds.at(-1) === 'close') {
         expect(session.error?.code).toMatch(/^PROXY_/);
-        reach('told');
+        reach('reported');
       }
     }),
     { numRuns: 300 },

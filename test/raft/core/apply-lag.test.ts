@@ -228,11 +228,11 @@ test('leadership does not go in circles when MySQL reports an index before the s
 function reportFor(leader: LoneNode, ticks: number, applied: { n2: number; n3: number }): void {
   for (let tick = 0; tick < ticks; tick += 1) {
     leader.tick();
-    for (const [from, index] of Object.entries(applied)) tellApplied(leader, from, index);
+    for (const [from, index] of Object.entries(applied)) reportApplied(leader, from, index);
   }
 }
 
-function tellApplied(leader: LoneNode, from: string, applied: number): void {
+function reportApplied(leader: LoneNode, from: string, applied: number): void {
   leader.receive(from, {
     kind: 'append-response',
     term: leader.status.term,
@@ -317,7 +317,7 @@ test('a node whose MySQL was rebuilt campaigns last, and reports its lag to the 
   const rebuilt = node(100);
   rebuilt.step({ kind: 'applied', index: logIndex(1) });
   const leader = leaderWithReports(20, { n2: 100, n3: 20 });
-  tellApplied(leader, 'n2', 1);
+  reportApplied(leader, 'n2', 1);
 
   leader.tick(3);
 

@@ -38,7 +38,7 @@ class Twins {
   readonly naive: Entry[] = [];
   committed = 0;
 
-  tell({ kind, amount, termStep }: Action): void {
+  apply({ kind, amount, termStep }: Action): void {
     if (kind === 'append') this.#append(amount, termStep);
     else if (kind === 'truncate') this.#truncate(amount);
     else this.#commit(amount);
@@ -80,7 +80,7 @@ test('a log matches an array model through appends, truncations and commits', ()
     fc.property(actions, (script) => {
       const twins = new Twins();
 
-      for (const action of script) twins.tell(action);
+      for (const action of script) twins.apply(action);
 
       const { log, naive, committed } = twins;
       expect(log.lastIndex).toBe(naive.length);

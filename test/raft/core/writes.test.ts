@@ -59,7 +59,7 @@ class Twins {
   readonly #ordered: { readonly from: number; readonly terms: readonly number[] }[] = [];
   #done = 0;
 
-  tell({ kind, amount }: Action): void {
+  apply({ kind, amount }: Action): void {
     if (kind === 'complete') this.#complete(amount);
     else
       this.#order(
@@ -110,7 +110,7 @@ test('the persisted index never counts what the disk does not have as the log ha
     fc.property(actions, (script) => {
       const twins = new Twins();
       for (const action of script) {
-        twins.tell(action);
+        twins.apply(action);
 
         expect(twins.writes.persistedIndex).toBeLessThanOrEqual(twins.equalLength);
         if (twins.isAllDone) expect(twins.writes.persistedIndex).toBe(twins.log.length);

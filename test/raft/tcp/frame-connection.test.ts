@@ -83,7 +83,7 @@ async function ends({ contentBytesMax = 1000, allowHalfOpen = false } = {}): Pro
   };
 }
 
-async function heard(bare: Socket): Promise<Buffer> {
+async function received(bare: Socket): Promise<Buffer> {
   const [bytes]: Buffer[] = await once(bare, 'data');
   return bytes ?? Buffer.alloc(0);
 }
@@ -118,13 +118,13 @@ test('a ping is sent only after an interval without a write', async () => {
   await using pair = await ends();
   pair.connection.keepAlive(1000);
   pair.clock.fire();
-  expect([...(await heard(pair.bare))]).toEqual([0, 0, 0, 0, FrameKind.ping]);
+  expect([...(await received(pair.bare))]).toEqual([0, 0, 0, 0, FrameKind.ping]);
 
   pair.connection.write(FrameKind.messages, Uint8Array.of(1));
   pair.clock.fire();
   pair.connection.write(FrameKind.messages, Uint8Array.of(2));
   let bytes = Buffer.alloc(0);
-  while (bytes.length < 12) bytes = Buffer.concat([bytes, await heard(pair.bare)]);
+  while (bytes.length < 12) bytes = Buffer.concat([bytes, await received(pair.bare)]);
   expect([...bytes]).toEqual([
     0,
     0,
@@ -146,7 +146,7 @@ test('a refusal sends its reason, and later frames of the peer are ignored', asy
   pair.connection.refuse('because');
   const closed = once(pair.bare, 'close');
   pair.bare.write(frameOf(FrameKind.messages, Uint8Array.of(0x61)));
-  const bytes = await heard(pair.bare);
+  const bytes = await received(pair.bare);
   await closed;
 
   expect(bytes.subarray(5).toString()).toBe('because');
@@ -177,7 +177,7 @@ test('nothing is delivered after a malformed frame (S1)', async () => {
   pair.bare.write(frameOf(FrameKind.messages, new Uint8Array(9)));
   pair.bare.write(frameOf(FrameKind.messages, Uint8Array.of(0x61)));
 
-  expect((await heard(pair.bare)).subarray(5).toString()).toContain('malformed frame');
+  expect((await received(pair.bare)).subarray(5).toString()).toContain('malformed frame');
   await pair.ended;
   expect(pair.frames).toEqual([]);
 });

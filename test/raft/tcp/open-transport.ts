@@ -5,12 +5,12 @@ import type { NodeId } from '../../../raft/core/types.ts';
 import { TcpTransport, type TcpTransportOptions } from '../../../raft/tcp/tcp-transport.ts';
 import type { TransportEvents } from '../../../raft/transport.ts';
 
-export type TransportWishes = Pick<TcpTransportOptions, 'peers'> & Partial<TcpTransportOptions>;
+export type TransportOverrides = Pick<TcpTransportOptions, 'peers'> & Partial<TcpTransportOptions>;
 
 /** An open transport of `self` on loopback, on a port that the kernel chooses. */
 export async function openTransport(
   self: NodeId,
-  options: TransportWishes,
+  options: TransportOverrides,
   events: TransportEvents = { onMessage: () => {}, onPeer: () => {} },
 ): Promise<TcpTransport> {
   const transport = new TcpTransport({

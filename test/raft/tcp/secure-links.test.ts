@@ -19,7 +19,7 @@ import type {
 } from '../../../raft/tcp/link-security.ts';
 import type { TcpTransport } from '../../../raft/tcp/tcp-transport.ts';
 import { n1, n2, n3 } from '../shell-fakes.ts';
-import { openTransport, type TransportWishes } from './open-transport.ts';
+import { openTransport, type TransportOverrides } from './open-transport.ts';
 
 // The Raft port accepts only nodes of the cluster, each under its own id. The tests use transports
 // on loopback with real certificates, and check what n1 receives.
@@ -65,24 +65,24 @@ function securityOf(
 
 interface End extends AsyncDisposable {
   readonly transport: TcpTransport;
-  readonly heard: string[];
+  readonly received: string[];
 }
 
-async function openEnd(self: NodeId, wishes: Partial<TransportWishes>): Promise<End> {
-  const heard: string[] = [];
+async function openEnd(self: NodeId, overrides: Partial<TransportOverrides>): Promise<End> {
+  const received: string[] = [];
   const security = securityOf(certified.get(self));
   const transport = await openTransport(
     self,
-    { security, peers: [], ...wishes },
+    { security, peers: [], ...overrides },
     {
-      onMessage: (from, { kind }) => heard.push(`${from} ${kind}`),
+      onMessage: (from, { kind }) => received.push(`${from} ${kind}`),
       onPeer: () => undefined,
     },
   );
-  return { transport, heard, [Symbol.asyncDispose]: () => transport.close() };
+  return { transport, received, [Symbol.asyncDispose]: () => transport.close() };
 }
 
-function addressOf(id: NodeId, { transport }: End): TransportWishes['peers'] {
+function addressOf(id: NodeId, { transport }: End): TransportOverrides['peers'] {
   return [{ id, host: '127.0.0.1', port: transport.port }];
 }
 
@@ -110,8 +110,8 @@ test('nodes of a cluster exchange messages over TLS', async () => {
 
   two.transport.send(n1, vote);
 
-  await until(() => one.heard.length > 0);
-  expect(one.heard).toEqual(['n2 vote-response']);
+  await until(() => one.received.length > 0);
+  expect(one.received).toEqual(['n2 vote-response']);
 });
 
 test.each([
@@ -125,7 +125,7 @@ test.each([
   await until(() => two.transport.peers[0]?.lastRefusal !== null);
   expect(two.transport.peers[0]?.lastRefusal).toContain('refused: certificate');
   two.transport.send(n1, vote);
-  expect(one.heard).toEqual([]);
+  expect(one.received).toEqual([]);
 });
 
 test('the certificate of n3 cannot speak for n2', async () => {
@@ -155,18 +155,18 @@ test('a removed node may only ask about its removal, until it has a newer config
   await until(isUp);
 
   two.transport.send(n1, question);
-  await until(() => one.heard.length === 1);
+  await until(() => one.received.length === 1);
   two.transport.send(n1, vote);
   await until(() => !isUp());
-  expect(one.heard).toEqual(['n2 pre-vote-request']);
+  expect(one.received).toEqual(['n2 pre-vote-request']);
 
   const [address = null] = addressOf(n1, one);
   two.transport.setMembers([{ id: n1, address }], logIndex(8));
   await until(() => {
     two.transport.send(n1, vote);
-    return one.heard.length > 1;
+    return one.received.length > 1;
   });
-  expect(one.heard[1]).toBe('n2 vote-response');
+  expect(one.received[1]).toBe('n2 vote-response');
 });
 
 test('plaintext links work in both directions while they are allowed', async () => {
@@ -184,7 +184,7 @@ test('plaintext links work in both directions while they are allowed', async () 
   one.transport.send(n2, vote);
   old.transport.send(n1, vote);
 
-  await until(() => one.heard.length > 0 && old.heard.length > 0);
+  await until(() => one.received.length > 0 && old.received.length > 0);
 });
 
 test('once TLS is required, plaintext links are refused in both directions, with the reason', async () => {
@@ -199,7 +199,7 @@ test('once TLS is required, plaintext links are refused in both directions, with
     await until(() => transport.peers[0]?.lastRefusal !== null);
     expect(transport.peers[0]?.lastRefusal).toContain('refused: no-tls');
   }
-  expect([...one.heard, ...old.heard]).toEqual([]);
+  expect([...one.received, ...old.received]).toEqual([]);
 });
 
 test('one request makes all members require TLS, and is refused while one of them has none', async () => {
@@ -249,7 +249,7 @@ test('a node that missed the request learns the rule at its next link, and drops
 
   await until(() => two.transport.peers[0]?.lastRefusal !== null);
   expect(two.transport.peers[0]?.lastRefusal).toContain('refused: no-tls');
-  expect(old.heard).toEqual([]);
+  expect(old.received).toEqual([]);
 });
 
 test('garbage that begins like TLS, or says nothing, disturbs nobody (S1, S6)', async () => {
@@ -265,6 +265,6 @@ test('garbage that begins like TLS, or says nothing, disturbs nobody (S1, S6)', 
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
   await until(() => two.transport.peers[0]?.isConnected === true);
   two.transport.send(n1, vote);
-  await until(() => one.heard.length > 0);
-  expect(one.heard).toEqual(['n2 vote-response']);
+  await until(() => one.received.length > 0);
+  expect(one.received).toEqual(['n2 vote-response']);
 });

@@ -10,7 +10,7 @@ import type { TcpTransport, TcpTransportOptions } from '../../../raft/tcp/tcp-tr
 import { plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
 import { lowPort } from '../../support/low-port.ts';
 import { entries, n1, n2, n3 } from '../shell-fakes.ts';
-import { openTransport, type TransportWishes } from './open-transport.ts';
+import { openTransport, type TransportOverrides } from './open-transport.ts';
 
 // Two transports on loopback. Nothing here waits for longer than a condition takes.
 
@@ -22,7 +22,7 @@ interface End {
   readonly states: string[];
 }
 
-async function openEnd(self: NodeId, options: TransportWishes): Promise<End & AsyncDisposable> {
+async function openEnd(self: NodeId, options: TransportOverrides): Promise<End & AsyncDisposable> {
   const received: Message[] = [];
   const states: string[] = [];
   const transport = await openTransport(self, options, {

@@ -31,9 +31,9 @@ function entriesBehind(previous: EntryId, newestTerm: number): fc.Arbitrary<read
   });
   return fc.array(one, { maxLength: 5 }).map((made) => {
     let newest = Math.max(1, previous.term);
-    return made.map(({ jump, kind, payload }, place) => {
+    return made.map(({ jump, kind, payload }, position) => {
       newest = Math.min(newestTerm, newest + jump);
-      return { term: term(newest), index: logIndex(previous.index + 1 + place), kind, payload };
+      return { term: term(newest), index: logIndex(previous.index + 1 + position), kind, payload };
     });
   });
 }

@@ -41,8 +41,8 @@ function answer(inTerm: number, matchIndex: number, readRound = 0): Message {
 const follower = { id: n2 } as unknown as RaftView;
 
 test('a leader may count the responses of its term, late and in any order', () => {
-  const { judge, broken } = recordingSink();
-  const checker = new AnswersCounted(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new AnswersCounted(sink);
   checker.sent(follower, n1, answer(3, 7));
   checker.sent(follower, n1, answer(3, 5));
   checker.sent(follower, n3, answer(4, 9));
@@ -52,8 +52,8 @@ test('a leader may count the responses of its term, late and in any order', () =
 });
 
 test('responses from an earlier term, or to another leader, must not count (I12)', () => {
-  const { judge, broken } = recordingSink();
-  const checker = new AnswersCounted(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new AnswersCounted(sink);
   checker.sent(follower, n1, answer(1, 7));
   checker.sent(follower, n3, answer(3, 7));
   checker.sent(follower, n1, answer(3, 6));
@@ -63,8 +63,8 @@ test('responses from an earlier term, or to another leader, must not count (I12)
 });
 
 test('a round is confirmed by a quorum that echoed it in this term, or it is not (C8)', () => {
-  const { judge, broken } = recordingSink();
-  const checker = new AnswersCounted(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new AnswersCounted(sink);
   const leader = new Leader();
   checker.stepped(leader.knows(0), { kind: 'tick' }, []);
   checker.sent(follower, n1, answer(3, 0, 4));

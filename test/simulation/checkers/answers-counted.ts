@@ -27,13 +27,13 @@ const nothing: Reported = { matchIndex: 0, readRound: 0 };
  * They often happen to be true, so only a record of all responses reveals the fault.
  */
 export class AnswersCounted implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   /** By term, then by follower and leader. */
   readonly #reported = new Map<Term, Map<string, Reported>>();
   readonly #before = new WeakMap<RaftView, Before>();
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   sent({ id }: RaftView, to: NodeId, message: Message): void {
@@ -57,8 +57,8 @@ export class AnswersCounted implements RaftChecker {
 
   #checkMatch({ id, status }: RaftView, from: NodeId): void {
     const counted = status.peers.find((peer) => peer.id === from)?.matchIndex ?? 0;
-    const reported = this.#toldBy(from, { id, status }).matchIndex;
-    this.#judge.check(
+    const reported = this.#reportedBy(from, { id, status }).matchIndex;
+    this.#sink.check(
       counted <= reported,
       'I12',
       () =>
@@ -75,9 +75,9 @@ export class AnswersCounted implements RaftChecker {
     // The quorum may have been one of the configuration that ended with this step.
     if (before?.membershipIndex !== membershipIndex || quorumRound === 0) return;
     const echoes = status.peers
-      .filter((peer) => this.#toldBy(peer.id, node).readRound >= quorumRound)
+      .filter((peer) => this.#reportedBy(peer.id, node).readRound >= quorumRound)
       .map((peer) => peer.id);
-    this.#judge.check(
+    this.#sink.check(
       isQuorumOf(membership, [...echoes, id]),
       'C8',
       () =>
@@ -85,7 +85,7 @@ export class AnswersCounted implements RaftChecker {
     );
   }
 
-  #toldBy(from: NodeId, { id, status }: Pick<RaftView, 'id' | 'status'>): Reported {
+  #reportedBy(from: NodeId, { id, status }: Pick<RaftView, 'id' | 'status'>): Reported {
     return this.#reported.get(status.term)?.get(`${from}>${id}`) ?? nothing;
   }
 }

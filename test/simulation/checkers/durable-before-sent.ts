@@ -9,29 +9,29 @@ import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
  * so the I/O code is under test too.
  */
 export class DurableBeforeSent implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   /** The votes by log directory and term, across restarts. */
   readonly #votes = new Map<string, NodeId>();
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   /** A vote that was sent must survive a restart, even if nobody asks for it again. */
   started({ id, disk }: RaftView): void {
     const { term, votedFor } = disk.content.hardState;
-    const told = this.#votes.get(`${disk.directory} ${term}`);
-    this.#judge.check(
-      told === undefined || told === votedFor,
+    const announced = this.#votes.get(`${disk.directory} ${term}`);
+    this.#sink.check(
+      announced === undefined || announced === votedFor,
       'I7',
-      () => `${id} voted for ${told} in term ${term}, and starts with a vote for ${votedFor}`,
+      () => `${id} voted for ${announced} in term ${term}, and starts with a vote for ${votedFor}`,
     );
   }
 
   sent(node: RaftView, to: NodeId, message: Message): void {
     const { hardState } = node.disk.content;
     if (!isQuestionAbout(message)) {
-      this.#judge.check(
+      this.#sink.check(
         message.term <= hardState.term,
         'I8',
         () => `${node.id} tells ${to} of term ${message.term}, durable is ${hardState.term}`,
@@ -44,7 +44,7 @@ export class DurableBeforeSent implements RaftChecker {
       const isDurable =
         matchIndex < node.disk.content.firstIndex ||
         entryOnDisk(node.disk, matchIndex) !== undefined;
-      this.#judge.check(
+      this.#sink.check(
         isDurable,
         'I8',
         () => `${node.id} claims entry ${matchIndex}, which is not durable`,
@@ -56,7 +56,7 @@ export class DurableBeforeSent implements RaftChecker {
     const { hardState } = node.disk.content;
     const isDurable =
       hardState.term > term || (hardState.term === term && hardState.votedFor === candidate);
-    this.#judge.check(
+    this.#sink.check(
       isDurable,
       'I8',
       () => `${node.id} tells of its vote for ${candidate} in term ${term}`,
@@ -64,7 +64,7 @@ export class DurableBeforeSent implements RaftChecker {
     const key = `${node.disk.directory} ${term}`;
     const earlier = this.#votes.get(key);
     if (earlier === undefined) this.#votes.set(key, candidate);
-    this.#judge.check(
+    this.#sink.check(
       earlier === undefined || earlier === candidate,
       'I7',
       () => `${node.id} votes for ${earlier} and ${candidate} in term ${term}`,

@@ -17,8 +17,8 @@ function vote(inTerm: number, granted = true): Message {
 }
 
 test('a leader with its own durable vote and one more of three satisfies Election Safety (I1)', () => {
-  const { judge, broken } = recordingSink();
-  const checker = new ElectionSafety(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new ElectionSafety(sink);
   checker.sent(member('n2', 'follower', 1), nodeId('n1'), vote(2));
   checker.stepped(member('n1', 'leader', 2), { kind: 'tick' }, []);
   expect(broken).toEqual([]);
@@ -30,16 +30,16 @@ test.each([
   ['a denial', vote(2, false), 2],
   ['an own vote that is not durable', vote(2), 1],
 ] as const)('%s elects nobody (R1, R3)', (_what, message, ownVoteIn) => {
-  const { judge, broken } = recordingSink();
-  const checker = new ElectionSafety(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new ElectionSafety(sink);
   checker.sent(member('n2', 'follower', 1), nodeId('n1'), message);
   checker.stepped(member('n1', 'leader', ownVoteIn), { kind: 'tick' }, []);
   expect(broken).toEqual(['I1']);
 });
 
 test('a duplicated vote counts once, and a vote for another candidate does not count', () => {
-  const { judge, broken } = recordingSink();
-  const checker = new ElectionSafety(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new ElectionSafety(sink);
   const voter = member('n2', 'follower', 1);
   for (let times = 0; times < 3; times += 1) checker.sent(voter, nodeId('n3'), vote(2));
   checker.stepped(member('n1', 'leader', 2), { kind: 'tick' }, []);
@@ -47,8 +47,8 @@ test('a duplicated vote counts once, and a vote for another candidate does not c
 });
 
 test('two leaders in one term break Election Safety (I1)', () => {
-  const { judge, broken } = recordingSink();
-  const checker = new ElectionSafety(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new ElectionSafety(sink);
   for (const candidate of ['n1', 'n3']) {
     checker.sent(member('n2', 'follower', 1), nodeId(candidate), vote(2));
     checker.stepped(member(candidate, 'leader', 2), { kind: 'tick' }, []);

@@ -18,12 +18,12 @@ interface Election {
  * is durable. Counting a wrong vote would seldom produce two leaders (R3).
  */
 export class ElectionSafety implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #terms = new Map<Term, Election>();
   #elections = 0;
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   /** Terms that had a leader. */
@@ -44,7 +44,7 @@ export class ElectionSafety implements RaftChecker {
     if (role !== 'leader') return;
     const election = this.#electionOf(term);
     if (election.leader === null) this.#elected(node, election);
-    this.#judge.check(
+    this.#sink.check(
       election.leader === node.id,
       'I1',
       () => `${election.leader} and ${node.id} lead in term ${term}`,
@@ -59,7 +59,7 @@ export class ElectionSafety implements RaftChecker {
     const voters = hasOwn ? [...others, id] : others;
     election.leader = id;
     this.#elections += 1;
-    this.#judge.check(
+    this.#sink.check(
       isQuorumOf(membership, voters),
       'I1',
       () => `${id} leads in term ${term} with the votes of ${voters.join(', ') || 'nobody'}`,

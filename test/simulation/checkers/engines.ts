@@ -47,12 +47,12 @@ export function checkEngines(
     const missing = logged.subtract(engine.gtids);
     simulation.check(missing.isEmpty, 'G3', () => `${name} misses ${missing}`);
     const found = contentOf(engine);
-    for (const place of new Set([...wanted.keys(), ...found.keys()])) {
-      const [expected, actual] = [wanted.get(place), found.get(place)];
+    for (const rowKey of new Set([...wanted.keys(), ...found.keys()])) {
+      const [expected, actual] = [wanted.get(rowKey), found.get(rowKey)];
       simulation.check(
         expected === actual,
         'G8',
-        () => `${name} has ${shortened(actual)} at ${place}, the log says ${shortened(expected)}`,
+        () => `${name} has ${shortened(actual)} at ${rowKey}, the log says ${shortened(expected)}`,
       );
     }
   }

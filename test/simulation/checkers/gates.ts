@@ -23,7 +23,7 @@ export class GateChecker {
     return [...this.#owners.values()];
   }
 
-  look(node: SimNode): void {
+  poll(node: SimNode): void {
     const term = node.openTerm;
     if (term === null) return;
     const owner = this.#owners.get(term);

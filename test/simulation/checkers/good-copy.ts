@@ -9,12 +9,12 @@ import { contentOf } from '../node/sim-copy.ts';
  * data may be lost that the log cannot restore.
  */
 export function checkGoodCopyRemains(cluster: SimCluster, victim: Machine): void {
-  const { id, mysqld, shelf, disk } = victim;
+  const { id, mysqld, snapshotDisk, disk } = victim;
   const check = (holds: boolean, what: string): void =>
     cluster.simulation.check(holds, 'G11', () => `${id} discards its server, ${what}`);
-  const { suspicions } = decodeMemory(shelf.memory);
-  const copies = shelf.copies.filter(
-    (note) => !shelf.damaged.includes(note) && !isUntrusted(note, suspicions),
+  const { suspicions } = decodeMemory(snapshotDisk.memory);
+  const copies = snapshotDisk.copies.filter(
+    (manifest) => !snapshotDisk.damaged.includes(manifest) && !isUntrusted(manifest, suspicions),
   );
   const { firstIndex } = disk.content;
   const others = cluster.machines.flatMap(({ mysqld: { flaws, mark, name, program } }) =>
@@ -23,9 +23,15 @@ export function checkGoodCopyRemains(cluster: SimCluster, victim: Machine): void
       : [{ flaws, engine: program.disk.engine }],
   );
   const hasCopy = firstIndex === 1 || copies.some(({ index }) => index >= firstIndex - 1);
-  check(hasCopy || (shelf.isSmall && others.length >= 2), 'and has nothing to build another from');
+  check(
+    hasCopy || (snapshotDisk.isSmall && others.length >= 2),
+    'and has nothing to build another from',
+  );
 
-  const remaining = [...others, ...copies.slice(-1).flatMap((note) => contentOf(note) ?? [])];
+  const remaining = [
+    ...others,
+    ...copies.slice(-1).flatMap((manifest) => contentOf(manifest) ?? []),
+  ];
   check(
     mysqld.flaws.lacksRow || remaining.some(({ flaws }) => !flaws.lacksRow),
     'the last one with the row',

@@ -11,7 +11,7 @@ import type { Histories } from '../node/cluster-apps.ts';
 /** The history of one run is small. One that exceeds these limits is reported as undecided. */
 const limits: CheckLimits = { memoryBytesMax: 256 * 1024 * 1024, stepsMax: 20_000_000 };
 
-interface Judged {
+interface CheckedHistory {
   readonly rule: string;
   readonly history: History;
   readonly model: Model;
@@ -20,7 +20,7 @@ interface Judged {
 /** Checks each history against its model. Returns the names of those that are undecided. */
 export function checkHistories(simulation: Simulation, histories: Histories): readonly string[] {
   const bank = createBank({ total: accounts.length * accountBalance });
-  const judged: readonly Judged[] = [
+  const checked: readonly CheckedHistory[] = [
     { rule: 'C1', history: histories.registers.history, model: createCasRegister() },
     {
       rule: 'C2',
@@ -32,7 +32,7 @@ export function checkHistories(simulation: Simulation, histories: Histories): re
     { rule: 'C5', history: histories.set.history, model: createSetFull() },
   ];
   const undecided: string[] = [];
-  for (const { rule, history, model } of judged) {
+  for (const { rule, history, model } of checked) {
     const verdict = model.check(history.operations, limits);
     if (verdict.kind === 'undecided') undecided.push(`${rule} ${model.name}: ${verdict.reason}`);
     if (verdict.kind === 'invalid') simulation.violated(rule, `${model.name}: ${words(verdict)}`);

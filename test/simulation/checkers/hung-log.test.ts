@@ -14,8 +14,8 @@ function rulesBrokenBy(
   role: 'leader' | 'follower',
   writeAt: (tick: number) => LogBatch | null,
 ): readonly string[] {
-  const { judge, broken } = recordingSink();
-  const checker = new HungLog(judge);
+  const { sink, broken } = recordingSink();
+  const checker = new HungLog(sink);
   const disk: { writeUnderWay: LogBatch | null } = { writeUnderWay: null };
   const node = { id: 'n1', status: { role, term: term(1) }, disk } as unknown as RaftView;
   for (let tick = 0; tick < manyTicks; tick += 1) {

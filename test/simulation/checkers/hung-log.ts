@@ -22,11 +22,11 @@ interface Hanging {
  * anything.
  */
 export class HungLog implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #hanging = new WeakMap<RaftView, Hanging>();
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   stepped(node: RaftView, input: Input, _effects: readonly Effect[]): void {
@@ -40,7 +40,7 @@ export class HungLog implements RaftChecker {
     const hanging = known?.write === writeUnderWay ? known : { write: writeUnderWay, ticks: 0 };
     if (hanging !== known) this.#hanging.set(node, hanging);
     hanging.ticks += 1;
-    this.#judge.check(
+    this.#sink.check(
       hanging.ticks <= ticksMax,
       'R11',
       () => `${node.id} leads on in term ${node.status.term}, its log hangs for ${ticksMax} ticks`,

@@ -29,13 +29,13 @@ function rulesBrokenBy(elected: RaftView): string[] {
   const committed = [entry(1, 1), entry(2, 5)];
   const broken: string[] = [];
   const ledger = { length: 2, at: (index: number) => committed[index - 1] } as unknown as Ledger;
-  const judge = {
+  const sink = {
     nowUs: 0,
     check: (claim: boolean, rule: string) => {
       if (!claim) broken.push(rule);
     },
   };
-  const checker = new LeaderLog(judge, ledger);
+  const checker = new LeaderLog(sink, ledger);
   for (const each of committed) checker.committed(each, member('leader', 5, committed));
   checker.stepped(elected, { kind: 'tick' }, []);
   return broken;

@@ -26,15 +26,15 @@ interface Before {
  * - I10: it commits only entries of its own term by counting (R10).
  */
 export class LeaderLog implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #ledger: Ledger;
   /** Each node's state after its previous step. */
   readonly #before = new WeakMap<RaftView, Before>();
   /** By index: the term of the node that first knew that the entry is committed. */
   readonly #commitTerms = new Map<number, Term>();
 
-  constructor(judge: ViolationSink, ledger: Ledger) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink, ledger: Ledger) {
+    this.#sink = sink;
     this.#ledger = ledger;
   }
 
@@ -64,7 +64,7 @@ export class LeaderLog implements RaftChecker {
       const isLater = (this.#commitTerms.get(index) ?? 0) >= node.status.term;
       if (hasIt || isLater) continue;
       const what = committed === undefined ? `${index}` : entryName(committed);
-      this.#judge.check(
+      this.#sink.check(
         false,
         'I4',
         () => `leader ${node.id} of term ${node.status.term} lacks ${what}`,
@@ -76,14 +76,14 @@ export class LeaderLog implements RaftChecker {
   #appendsOnly(node: RaftView, effects: readonly Effect[]): void {
     for (const effect of effects) {
       if (effect.kind !== 'persist' || effect.truncateFrom === null) continue;
-      this.#judge.check(false, 'I2', () => `leader ${node.id} removes ${effect.truncateFrom}`);
+      this.#sink.check(false, 'I2', () => `leader ${node.id} removes ${effect.truncateFrom}`);
     }
   }
 
   #committed(node: RaftView): void {
     const { commitIndex, term } = node.status;
     const newestTerm = node.log.termAt(commitIndex);
-    this.#judge.check(
+    this.#sink.check(
       newestTerm === term,
       'I10',
       () => `leader ${node.id} of term ${term} commits up to ${commitIndex}@${newestTerm}`,

@@ -16,14 +16,14 @@ import {
  * that all other checkers measure by.
  */
 export class Ledger implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #entries: Entry[] = [];
   readonly #onCommitted: (entry: Entry, node: RaftView) => void;
   /** For each process, the index up to which its log was compared. */
   readonly #comparedTo = new WeakMap<RaftView, number>();
 
-  constructor(judge: ViolationSink, onCommitted: (entry: Entry, node: RaftView) => void) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink, onCommitted: (entry: Entry, node: RaftView) => void) {
+    this.#sink = sink;
     this.#onCommitted = onCommitted;
   }
 
@@ -50,7 +50,7 @@ export class Ledger implements RaftChecker {
   /** Only committed entries may be compacted, so the last of them must match the ledger. */
   #compareBase(node: RaftView, { last }: SnapshotMeta): void {
     const known = this.at(last.index);
-    this.#judge.check(
+    this.#sink.check(
       known?.term === last.term,
       'I5',
       () =>
@@ -63,12 +63,12 @@ export class Ledger implements RaftChecker {
     const known = this.at(index);
     if (found === undefined) {
       const isCovered = index < node.log.firstIndex && known !== undefined;
-      this.#judge.check(isCovered, 'I5', () => `${node.id} commits ${index} and does not hold it`);
+      this.#sink.check(isCovered, 'I5', () => `${node.id} commits ${index} and does not hold it`);
       return;
     }
     if (known !== undefined) {
       const isSame = isSameEntry(known, found);
-      this.#judge.check(
+      this.#sink.check(
         isSame,
         'I5',
         () => `${node.id} commits ${entryName(found)}, another ${entryName(known)}`,
@@ -76,13 +76,13 @@ export class Ledger implements RaftChecker {
       return;
     }
     const follows = index === this.#entries.length + 1;
-    this.#judge.check(
+    this.#sink.check(
       follows,
       'I5',
       () => `${node.id} commits ${index} behind ${this.#entries.length}`,
     );
     const isOrdered = found.term >= (this.#entries.at(-1)?.term ?? 0);
-    this.#judge.check(
+    this.#sink.check(
       isOrdered,
       'I5',
       () => `${node.id} commits ${entryName(found)} behind a later term`,

@@ -14,13 +14,13 @@ export interface Invocation {
  * one comparison per call instead of a search (Herlihy and Wing 1990, §3).
  */
 export class LinearOrder {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   #completedUpTo = 0;
   #reads = 0;
   #writes = 0;
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   get reads(): number {
@@ -38,7 +38,7 @@ export class LinearOrder {
   /** Records a read that saw exactly the entries up to `index`. */
   readCompleted(call: Invocation, index: number): void {
     this.#reads += 1;
-    this.#judge.check(
+    this.#sink.check(
       index >= call.floor,
       'C8',
       () =>
@@ -50,7 +50,7 @@ export class LinearOrder {
   /** Records a write that was committed at `index`. */
   writeCompleted(call: Invocation, index: number): void {
     this.#writes += 1;
-    this.#judge.check(
+    this.#sink.check(
       index > call.floor,
       'C1',
       () =>

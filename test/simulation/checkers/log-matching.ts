@@ -22,12 +22,12 @@ interface Appended {
  * it is enough that entries with the same id are equal, and follow the same term.
  */
 export class LogMatching implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   /** By term, then by index. */
   readonly #appended = new Map<number, Map<number, Appended>>();
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   stepped(node: RaftView, input: Input, effects: readonly Effect[]): void {
@@ -35,7 +35,7 @@ export class LogMatching implements RaftChecker {
     for (const effect of effects) {
       if (effect.kind !== 'persist') continue;
       for (const entry of effect.entries) {
-        if (isFromLeader || !isBirth(entry)) this.#compare(node, entry);
+        if (isFromLeader || !isBootstrap(entry)) this.#compare(node, entry);
       }
     }
   }
@@ -47,7 +47,7 @@ export class LogMatching implements RaftChecker {
   sent(node: RaftView, _to: NodeId, message: Message): void {
     if (message.kind !== 'introduction' || message.firstMembership === null) return;
     const first = node.log.at(bootstrapIndex);
-    if (first !== undefined && isBirth(first)) this.#compare(node, first);
+    if (first !== undefined && isBootstrap(first)) this.#compare(node, first);
   }
 
   #compare(node: RaftView, entry: Entry): void {
@@ -60,10 +60,10 @@ export class LogMatching implements RaftChecker {
       return;
     }
     const isSame = isSameEntry(known.entry, entry);
-    this.#judge.check(isSame, 'I3', () => `${node.id} has another entry ${entryName(entry)}`);
+    this.#sink.check(isSame, 'I3', () => `${node.id} has another entry ${entryName(entry)}`);
     const isComparable = known.previousTerm !== null && previousTerm !== null;
     const follows = !isComparable || known.previousTerm === previousTerm;
-    this.#judge.check(
+    this.#sink.check(
       follows,
       'I3',
       () =>
@@ -72,6 +72,6 @@ export class LogMatching implements RaftChecker {
   }
 }
 
-function isBirth({ index, kind }: Entry): boolean {
+function isBootstrap({ index, kind }: Entry): boolean {
   return index === bootstrapIndex && kind === EntryKind.membership;
 }

@@ -18,9 +18,9 @@ function rulesBrokenBy(
   isRemoved: boolean,
   { membershipIndex = 0, committed = [] as readonly Entry[] } = {},
 ): readonly string[] {
-  const { judge, broken } = recordingSink();
-  const ledger = new Ledger(judge, () => undefined);
-  const checker = new MemberChanges(judge, ledger, membershipOf('n1', 'n2', 'n3'));
+  const { sink, broken } = recordingSink();
+  const ledger = new Ledger(sink, () => undefined);
+  const checker = new MemberChanges(sink, ledger, membershipOf('n1', 'n2', 'n3'));
   for (const entry of committed) checker.committed(entry);
   const status = { isRemoved, membershipIndex, role: 'follower' };
   checker.stepped({ id, status } as unknown as RaftView, { kind: 'tick' }, []);

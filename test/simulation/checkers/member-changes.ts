@@ -17,15 +17,15 @@ import { entryName, type RaftChecker, type RaftView, type ViolationSink } from '
  * never reuse a node id.
  */
 export class MemberChanges implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #ledger: Ledger;
   /** For each process, the index of its configuration before the step. */
   readonly #before = new WeakMap<RaftView, number>();
   #committed: Membership | null;
   readonly #history: { readonly index: number; readonly membership: Membership }[] = [];
 
-  constructor(judge: ViolationSink, ledger: Ledger, initial: Membership) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink, ledger: Ledger, initial: Membership) {
+    this.#sink = sink;
     this.#ledger = ledger;
     this.#committed = initial;
   }
@@ -63,7 +63,7 @@ export class MemberChanges implements RaftChecker {
     if (entry.kind !== EntryKind.membership) return;
     const decoded = decodeMembership(entry.payload);
     if (decoded.kind !== 'membership') {
-      this.#judge.check(false, 'I11', () => `${entryName(entry)} holds no configuration`);
+      this.#sink.check(false, 'I11', () => `${entryName(entry)} holds no configuration`);
       return;
     }
     const before = this.#committed;
@@ -71,7 +71,7 @@ export class MemberChanges implements RaftChecker {
     if (before !== null && entry.index === bootstrapIndex) this.#checkBootstrap(before, membership);
     this.#committed = membership;
     this.#history.push({ index: entry.index, membership });
-    this.#judge.check(
+    this.#sink.check(
       before === null || doQuorumsMeet(before, membership),
       'I11',
       () => `the configuration of ${entryName(entry)} has a quorum of its own`,
@@ -81,7 +81,7 @@ export class MemberChanges implements RaftChecker {
   /** A cluster must bootstrap with all initial members, even if one has wrong settings. */
   #checkBootstrap(initial: Membership, membership: Membership): void {
     const namesOf = ({ incoming }: Membership): string => incoming.map(({ id }) => id).join(', ');
-    this.#judge.check(
+    this.#sink.check(
       namesOf(initial) === namesOf(membership),
       'I11',
       () => `the cluster begins with ${namesOf(membership)} in place of ${namesOf(initial)}`,
@@ -89,7 +89,7 @@ export class MemberChanges implements RaftChecker {
   }
 
   #checkRemoved({ id, status }: RaftView): void {
-    this.#judge.check(
+    this.#sink.check(
       this.#committed === null ||
         memberOf(this.#committed, id) === null ||
         this.#isOnItsWay(id, status.membershipIndex),
@@ -106,12 +106,12 @@ export class MemberChanges implements RaftChecker {
 
   #begun(node: RaftView, entry: Entry, previous: number): void {
     const { commitIndex, term } = node.status;
-    this.#judge.check(
+    this.#sink.check(
       this.#ledger.at(commitIndex)?.term === term,
       'I11',
       () => `${node.id} changes members by ${entryName(entry)} before it committed in term ${term}`,
     );
-    this.#judge.check(
+    this.#sink.check(
       previous <= commitIndex,
       'I11',
       () => `${node.id} changes members by ${entryName(entry)} before ${previous} is committed`,

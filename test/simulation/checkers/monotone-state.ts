@@ -15,19 +15,19 @@ interface Seen {
  * open (R12). A directory that was emptied or restored as a whole counts as a new one.
  */
 export class MonotoneState implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #seen = new WeakMap<RaftView, Seen>();
   /** The highest durable term of each log directory. */
   readonly #durableTerms = new Map<string, Term>();
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   started(node: RaftView): void {
     const { term } = node.status;
     const durable = this.#durableTerms.get(node.disk.directory) ?? 0;
-    this.#judge.check(
+    this.#sink.check(
       term >= durable,
       'I6',
       () => `${node.id} starts in term ${term}, ${durable} was durable`,
@@ -44,7 +44,7 @@ export class MonotoneState implements RaftChecker {
       status.term >= before.term &&
       status.commitIndex >= before.commitIndex &&
       status.appliedIndex >= before.appliedIndex;
-    this.#judge.check(
+    this.#sink.check(
       isMonotone,
       'I6',
       () =>

@@ -16,14 +16,14 @@ const answers: readonly string[] = [
  * other checkers cover those.
  */
 export class NonMembers implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #isStranger: (id: NodeId) => boolean;
   /** For each process, whether it was counting responses before the step. */
   readonly #asks = new WeakMap<RaftView, boolean>();
   #refused = 0;
 
-  constructor(judge: ViolationSink, isStranger: (id: NodeId) => boolean) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink, isStranger: (id: NodeId) => boolean) {
+    this.#sink = sink;
     this.#isStranger = isStranger;
   }
 
@@ -38,7 +38,7 @@ export class NonMembers implements RaftChecker {
     if (input.kind !== 'message' || !asked || !this.#isStranger(input.from)) return;
     if (!answers.includes(input.message.kind)) return;
     this.#refused += 1;
-    this.#judge.check(
+    this.#sink.check(
       effects.length === 0,
       'I12',
       () => `${node.id} acts on ${input.message.kind} of the stranger ${input.from}`,

@@ -36,12 +36,12 @@ export class PrefixChecker {
 
   /** Checks all reads at the end of a run, when the whole log is known. */
   checkAll(): void {
-    const places = placesOf(this.#table, this.#log.transactions);
+    const positions = positionsOf(this.#table, this.#log.transactions);
     const newest = new Map<string, number>();
     for (const read of this.#reads) {
       const { reader, connection, keys } = read;
       const connectionName = `${reader} #${connection}`;
-      this.#judge(read, places);
+      this.#checkRead(read, positions);
       const before = newest.get(connectionName) ?? 0;
       this.#simulation.check(
         keys.length >= before,
@@ -52,39 +52,42 @@ export class PrefixChecker {
     }
   }
 
-  #judge({ reader, keys, commitIndexThen }: SetRead, places: ReadonlyMap<string, Place>): void {
+  #checkRead(
+    { reader, keys, commitIndexThen }: SetRead,
+    positions: ReadonlyMap<string, RowPosition>,
+  ): void {
     for (const key of keys) {
-      const place = places.get(key);
+      const position = positions.get(key);
       this.#simulation.check(
-        place !== undefined && place.index <= commitIndexThen,
+        position !== undefined && position.index <= commitIndexThen,
         'C7',
         () => `${reader} saw ${key}, which was not committed up to ${commitIndexThen}`,
       );
       this.#simulation.check(
-        place === undefined || place.ordinal <= keys.length,
+        position === undefined || position.ordinal <= keys.length,
         'C7',
         () =>
-          `${reader} saw ${keys.length} rows with ${key}, the ${place?.ordinal}th: there is a hole`,
+          `${reader} saw ${keys.length} rows with ${key}, the ${position?.ordinal}th: there is a hole`,
       );
     }
   }
 }
 
-interface Place {
+interface RowPosition {
   readonly ordinal: number;
   readonly index: number;
 }
 
-function placesOf(
+function positionsOf(
   table: string,
   transactions: readonly LogTransaction[],
-): ReadonlyMap<string, Place> {
-  const places = new Map<string, Place>();
+): ReadonlyMap<string, RowPosition> {
+  const positions = new Map<string, RowPosition>();
   for (const { content, finalIndex } of transactions) {
     for (const edit of content.edits) {
-      if (edit.table !== table || places.has(edit.key)) continue;
-      places.set(edit.key, { ordinal: places.size + 1, index: finalIndex });
+      if (edit.table !== table || positions.has(edit.key)) continue;
+      positions.set(edit.key, { ordinal: positions.size + 1, index: finalIndex });
     }
   }
-  return places;
+  return positions;
 }

@@ -16,7 +16,7 @@ const entry: Entry = {
 };
 
 /** Of three disks the first two hold the entry, and then the second is emptied. */
-function rulesBroken(isLeaderTold: boolean): readonly string[] {
+function rulesBroken(isLeaderInformed: boolean): readonly string[] {
   const simulation = new Simulation({ seed: 1, trace: new Trace() });
   const disks = ['n1', 'n2', 'n3'].map((id) => ({
     id: nodeId(id),
@@ -27,11 +27,11 @@ function rulesBroken(isLeaderTold: boolean): readonly string[] {
   for (const { disk } of [first, second]) disk.content.entries.push(entry);
   second.disk.empty();
 
-  const { judge, broken } = recordingSink();
-  const checker = new QuorumLog(judge, () => disks);
+  const { sink, broken } = recordingSink();
+  const checker = new QuorumLog(sink, () => disks);
   const leader = { ...first, status: { membership: membershipOf('n1', 'n2', 'n3') } };
   const view = leader as unknown as RaftView;
-  if (isLeaderTold) {
+  if (isLeaderInformed) {
     const message = { kind: 'introduction', disk: second.disk.identity };
     checker.stepped(view, { kind: 'message', from: second.id, message } as never, []);
   }

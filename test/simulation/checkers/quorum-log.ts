@@ -17,13 +17,13 @@ export interface MemberDisk {
  * learned of the replacement, which has no vote (H27).
  */
 export class QuorumLog implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #disks: () => readonly MemberDisk[];
   /** For each process, the disk ids that were reported to it. */
   readonly #reported = new WeakMap<RaftView, Set<DiskId>>();
 
-  constructor(judge: ViolationSink, disks: () => readonly MemberDisk[]) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink, disks: () => readonly MemberDisk[]) {
+    this.#sink = sink;
     this.#disks = disks;
   }
 
@@ -38,7 +38,7 @@ export class QuorumLog implements RaftChecker {
     const holders = this.#disks()
       .filter(({ disk }) => holds(disk, entry) || held(disk, entry, reported))
       .map(({ id }) => id);
-    this.#judge.check(
+    this.#sink.check(
       isQuorumOf(node.status.membership, holders),
       'I9',
       () =>

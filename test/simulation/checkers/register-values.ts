@@ -12,25 +12,25 @@ interface Write {
  * acknowledged write must stay at its reported index (C5, G3), and no write may occur twice (C9).
  */
 export class RegisterValues implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   /** By key, ascending. */
   readonly #writes = new Map<string, Write[]>();
-  readonly #places = new Map<string, number>();
+  readonly #positions = new Map<string, number>();
 
-  constructor(judge: ViolationSink) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink) {
+    this.#sink = sink;
   }
 
   committed(entry: Entry): void {
     if (entry.kind !== EntryKind.data) return;
     const { key, value } = decodeWrite(entry.payload);
-    const earlier = this.#places.get(value);
-    this.#judge.check(
+    const earlier = this.#positions.get(value);
+    this.#sink.check(
       earlier === undefined,
       'C9',
       () => `${value} is committed at ${earlier} and at ${entry.index}`,
     );
-    this.#places.set(value, entry.index);
+    this.#positions.set(value, entry.index);
     const writes = this.#writes.get(key) ?? [];
     writes.push({ index: entry.index, value });
     this.#writes.set(key, writes);
@@ -43,7 +43,7 @@ export class RegisterValues implements RaftChecker {
     readonly place: number;
   }): void {
     const expected = this.#valueAt(read.key, read.place);
-    this.#judge.check(
+    this.#sink.check(
       expected === read.value,
       'C8',
       () => `${read.key} at ${read.place} was read as ${read.value}, it is ${expected}`,
@@ -51,21 +51,21 @@ export class RegisterValues implements RaftChecker {
   }
 
   checkWrite(write: { readonly value: string; readonly place: number }): void {
-    const place = this.#places.get(write.value);
-    this.#judge.check(
-      place === write.place,
+    const position = this.#positions.get(write.value);
+    this.#sink.check(
+      position === write.place,
       'G3',
-      () => `${write.value} was acknowledged at ${write.place}, it is at ${place ?? 'no place'}`,
+      () => `${write.value} was acknowledged at ${write.place}, it is at ${position ?? 'no place'}`,
     );
   }
 
-  #valueAt(key: string, place: number): string | null {
+  #valueAt(key: string, position: number): string | null {
     const writes = this.#writes.get(key) ?? [];
     let low = 0;
     let high = writes.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if ((writes[middle]?.index ?? Infinity) <= place) low = middle + 1;
+      if ((writes[middle]?.index ?? Infinity) <= position) low = middle + 1;
       else high = middle;
     }
     return writes[low - 1]?.value ?? null;

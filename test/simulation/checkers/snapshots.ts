@@ -40,13 +40,13 @@ export class SnapshotChecker implements SnapshotObserver {
     this.#run = run;
   }
 
-  taken(note: SnapshotManifest, clone: ServerClone): void {
-    this.#checkCopy(note, clone);
+  taken(manifest: SnapshotManifest, clone: ServerClone): void {
+    this.#checkCopy(manifest, clone);
     this.#run.count('snapshots taken');
   }
 
-  cloned(note: SnapshotManifest, clone: ServerClone): void {
-    this.#checkCopy(note, clone);
+  cloned(manifest: SnapshotManifest, clone: ServerClone): void {
+    this.#checkCopy(manifest, clone);
     this.#run.count('clones');
   }
 
@@ -57,7 +57,7 @@ export class SnapshotChecker implements SnapshotObserver {
   deleting(id: string): void {
     const { simulation, machines, count } = this.#run;
     const own = this.#machineOf(id);
-    if (own?.shelf.incoming !== null) return;
+    if (own?.snapshotDisk.incoming !== null) return;
     const others = machines().filter((one) => one.id !== id && one.mysqld.program !== null);
     simulation.check(
       others.length >= (own.mysqld.mark.text?.isOutdated === true ? 1 : 2),
@@ -119,7 +119,7 @@ export class SnapshotChecker implements SnapshotObserver {
     const machine = this.#machineOf(id);
     const engine = machine?.mysqld.program?.disk.engine;
     if (engine === undefined) return;
-    if (machine?.shelf.held.length === 0) count('compactions without a snapshot');
+    if (machine?.snapshotDisk.held.length === 0) count('compactions without a snapshot');
     const { gtids, volatileGtids } = engine;
     // After an administrator's reset, the engine has transactions that it no longer names.
     const isReset = machine?.node?.bridge?.state.kind === 'fencing';
@@ -142,8 +142,10 @@ export class SnapshotChecker implements SnapshotObserver {
   /** Checks the node's directory, including the writes that are under way. */
   #checkDirectory(id: string): void {
     const machine = this.#machineOf(id);
-    if (machine === undefined || machine.isWitness || machine.shelf.wasTampered) return;
-    const held = [...machine.shelf.held, ...machine.shelf.starts].map(({ index }) => index);
+    if (machine === undefined || machine.isWitness || machine.snapshotDisk.wasTampered) return;
+    const held = [...machine.snapshotDisk.held, ...machine.snapshotDisk.starts].map(
+      ({ index }) => index,
+    );
     const { content } = machine.disk;
     for (const { firstIndex, lastIndex } of [content, machine.raft?.status ?? content]) {
       this.#run.simulation.check(

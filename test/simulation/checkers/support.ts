@@ -6,14 +6,14 @@ import type { ViolationSink } from './raft-checker.ts';
 
 /** Keeps the rules that were found broken. */
 export function recordingSink(): {
-  readonly judge: ViolationSink;
+  readonly sink: ViolationSink;
   readonly broken: readonly string[];
 } {
   const broken: string[] = [];
   const check = (claim: boolean, rule: string): void => {
     if (!claim) broken.push(rule);
   };
-  return { judge: { nowUs: 0, check }, broken };
+  return { sink: { nowUs: 0, check }, broken };
 }
 
 export function membershipOf(...ids: readonly string[]): Membership {

@@ -9,11 +9,11 @@ import type { RaftChecker, RaftView, ViolationSink } from './raft-checker.ts';
  * along the log. The cut of a binlog relies on this (G2, H26).
  */
 export class TailDecided implements RaftChecker {
-  readonly #judge: ViolationSink;
+  readonly #sink: ViolationSink;
   readonly #ledger: Ledger;
 
-  constructor(judge: ViolationSink, ledger: Ledger) {
-    this.#judge = judge;
+  constructor(sink: ViolationSink, ledger: Ledger) {
+    this.#sink = sink;
     this.#ledger = ledger;
   }
 
@@ -21,7 +21,7 @@ export class TailDecided implements RaftChecker {
     const { isTailDecided, commitIndex, term } = node.status;
     if (!isTailDecided) return;
     const newest = this.#ledger.at(commitIndex);
-    this.#judge.check(
+    this.#sink.check(
       newest?.term === term,
       'tail',
       () =>

@@ -2,7 +2,7 @@ import type { Simulation } from '../kernel/simulation.ts';
 import type { Machine } from '../node/machine.ts';
 import type { MysqldHost } from '../node/mysqld-host.ts';
 
-const lookUs = 100_000;
+const pollUs = 100_000;
 /** Probes, statements and log writes may each have to be given up first; 200 ms are usual. */
 const findUsMax = 30_000_000;
 
@@ -50,16 +50,16 @@ export class UnloggedChecker {
     if (this.#open.every((one) => one.program !== program)) {
       const unlogged = { machine, program, process, goodUs: 0 };
       this.#open.push(unlogged);
-      this.#lookLater(unlogged);
+      this.#checkLater(unlogged);
     }
     return true;
   }
 
-  #lookLater(unlogged: Unlogged): void {
-    this.#simulation.after(lookUs, () => this.#look(unlogged));
+  #checkLater(unlogged: Unlogged): void {
+    this.#simulation.after(pollUs, () => this.#poll(unlogged));
   }
 
-  #look(unlogged: Unlogged): void {
+  #poll(unlogged: Unlogged): void {
     const { machine, program, process } = unlogged;
     const { mysqld, node } = machine;
     if (mysqld.program !== program) {
@@ -69,20 +69,20 @@ export class UnloggedChecker {
     const isSameProcess = mysqld.process === process && process !== null && !process.isDead;
     if (!isSameProcess && !this.#isKnown(machine)) {
       this.#lost += 1;
-      this.#simulation.log('operator', `${machine.id} is rebuilt by hand`, 'news');
+      this.#simulation.log('operator', `${machine.id} is rebuilt by hand`, 'important');
       node?.process.kill('SIGKILL');
       mysqld.wipe();
       return;
     }
     const isGood =
       isSameProcess && process?.state === 'running' && node?.process.state === 'running';
-    unlogged.goodUs = isGood ? unlogged.goodUs + lookUs : 0;
+    unlogged.goodUs = isGood ? unlogged.goodUs + pollUs : 0;
     this.#simulation.check(
       unlogged.goodUs < findUsMax,
       'H10',
       () => `${machine.id} wrote without its binlog and serves on after ${findUsMax / 1000} ms`,
     );
-    this.#lookLater(unlogged);
+    this.#checkLater(unlogged);
   }
 
   /** Whether the server is marked for rebuild, on disk or in a running node. */

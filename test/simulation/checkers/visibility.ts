@@ -30,7 +30,7 @@ export class VisibilityChecker implements DumpObserver {
   readonly #dumps = new Map<string, Dumped>();
   /** By server: the log index of the newest transaction in this life. */
   readonly #newest = new Map<string, number>();
-  readonly #unjudged: { host: MysqldHost; program: MysqldHost['program']; claim: () => void }[] =
+  readonly #unchecked: { host: MysqldHost; program: MysqldHost['program']; claim: () => void }[] =
     [];
   #visible = 0;
   #acks = 0;
@@ -73,7 +73,7 @@ export class VisibilityChecker implements DumpObserver {
     // The cut cannot compare compacted entries. No client connects before the server is validated.
     if (by === 'recovery' && (this.#log.find(name)?.finalIndex ?? Infinity) < firstIndex) {
       const { program } = host;
-      this.#unjudged.push({
+      this.#unchecked.push({
         host,
         program,
         claim: () => this.#log.claim(name, 'G2', { who: `${host.name} serves`, content }),
@@ -94,7 +94,7 @@ export class VisibilityChecker implements DumpObserver {
 
   /** The node has found its server fit to serve. */
   trusted(node: string): void {
-    for (const { host, program, claim } of this.#unjudged)
+    for (const { host, program, claim } of this.#unchecked)
       if (host.host.name === node && host.program === program) claim();
   }
 
@@ -106,7 +106,7 @@ export class VisibilityChecker implements DumpObserver {
     const dumped = this.#dumps.get(server);
     if (dumped === undefined) return;
     for (const { bytes, isFirst } of pieces) {
-      if (isFirst && bytes.length > prefixBytes) this.#note(dumped, bytes.subarray(prefixBytes));
+      if (isFirst && bytes.length > prefixBytes) this.#record(dumped, bytes.subarray(prefixBytes));
     }
   }
 
@@ -127,7 +127,7 @@ export class VisibilityChecker implements DumpObserver {
     }
   }
 
-  #note(dumped: Dumped, event: Uint8Array): void {
+  #record(dumped: Dumped, event: Uint8Array): void {
     const type = eventTypeAt(event);
     if (type === EventType.rotate) {
       // The body has eight bytes of position, the file name, and a checksum.

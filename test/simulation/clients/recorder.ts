@@ -18,7 +18,7 @@ interface Recorded extends Operation {
 export class Recorder {
   readonly #nowUs: () => number;
   readonly #operations: Recorded[] = [];
-  #place = 0;
+  #position = 0;
 
   constructor(nowUs: () => number) {
     this.#nowUs = nowUs;
@@ -45,7 +45,7 @@ export class Recorder {
       endAt: Infinity,
       callNanos: this.#nowUs() * 1000,
       endNanos: null,
-      callLine: this.#place,
+      callLine: this.#position,
       endLine: null,
     };
     this.#operations.push(operation);
@@ -65,7 +65,7 @@ export class Recorder {
   }
 
   #next(): number {
-    this.#place += 1;
-    return this.#place;
+    this.#position += 1;
+    return this.#position;
   }
 }

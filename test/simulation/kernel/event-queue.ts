@@ -72,33 +72,33 @@ export class EventQueue {
   }
 
   #siftUp(from: number): void {
-    let place = from;
-    const event = this.#heap[place];
-    while (event !== undefined && place > 0) {
-      const above = (place - 1) >> 1;
+    let position = from;
+    const event = this.#heap[position];
+    while (event !== undefined && position > 0) {
+      const above = (position - 1) >> 1;
       const other = this.#heap[above];
       if (other === undefined || isBefore(other, event)) break;
-      this.#heap[place] = other;
+      this.#heap[position] = other;
       this.#heap[above] = event;
-      place = above;
+      position = above;
     }
   }
 
   #siftDown(): void {
-    let place = 0;
+    let position = 0;
     const event = this.#heap[0];
     if (event === undefined) return;
     for (;;) {
-      const left = this.#heap[2 * place + 1];
-      const right = this.#heap[2 * place + 2];
+      const left = this.#heap[2 * position + 1];
+      const right = this.#heap[2 * position + 2];
       if (left === undefined) return;
       const isRight = right !== undefined && isBefore(right, left);
       const child = isRight ? right : left;
       if (isBefore(event, child)) return;
-      const below = 2 * place + (isRight ? 2 : 1);
-      this.#heap[place] = child;
+      const below = 2 * position + (isRight ? 2 : 1);
+      this.#heap[position] = child;
       this.#heap[below] = event;
-      place = below;
+      position = below;
     }
   }
 }

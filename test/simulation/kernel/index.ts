@@ -15,7 +15,7 @@ export {
   drawFaults,
   type FaultEvent,
   knobOf,
-  type PlanOverrides as Wishes,
+  type PlanOverrides,
   type RunPlan,
   type RunReport,
   randomOf,

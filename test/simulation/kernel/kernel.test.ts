@@ -28,10 +28,10 @@ test('events run in order of time, and simultaneous ones in the order they were 
         for (let event = queue.take(20); event !== null; event = queue.take(20)) event.run();
 
         const expected = plan
-          .map((one, position) => ({ ...one, place: position }))
+          .map((one, position) => ({ ...one, order: position }))
           .filter(({ isCancelled }) => !isCancelled)
-          .toSorted((left, right) => left.atUs - right.atUs || left.place - right.place)
-          .map(({ atUs, place }) => `${atUs}#${place}`);
+          .toSorted((left, right) => left.atUs - right.atUs || left.order - right.order)
+          .map(({ atUs, order: index }) => `${atUs}#${index}`);
         expect(found).toEqual(expected);
       },
     ),

@@ -28,8 +28,8 @@ export class RandomStreams {
  */
 function seedOf(seed: number, name: string): number {
   let hash = Math.imul(seed ^ 0x811c9dc5, 0x01000193);
-  for (let place = 0; place < name.length; place += 1) {
-    hash = Math.imul(hash ^ name.charCodeAt(place), 0x01000193);
+  for (let position = 0; position < name.length; position += 1) {
+    hash = Math.imul(hash ^ name.charCodeAt(position), 0x01000193);
   }
   hash ^= hash >>> 16;
   hash = Math.imul(hash, 0x21f0aaad);

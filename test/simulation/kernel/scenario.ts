@@ -54,7 +54,7 @@ export interface RunReport {
 export interface Scenario {
   readonly name: string;
   /** Swarm: the seed also decides which faults are on, and how hard. */
-  draw(seed: number, wishes: PlanOverrides): RunPlan;
+  draw(seed: number, overrides: PlanOverrides): RunPlan;
   /** Never rejects for what the run finds; a rejection is a fault of the simulation itself. */
   run(plan: RunPlan, trace: Trace): Promise<RunReport>;
   /** Describes the events that many runs together have failed to produce (HAZARDS C11). */

@@ -2,10 +2,12 @@ import { messageOf } from '../../../base/errors.ts';
 import type { LogFields, Logger } from '../../../base/logger.ts';
 import type { SimProcess } from './sim-process.ts';
 
-/** Writes a node's log to the trace. `isNews` selects the level. Dead processes log nothing. */
+/**
+ * Writes a node's log to the trace. `isImportant` selects the level. Dead processes log nothing.
+ */
 export function simLogger(
   process: SimProcess,
-  isNews: (event: string) => boolean,
+  isImportant: (event: string) => boolean,
   common: LogFields = {},
 ): Logger {
   const write = (event: string, fields: LogFields = {}): void => {
@@ -13,7 +15,7 @@ export function simLogger(
     const texts = Object.entries({ ...common, ...fields }).map(
       ([name, value]) => `${name}=${shown(value)}`,
     );
-    const level = isNews(event) ? 'news' : 'event';
+    const level = isImportant(event) ? 'important' : 'event';
     process.simulation.log(process.name, [event, ...texts].join(' '), level);
   };
   return {
@@ -21,7 +23,7 @@ export function simLogger(
     info: write,
     warn: write,
     error: write,
-    child: (fields) => simLogger(process, isNews, { ...common, ...fields }),
+    child: (fields) => simLogger(process, isImportant, { ...common, ...fields }),
   };
 }
 

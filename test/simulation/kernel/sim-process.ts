@@ -18,7 +18,7 @@ const heldMax = 10_000;
  * anything, although its code, and the promises it waits for, are still in memory.
  */
 export class SimProcess {
-  /** `n1/sidecar`: host and role. */
+  /** The host and the role, as in `n1/mysqld`. The role `sidecar` is the node process. */
   readonly name: string;
   readonly host: SimHost;
   readonly simulation: Simulation;
@@ -105,7 +105,7 @@ export class SimProcess {
    */
   kill(reason: string): void {
     if (this.#state === 'dead') return;
-    this.simulation.log(this.name, `dead ${reason}`, 'news');
+    this.simulation.log(this.name, `dead ${reason}`, 'important');
     this.#state = 'dead';
     this.#held.length = 0;
     this.#heldTimers = [];
@@ -117,7 +117,7 @@ export class SimProcess {
   /** SIGSTOP. Its clock goes on, its sockets fill. */
   pause(): void {
     if (this.#state !== 'running') return;
-    this.simulation.log(this.name, 'paused', 'news');
+    this.simulation.log(this.name, 'paused', 'important');
     this.#state = 'paused';
   }
 
@@ -127,7 +127,7 @@ export class SimProcess {
    */
   resume(): void {
     if (this.#state !== 'paused') return;
-    this.simulation.log(this.name, 'resumed', 'news');
+    this.simulation.log(this.name, 'resumed', 'important');
     this.#state = 'running';
     const waiting = [...this.#heldTimers, ...this.#held.splice(0)];
     this.#heldTimers = [];
@@ -177,7 +177,7 @@ export class Processes {
     const created = new SimProcess({ simulation: this.#simulation, host, role, incarnation });
     this.#alive.set(name, created);
     created.onDeath(() => this.#alive.delete(name));
-    this.#simulation.log(name, `start #${incarnation}`, 'news');
+    this.#simulation.log(name, `start #${incarnation}`, 'important');
     return created;
   }
 

@@ -72,7 +72,7 @@ export class Simulation {
   violated(rule: string, message: string, cause?: unknown): void {
     if (this.#violation !== null) return;
     this.#violation = new Violation(rule, message, { cause });
-    this.log('check', `VIOLATED ${rule}: ${message}`, 'news');
+    this.log('check', `VIOLATED ${rule}: ${message}`, 'important');
   }
 
   /** As `violated`, if the claim is false. */

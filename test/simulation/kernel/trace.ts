@@ -1,5 +1,7 @@
-/** `news` marks the important lines: faults, elections, starts and exits. `event` is the rest. */
-export type TraceLevel = 'news' | 'event';
+/**
+ * `important` marks the important lines: faults, elections, starts and exits. `event` is the rest.
+ */
+export type TraceLevel = 'important' | 'event';
 
 export interface TraceOptions {
   /** The newest lines that are kept; 0 keeps none, and only the hash grows. */
@@ -48,7 +50,7 @@ export class Trace {
   ): void {
     this.#count += 1;
     this.#absorb(nowUs, line.who, line.what);
-    const isKept = line.level === 'news' || this.#options.level === 'event';
+    const isKept = line.level === 'important' || this.#options.level === 'event';
     if (isKept) this.#keep(`${secondsOf(nowUs)} ${line.who} ${line.what}`);
   }
 
@@ -70,8 +72,8 @@ export class Trace {
     let low = Math.imul(this.#low ^ (nowUs | 0), 0x01000193);
     let high = Math.imul(this.#high ^ Math.floor(nowUs / 0x1_0000_0000), 0xcc9e2d51);
     for (const text of [who, what]) {
-      for (let place = 0; place < text.length; place += 1) {
-        const code = text.charCodeAt(place);
+      for (let position = 0; position < text.length; position += 1) {
+        const code = text.charCodeAt(position);
         low = Math.imul(low ^ code, 0x01000193);
         high = Math.imul(high ^ code, 0xcc9e2d51);
         high = (high << 13) | (high >>> 19);

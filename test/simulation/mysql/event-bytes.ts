@@ -242,7 +242,7 @@ function writeLength(value: number): void {
   }
 }
 
-interface QueryPlace {
+interface QueryContext {
   readonly base: number;
   readonly connectionId: number;
 }
@@ -250,7 +250,7 @@ interface QueryPlace {
 function writeQuery(
   statement: Uint8Array,
   stamp: TransactionStamp,
-  options: QueryPlace & { readonly hasXid: boolean; readonly seconds: number },
+  options: QueryContext & { readonly hasXid: boolean; readonly seconds: number },
 ): void {
   buffer.open(EventType.query, stamp, suppressUse);
   buffer.need(statement.length + 128);
@@ -270,14 +270,22 @@ function writeQuery(
   buffer.close(options.base);
 }
 
-function writeSchemaChange(change: SchemaChange, stamp: TransactionStamp, place: QueryPlace): void {
+function writeSchemaChange(
+  change: SchemaChange,
+  stamp: TransactionStamp,
+  context: QueryContext,
+): void {
   const seconds = secondsOf(change);
-  writeQuery(utf8(schemaChangeText(change)), stamp, { ...place, hasXid: true, seconds });
+  writeQuery(utf8(schemaChangeText(change)), stamp, { ...context, hasXid: true, seconds });
 }
 
-function writeRows(edits: readonly RowEdit[], stamp: TransactionStamp, place: QueryPlace): void {
-  const { base } = place;
-  writeQuery(begin, stamp, { ...place, hasXid: false, seconds: 0 });
+function writeRows(
+  edits: readonly RowEdit[],
+  stamp: TransactionStamp,
+  context: QueryContext,
+): void {
+  const { base } = context;
+  writeQuery(begin, stamp, { ...context, hasXid: false, seconds: 0 });
   let open: { readonly table: string; readonly type: number } | null = null;
   let flagsAt = 0;
   const closeRows = (isStatementEnd: boolean): void => {

@@ -35,10 +35,10 @@ const nodeCounts = [3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 7];
  * Swarm testing (Groce et al. 2012): a run with few kinds of faults gets further with each than one
  * with all of them.
  */
-export function drawClusterPlan(scenario: string, seed: number, wishes: PlanOverrides): RunPlan {
+export function drawClusterPlan(scenario: string, seed: number, overrides: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
-  const nodeCount = wishes.nodeCount ?? pickFrom(random, nodeCounts);
-  const faultyMs = wishes.faultyMs ?? defaultFaultyMs;
+  const nodeCount = overrides.nodeCount ?? pickFrom(random, nodeCounts);
+  const faultyMs = overrides.faultyMs ?? defaultFaultyMs;
   const isCalm = random.below(0, 20) === 0;
   const on = (percent: number): boolean => !isCalm && random.below(0, 100) < percent;
   /** Small values are the rule, the largest happens. */

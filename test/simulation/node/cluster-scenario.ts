@@ -58,7 +58,7 @@ const sliceUs = 200_000;
  */
 export const clusterScenario: Scenario = {
   name: 'cluster',
-  draw: (seed, wishes) => drawClusterPlan('cluster', seed, wishes),
+  draw: (seed, overrides) => drawClusterPlan('cluster', seed, overrides),
   run: (plan, trace) => new ClusterRun(plan, trace).run(),
   missingIn,
 };
@@ -232,7 +232,7 @@ class ClusterRun {
     await this.#recover();
     if (this.#plan.scenario === 'sites') await this.#transferOnceMore();
     await this.#drain();
-    this.#judge();
+    this.#checkOutcome();
     const report = this.#report();
     simulation.end();
     return report;
@@ -242,7 +242,7 @@ class ClusterRun {
   async #recover(): Promise<void> {
     if (this.#simulation.violation !== null) return;
     const begunUs = this.#simulation.nowUs;
-    this.#simulation.log('phase', 'healed', 'news');
+    this.#simulation.log('phase', 'healed', 'important');
     this.#faults.healAll();
     if (this.#plan.scenario === 'repair') await this.#repair();
     const isAsDeclared = (): boolean => this.#cluster.orchestrator?.isAtRest ?? true;
@@ -282,7 +282,7 @@ class ClusterRun {
   async #drain(): Promise<void> {
     const simulation = this.#simulation;
     if (simulation.violation !== null) return;
-    simulation.log('phase', 'drains', 'news');
+    simulation.log('phase', 'drains', 'important');
     for (const end of this.#cluster.readers) end();
     let isStopped = false;
     void this.#apps.stop().then(() => {
@@ -310,7 +310,7 @@ class ClusterRun {
     await this.#untilDrained();
   }
 
-  #judge(): void {
+  #checkOutcome(): void {
     const { violation } = this.#simulation;
     if (violation !== null) return;
     this.#log.checkAll();
@@ -319,7 +319,7 @@ class ClusterRun {
     checkEngines(this.#simulation, this.#log.transactions, servers);
     const undecided = checkHistories(this.#simulation, this.#apps.histories);
     this.#undecided = undecided.length;
-    for (const each of undecided) this.#simulation.log('check', `undecided ${each}`, 'news');
+    for (const each of undecided) this.#simulation.log('check', `undecided ${each}`, 'important');
     this.#checkActivity();
   }
 
@@ -454,7 +454,7 @@ class ClusterRun {
           applierFailed: (host, error) => this.#rebuilds.applierFailed(host.name, error),
         },
         dump: this.#visibility,
-        shelf: snapshots,
+        snapshotStorage: snapshots,
         statement: this.#statements,
         onRaft: (_, raft) => {
           snapshots.watch(raft);
@@ -464,7 +464,7 @@ class ClusterRun {
             role = status.role;
           });
         },
-        onGate: (node) => this.#gates.look(node),
+        onGate: (node) => this.#gates.poll(node),
         onRole: (node, state) => this.#onRole(node, state),
       },
       count: (what) => this.#count(what),

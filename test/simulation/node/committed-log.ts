@@ -112,7 +112,7 @@ export class CommittedLog {
     const claim = { rule, who, content, commitIndexThen: this.#commitIndexMax };
     const known = this.#byGtid.get(gtid);
     if (known !== undefined) {
-      this.#judge(claim, known);
+      this.#checkClaim(claim, known);
       return;
     }
     const waiting = this.#claims.get(gtid);
@@ -148,12 +148,12 @@ export class CommittedLog {
     );
     this.#byGtid.set(gtid, transaction);
     this.#transactions.push(transaction);
-    for (const claim of this.#claims.get(gtid) ?? []) this.#judge(claim, transaction);
+    for (const claim of this.#claims.get(gtid) ?? []) this.#checkClaim(claim, transaction);
     this.#claims.delete(gtid);
     for (const listener of this.#listeners) listener(transaction);
   }
 
-  #judge({ rule, who, content, commitIndexThen }: Claim, logged: LogTransaction): void {
+  #checkClaim({ rule, who, content, commitIndexThen }: Claim, logged: LogTransaction): void {
     const { gtid, finalIndex } = logged;
     this.#simulation.check(
       finalIndex <= commitIndexThen,

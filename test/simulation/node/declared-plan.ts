@@ -21,10 +21,10 @@ const troubles = [
 ];
 
 /** Declared members that are scaled up and down. Three of four runs have other faults too. */
-export function drawDeclaredPlan(seed: number, wishes: PlanOverrides): RunPlan {
+export function drawDeclaredPlan(seed: number, overrides: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
-  const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 5]);
-  const faultyMs = wishes.faultyMs ?? 80_000;
+  const nodeCount = overrides.nodeCount ?? pickFrom(random, [3, 5]);
+  const faultyMs = overrides.faultyMs ?? 80_000;
   const knobs = {
     delayUsMax: random.below(200, 3_000),
     thinkMs: random.below(1_000, 2_000),

@@ -51,8 +51,8 @@ export function strikeDirectory(kind: string, context: DirectoryFaultContext): b
 /** The time that an operator needs to notice and correct a mistake. */
 const correctionUs: readonly [number, number] = [2_000_000, 15_000_000];
 const copyUs = 300_000;
-const lookUs = 200_000;
-const looksMax = 40;
+const pollUs = 200_000;
+const pollsMax = 40;
 
 /**
  * The operator means to change the members by the file, or mixes them up, and starts the node
@@ -70,7 +70,7 @@ export function editMembers({
   if (cluster.machines.some((other) => isDeepStrictEqual(other.mistake, mistake))) return;
   if (mistake === null) return;
   const names = mistake.map(({ id, host }) => (id === host ? id : `${id} at ${host}`)).join(', ');
-  cluster.simulation.log('operator', `has ${machine.id} name ${names}`, 'news');
+  cluster.simulation.log('operator', `has ${machine.id} name ${names}`, 'important');
   machine.mistake = mistake;
   machine.node?.process.kill('started again with another list of members');
   cluster.simulation.after(random.below(...correctionUs), () => cluster.correct(machine));
@@ -118,18 +118,18 @@ function copyDirectory(context: DirectoryFaultContext): void {
 function putBack({ cluster, machine, count }: DirectoryFaultContext): void {
   if (cluster.isHealed || !machine.isSupervised) return;
   cluster.hold(machine, 'an old copy of its folder is put back');
-  let looks = 0;
-  const look = (): void => {
-    looks += 1;
-    const isOver = cluster.isHealed || !machine.isHeld || looks > looksMax;
+  let polls = 0;
+  const poll = (): void => {
+    polls += 1;
+    const isOver = cluster.isHealed || !machine.isHeld || polls > pollsMax;
     if (!isOver && !mayForget(cluster, machine)) {
-      cluster.simulation.after(lookUs, look);
+      cluster.simulation.after(pollUs, poll);
       return;
     }
     if (!isOver && machine.restoreDirectory()) count('folders put back');
     cluster.release(machine);
   };
-  look();
+  poll();
 }
 
 /**

@@ -61,11 +61,11 @@ const faultsByKind: Readonly<Record<string, Fault>> = {
   },
   'isolate-and-pause': (faults, context) => faults.isolateAndPause(context),
   'cut-own-mysqld': (faults, { machine, forUs }) => {
-    const [sidecar, mysqld] = [`${machine.id}/sidecar`, machine.mysqld.name];
+    const [nodeProcess, mysqld] = [`${machine.id}/sidecar`, machine.mysqld.name];
     faults.cut(
       [
-        { from: sidecar, to: mysqld },
-        { from: mysqld, to: sidecar },
+        { from: nodeProcess, to: mysqld },
+        { from: mysqld, to: nodeProcess },
       ],
       forUs,
     );
@@ -377,7 +377,7 @@ export class ClusterFaults {
     const isAtLeader = happens(random, 500) && leader !== null;
     const machine = isAtLeader ? leader : pickFrom(random, cluster.machines);
     if (!mayStrike(fault.kind, cluster, machine)) return;
-    cluster.simulation.log('fault', `${fault.kind} ${machine.id} ${fault.forMs} ms`, 'news');
+    cluster.simulation.log('fault', `${fault.kind} ${machine.id} ${fault.forMs} ms`, 'important');
     this.#count(fault.kind);
     this.#onStruck(fault.kind);
     if (machine === leader) this.#count('at the leader');

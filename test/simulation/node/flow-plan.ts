@@ -18,10 +18,10 @@ const troubles = [
 const failoverMs = 12_000;
 
 /** A sustained load on slow replicas, which ends with a failover. */
-export function drawFlowPlan(seed: number, wishes: PlanOverrides): RunPlan {
+export function drawFlowPlan(seed: number, overrides: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
-  const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 5]);
-  const faultyMs = wishes.faultyMs ?? 60_000;
+  const nodeCount = overrides.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 5]);
+  const faultyMs = overrides.faultyMs ?? 60_000;
   const knobs = {
     delayUsMax: random.below(200, 3_000),
     thinkMs: random.below(100, 300),

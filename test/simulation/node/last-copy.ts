@@ -64,7 +64,10 @@ export class LastCopy {
   #remains(loss: Loss, victims: readonly Machine[]): boolean {
     const { machines } = this.#cluster;
     const { mayGoWithoutSnapshots } = this.#options;
-    if (!mayGoWithoutSnapshots && machines.every(({ shelf }) => shelf.held.length === 0))
+    if (
+      !mayGoWithoutSnapshots &&
+      machines.every(({ snapshotDisk }) => snapshotDisk.held.length === 0)
+    )
       return true;
     const loses = (machine: Machine, what: Loss): boolean =>
       (what === loss && victims.includes(machine)) || this.#isLosing(machine, what);
@@ -73,23 +76,26 @@ export class LastCopy {
     // Departing members count too: their compacted entries are committed, so a copy needs them.
     const logStart = Math.max(...machines.map(({ disk }) => disk.content.firstIndex));
     return staying.some((machine) => {
-      const { disk, node, shelf } = machine;
+      const { disk, node, snapshotDisk } = machine;
       const { firstIndex, lastIndex } = disk.content;
       if (machine.isWitness || lastIndex < logStart - 1) return false;
       // Only a server's own data is sure to stay, and only as long as it continues its log.
       if (mayGoWithoutSnapshots)
         return this.#hasOwnData(machine, wrong) && !loses(machine, 'server');
-      const isTrusted = (note: SnapshotManifest): boolean =>
+      const isTrusted = (manifest: SnapshotManifest): boolean =>
         !loses(machine, 'snapshots') &&
-        !shelf.damaged.includes(note) &&
-        note.index >= firstIndex - 1 &&
-        this.#isTrusted(note, wrong);
+        !snapshotDisk.damaged.includes(manifest) &&
+        manifest.index >= firstIndex - 1 &&
+        this.#isTrusted(manifest, wrong);
       // The last running server is never discarded (docs/operating/replication-stopped.md), so
       // another must be rebuilt.
       if (wrong.includes(machine))
-        return shelf.held.some((note) => isTrusted(note) && note.index >= logStart - 1);
+        return snapshotDisk.held.some(
+          (manifest) => isTrusted(manifest) && manifest.index >= logStart - 1,
+        );
       // A complete log is compacted as soon as there is a snapshot, trusted or not.
-      if (shelf.held.some(isTrusted) || (firstIndex === 1 && shelf.held.length === 0)) return true;
+      if (snapshotDisk.held.some(isTrusted) || (firstIndex === 1 && snapshotDisk.held.length === 0))
+        return true;
       const role = node?.bridge?.state.kind;
       const isServing = role === 'primary' || role === 'replica';
       // Without a quorum it would not start again.
@@ -98,14 +104,14 @@ export class LastCopy {
   }
 
   #hasOwnData(machine: Machine, wrong: readonly Machine[]): boolean {
-    const { disk, mysqld, node, shelf } = machine;
+    const { disk, mysqld, node, snapshotDisk } = machine;
     if (mysqld.program === null || mysqld.mark.text !== null || wrong.includes(machine))
       return false;
     const role = node?.bridge?.state.kind;
     const appliedIndex = node?.bridge?.status.appliedIndex ?? 0;
     const startIndex = Math.max(
       disk.content.firstIndex - 1,
-      ...shelf.starts.map(({ index }) => index),
+      ...snapshotDisk.starts.map(({ index }) => index),
     );
     return (role === 'primary' || role === 'replica') && appliedIndex >= startIndex;
   }
@@ -129,12 +135,12 @@ export class LastCopy {
     return newest?.membership.incoming.some((member) => member.id === id) ?? true;
   }
 
-  #isTrusted(note: SnapshotManifest, wrong: readonly Machine[]): boolean {
+  #isTrusted(manifest: SnapshotManifest, wrong: readonly Machine[]): boolean {
     const isOf = ({ id, mysqld: { origin } }: Machine): boolean =>
-      note.takenBy === id ||
-      (origin !== null && isUntrusted(note, { [origin.takenBy]: origin.takenAt }));
-    const isSuspected = ({ shelf }: Machine): boolean =>
-      isUntrusted(note, decodeMemory(shelf.memory).suspicions);
-    return !wrong.some(isOf) && !this.#cluster.machines.some(isSuspected);
+      manifest.takenBy === id ||
+      (origin !== null && isUntrusted(manifest, { [origin.takenBy]: origin.takenAt }));
+    const isDistrusted = ({ snapshotDisk }: Machine): boolean =>
+      isUntrusted(manifest, decodeMemory(snapshotDisk.memory).suspicions);
+    return !wrong.some(isOf) && !this.#cluster.machines.some(isDistrusted);
   }
 }

@@ -34,7 +34,7 @@ interface DirectoryCopy {
   readonly data: DataCopy;
   readonly replayed: string | null;
   readonly checkpoint: string | null;
-  readonly shelf: SnapshotDisk;
+  readonly snapshotDisk: SnapshotDisk;
 }
 
 /** The state of one machine that survives its processes. */
@@ -48,7 +48,7 @@ export class Machine implements OperatedNode {
   readonly checkpoint: CheckpointFile;
   /** The state files of verification and repair, by their paths. */
   readonly stateFiles = new Map<string, string>();
-  shelf: SnapshotDisk = new SnapshotDisk();
+  snapshotDisk: SnapshotDisk = new SnapshotDisk();
   /** The running node process. */
   node: SimNode | null = null;
   /** An operator is changing the node's files, so it must not be started. */
@@ -135,7 +135,7 @@ export class Machine implements OperatedNode {
     this.mysqld.replayed = null;
     this.disk.empty();
     this.keptMembers = [];
-    this.shelf = new SnapshotDisk();
+    this.snapshotDisk = new SnapshotDisk();
     this.checkpoint.putBack(null);
     this.#copy = null;
   }
@@ -148,7 +148,7 @@ export class Machine implements OperatedNode {
     this.#copy =
       data === null
         ? null
-        : { data, replayed, checkpoint: checkpoint.text, shelf: this.shelf.copy() };
+        : { data, replayed, checkpoint: checkpoint.text, snapshotDisk: this.snapshotDisk.copy() };
     if (this.#copy !== null) this.disk.takeCopy();
     return this.#copy !== null;
   }
@@ -161,7 +161,7 @@ export class Machine implements OperatedNode {
     this.mysqld.putBack(copy.data);
     this.mysqld.replayed = copy.replayed;
     this.checkpoint.putBack(copy.checkpoint);
-    this.shelf = copy.shelf.copy();
+    this.snapshotDisk = copy.snapshotDisk.copy();
     return true;
   }
 

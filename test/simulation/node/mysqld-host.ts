@@ -347,8 +347,8 @@ export class MysqldHost {
   /** A session of an application, for somebody who kills sessions; null when there is none. */
   pickClientSession(random: Random): number | null {
     const clients = [...this.#sessions].filter(([, events]) => events.isClient === true);
-    const place = clients.length === 0 ? 0 : random.below(0, clients.length);
-    return clients[place]?.[0] ?? null;
+    const position = clients.length === 0 ? 0 : random.below(0, clients.length);
+    return clients[position]?.[0] ?? null;
   }
 
   closeSession(session: number): void {

@@ -113,7 +113,7 @@ export class Orchestrator {
 
   #resize(size: number, random: Random): void {
     const { operator, simulation } = this.#cluster;
-    simulation.log('operator', `declares ${size} members`, 'news');
+    simulation.log('operator', `declares ${size} members`, 'important');
     while (operator.members.length < size) operator.provide('voter');
     this.#size = size;
     for (const [position, machine] of operator.members.entries()) {
@@ -142,7 +142,7 @@ export class Orchestrator {
       request: {},
       timeoutMs: Number.POSITIVE_INFINITY,
       link: new SimClusterLink({ process, connections: wires.status }),
-      terminal: { line: (text) => simulation.log('job', text, 'news') },
+      terminal: { line: (text) => simulation.log('job', text, 'important') },
       clock: process.clock,
     });
   }

@@ -69,13 +69,13 @@ function losePrimary(context: RepairFaultContext, awaitsCopy: boolean): void {
   const { cluster } = context;
   const { machines, primary } = cluster;
   if (cluster.isHealed) return;
-  const isDue = machines.some(({ node, shelf }) => {
-    const wish = node?.bridge?.repairs.current.reseedRequest;
+  const isDue = machines.some(({ node, snapshotDisk }) => {
+    const request = node?.bridge?.repairs.current.reseedRequest;
     return (
-      wish &&
+      request &&
       (!awaitsCopy ||
-        shelf.held.some(
-          ({ index, takenBy }) => takenBy === wish.primary && index >= wish.fromIndex,
+        snapshotDisk.held.some(
+          ({ index, takenBy }) => takenBy === request.primary && index >= request.fromIndex,
         ))
     );
   });

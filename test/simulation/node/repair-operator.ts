@@ -21,10 +21,10 @@ export function attendRepairs(cluster: SimCluster): void {
   cluster.simulation.after(visitUs, () => attendRepairs(cluster));
 }
 
-function hasIntactTable({ mysqld, node, shelf }: Machine, table: string): boolean {
-  const wish = node?.bridge?.repairs.current.reseedRequest;
-  const seeds = shelf.copies.filter(({ takenBy }) => takenBy === wish?.primary);
+function hasIntactTable({ mysqld, node, snapshotDisk }: Machine, table: string): boolean {
+  const request = node?.bridge?.repairs.current.reseedRequest;
+  const seeds = snapshotDisk.copies.filter(({ takenBy }) => takenBy === request?.primary);
   const own = mysqld.flaws.isDamaged ? undefined : mysqld.program?.disk.engine;
-  const engines = [own, ...seeds.map((note) => contentOf(note)?.engine)];
+  const engines = [own, ...seeds.map((manifest) => contentOf(manifest)?.engine)];
   return engines.some((engine) => engine?.tables.some(({ name }) => name === table));
 }

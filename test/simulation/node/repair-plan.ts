@@ -26,10 +26,10 @@ const outages = [
 ];
 
 /** Flawed data together with outages, in a cluster that verifies statements. */
-export function drawRepairPlan(seed: number, wishes: PlanOverrides): RunPlan {
+export function drawRepairPlan(seed: number, overrides: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
-  const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 3, 5]);
-  const faultyMs = wishes.faultyMs ?? 54_000;
+  const nodeCount = overrides.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 3, 5]);
+  const faultyMs = overrides.faultyMs ?? 54_000;
   const knobs = {
     delayUsMax: random.below(200, 3_000),
     thinkMs: random.below(1_000, 2_000),

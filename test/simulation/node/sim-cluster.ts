@@ -37,7 +37,7 @@ import { listenForClients, type StatementObserver } from './sql-front.ts';
 export interface ClusterObservers {
   readonly server: ServerObserver;
   readonly dump: DumpObserver;
-  readonly shelf: SnapshotObserver;
+  readonly snapshotStorage: SnapshotObserver;
   readonly statement: StatementObserver;
   /** A node has opened its log. */
   readonly onRaft: (node: SimNode, raft: RaftNode) => void;
@@ -188,7 +188,7 @@ export class SimCluster {
 
   /** Stops both of its processes, and keeps them stopped, for somebody who changes their files. */
   hold(machine: Machine, why: string): void {
-    this.simulation.log('operator', `stops ${machine.id}: ${why}`, 'news');
+    this.simulation.log('operator', `stops ${machine.id}: ${why}`, 'important');
     machine.isHeld = true;
     machine.node?.process.kill(why);
     machine.mysqld.process?.kill(why);
@@ -204,7 +204,8 @@ export class SimCluster {
   addressesFor({ id }: Machine): readonly MemberConfig[] {
     const members = this.operator.settledMembership ?? this.operator.initial;
     return this.#addresses.filter(
-      (place) => place.id === id || members.incoming.some((member) => member.id === place.id),
+      (configured) =>
+        configured.id === id || members.incoming.some((member) => member.id === configured.id),
     );
   }
 
@@ -230,7 +231,7 @@ export class SimCluster {
       mysqld: machine.mysqld,
       checkpoint: machine.checkpoint,
       stateFiles: machine.stateFiles,
-      shelf: { disk: machine.shelf, observer: observers.shelf },
+      snapshotStorage: { disk: machine.snapshotDisk, observer: observers.snapshotStorage },
       isWitness: machine.isWitness,
       ...this.#membersAtStart(machine),
       isFileWrong: machine.mistake !== null,

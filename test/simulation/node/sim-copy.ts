@@ -32,16 +32,16 @@ export interface TunnelAnswer {
 export async function copyServer(
   { head, source, signal, confirm, onProgress }: CopyTask,
   copier: Copier,
-): Promise<{ readonly note: SnapshotManifest; readonly clone: ServerClone }> {
+): Promise<{ readonly manifest: SnapshotManifest; readonly clone: ServerClone }> {
   onProgress('copying', 0);
   const clone = await (source.kind === 'own'
     ? cloneOwn(copier, signal)
     : clonePeer(source, copier, signal));
   if (clone.flaws.isDamaged) throw new PageDamagedError({ file: 'ibdata1', page: 7 });
   const files = [{ path: 'ibdata1', bytes: pieces, crc32: 0 }];
-  const note = { ...head, reachesAtMost: await confirm(), rootPassword: '', files };
-  contents.set(note, clone);
-  return { note, clone };
+  const manifest = { ...head, reachesAtMost: await confirm(), rootPassword: '', files };
+  contents.set(manifest, clone);
+  return { manifest, clone };
 }
 
 async function cloneOwn({ process, mysqld, pieceMs }: Copier, signal: AbortSignal) {
@@ -69,8 +69,8 @@ export async function writeDurably(process: SimProcess, change: () => void): Pro
 }
 
 /** For checkers, which read no files. */
-export function contentOf(note: SnapshotManifest): ServerClone | undefined {
-  return contents.get(note);
+export function contentOf(manifest: SnapshotManifest): ServerClone | undefined {
+  return contents.get(manifest);
 }
 
 /** Reads a snapshot whole, as for a new data directory. */

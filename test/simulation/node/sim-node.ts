@@ -25,7 +25,7 @@ import { type NodeSettings, type SimWorldOptions, simWorld } from './sim-world.t
 import type { StatusPort } from './status-port.ts';
 
 /** Lines that a reader of a short trace wants. */
-const newsEvents: ReadonlySet<string> = new Set([
+const importantEvents: ReadonlySet<string> = new Set([
   'role',
   'role-changed',
   'gate-opened',
@@ -40,9 +40,10 @@ const newsEvents: ReadonlySet<string> = new Set([
   'statements-verified',
 ]);
 
-function isNews(event: string): boolean {
+function isImportant(event: string): boolean {
   return (
-    newsEvents.has(event) || /member|bootstrap|suspended|snapshot|clone|deleted|format/.test(event)
+    importantEvents.has(event) ||
+    /member|bootstrap|suspended|snapshot|clone|deleted|format/.test(event)
   );
 }
 
@@ -159,7 +160,7 @@ export class SimNode {
     const options: NodeOptions = {
       config: this.#config,
       world: this.#world,
-      logger: simLogger(process, isNews),
+      logger: simLogger(process, isImportant),
       locateServer: () => Promise.resolve(installation),
       onFatal: (error) => checkExit(process, error, false),
       configFile: null,

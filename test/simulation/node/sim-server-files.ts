@@ -42,11 +42,11 @@ export class SimServerFiles implements ServerFiles {
 
   async receive(order: CopyTask): Promise<void> {
     const { disk, observer, process } = this.#options;
-    const { note, clone } = await copyServer(order, this.#options);
+    const { manifest: found, clone } = await copyServer(order, this.#options);
     await writeDurably(process, () => {
-      disk.incoming = note;
+      disk.incoming = found;
     });
-    observer.cloned(note, clone);
+    observer.cloned(found, clone);
   }
 
   deleteIncoming(): Promise<void> {

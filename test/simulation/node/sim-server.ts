@@ -79,8 +79,9 @@ export class SimServer implements MySqlServer {
 
   async start(): Promise<void> {
     assert(this.#run === null, 'a server is started while it is stopped');
-    const condemned = await this.rebuildMark();
-    if (condemned !== null) throw new MySqlServerError('MYSQL_SERVER_CONDEMNED', condemned.reason);
+    const rebuildMark = await this.rebuildMark();
+    if (rebuildMark !== null)
+      throw new MySqlServerError('MYSQL_SERVER_CONDEMNED', rebuildMark.reason);
     if (!this.#process.act()) return;
     const run: Run = { exited: Promise.withResolvers<MySqlExit>(), isEndWanted: false };
     this.#run = run;

@@ -17,7 +17,7 @@ import { SimServerFiles } from './sim-server-files.ts';
 /** The snapshots on a machine, which survive its processes. */
 export class SnapshotDisk {
   held: readonly SnapshotManifest[] = [];
-  begun: { readonly note: SnapshotManifest; readonly bytes: number } | null = null;
+  begun: { readonly manifest: SnapshotManifest; readonly bytes: number } | null = null;
   memory: string | null = null;
   starts: readonly LogStart[] = [];
   /** A clone that waits for the rebuild. */
@@ -78,7 +78,7 @@ export class SimSnapshotStorage implements SnapshotStorage {
   }
 
   get partial(): SnapshotManifest | null {
-    return this.#disk.begun?.note ?? null;
+    return this.#disk.begun?.manifest ?? null;
   }
 
   get starts(): readonly LogStart[] {
@@ -94,9 +94,9 @@ export class SimSnapshotStorage implements SnapshotStorage {
   }
 
   async copyServer(order: CopyTask): Promise<void> {
-    const { note, clone } = await copyServer(order, this.#options);
-    await this.#write(() => this.#add(note));
-    this.#options.observer.taken(note, clone);
+    const { manifest: found, clone } = await copyServer(order, this.#options);
+    await this.#write(() => this.#add(found));
+    this.#options.observer.taken(found, clone);
   }
 
   async fetch(
@@ -105,13 +105,13 @@ export class SimSnapshotStorage implements SnapshotStorage {
   ): Promise<void> {
     const { process, pieceMs, observer } = this.#options;
     const { manifest } = copy;
-    const before = this.#disk.begun?.note === manifest ? this.#disk.begun.bytes : 0;
+    const before = this.#disk.begun?.manifest === manifest ? this.#disk.begun.bytes : 0;
     let bytes = before;
     await onChunk(bytes, false);
     for await (const piece of copy.read(0, bytes)) {
       await process.clock.delay(pieceMs, { signal });
       bytes += piece.length;
-      this.#disk.begun = { note: manifest, bytes };
+      this.#disk.begun = { manifest, bytes };
       await onChunk(piece.length, true);
     }
     if (bytes < pieces) throw new SnapshotDamagedError(manifest.index, 'ibdata1');

@@ -146,11 +146,11 @@ class EventSink {
 }
 
 /** The receiver's side: a server reaches the node process of its own host. */
-export function sourceLinkOf(connections: SourceConnections, sidecar: string): SourceLink {
+export function sourceLinkOf(connections: SourceConnections, nodeProcess: string): SourceLink {
   const sockets = new Map<number, SimSocket<FromSource, ToSource>>();
   return {
     connect: ({ connection, exclude, process, step }) => {
-      connections.connect(process, sidecar, (socket) => {
+      connections.connect(process, nodeProcess, (socket) => {
         if (socket === null) {
           step({ kind: 'source-lost', connection, error: null });
           return;

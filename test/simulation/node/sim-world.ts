@@ -91,7 +91,7 @@ export interface SimWorldOptions {
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
   readonly stateFiles: Map<string, string>;
-  readonly shelf: Pick<SimSnapshotStorageOptions, 'disk' | 'observer'>;
+  readonly snapshotStorage: Pick<SimSnapshotStorageOptions, 'disk' | 'observer'>;
   /** It votes and stores, without a server. */
   readonly isWitness: boolean;
   readonly initialMembers: readonly Member[];
@@ -121,8 +121,8 @@ export function simWorld(options: SimWorldOptions): World {
   const { simulation, clock, host } = process;
   const { checkpointEntries, diesWithParent, fragmentBytesMax, snapshots } = settings;
   const server = mysqld.name;
-  const shelf = options.shelf.disk;
-  shelf.isSmall = settings.hasSmallDisks;
+  const snapshotDisk = options.snapshotStorage.disk;
+  snapshotDisk.isSmall = settings.hasSmallDisks;
   const adminWire = { process, connections: wires.status };
   const link = new SimClusterLink(adminWire);
   return {
@@ -135,10 +135,10 @@ export function simWorld(options: SimWorldOptions): World {
     secretCheck: () => Promise.resolve(''),
     exists: () => mysqld.program !== null,
     directoryFormat: {
-      read: () => shelf.format ?? settings.format,
+      read: () => snapshotDisk.format ?? settings.format,
       raise: (_, format) =>
         writeDurably(process, () => {
-          shelf.format = format;
+          snapshotDisk.format = format;
         }),
     },
     openLogStore: async (_, config) => openLogStore(options, config),
@@ -147,7 +147,7 @@ export function simWorld(options: SimWorldOptions): World {
       new SimServer({ process, mysqld, connections: wires.admin, diesWithParent }),
     ...(snapshots && {
       openSnapshotStorage: async () =>
-        new SimSnapshotStorage({ ...options.shelf, ...snapshots, process, mysqld }),
+        new SimSnapshotStorage({ ...options.snapshotStorage, ...snapshots, process, mysqld }),
     }),
     ...(settings.isVerifying && {
       stateFile: (path) => simStateFile(options, path),

@@ -19,9 +19,9 @@ const troubles = [
 ];
 
 /** Two sites, between which operators move the votes. Three of four runs have other faults too. */
-export function drawSitesPlan(seed: number, wishes: PlanOverrides): RunPlan {
+export function drawSitesPlan(seed: number, overrides: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
-  const faultyMs = wishes.faultyMs ?? 40_000;
+  const faultyMs = overrides.faultyMs ?? 40_000;
   const knobs = {
     delayUsMax: random.below(200, 15_000),
     thinkMs: random.below(500, 1_500),

@@ -17,10 +17,10 @@ const faultsByKind: FaultTable<SnapshotFaultContext> = {
     cluster.simulation.after(5_000_000 + forUs, () => cluster.release(machine));
   },
   'snapshots-damaged': ({ cluster, machine }) => {
-    const { shelf } = machine;
+    const { snapshotDisk } = machine;
     if (!cluster.lastCopy.outlives('snapshots', machine)) return;
-    shelf.wasTampered = true;
-    shelf.damaged = shelf.held;
+    snapshotDisk.wasTampered = true;
+    snapshotDisk.damaged = snapshotDisk.held;
   },
 };
 
@@ -67,13 +67,13 @@ export function loseLoneServer(cluster: SimCluster): void {
   const { machines, primary, simulation } = cluster;
   const absent = machines.find(({ node }) => node?.bridge?.state.kind === 'replica');
   if (primary === null || absent === undefined || !cluster.mayRuin(primary)) return;
-  const { shelf } = primary;
+  const { snapshotDisk } = primary;
   cluster.hold(absent, 'its machine is off');
   simulation.after(aloneUs, () => {
-    shelf.isFull = true;
+    snapshotDisk.isFull = true;
   });
   simulation.after(aloneUs + fullDiskUs, () => {
-    shelf.isFull = false;
+    snapshotDisk.isFull = false;
     if (!cluster.isHealed && cluster.mayRuin(primary)) {
       cluster.hold(primary, 'its folder is emptied');
       primary.emptyDirectory();

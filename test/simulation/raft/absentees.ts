@@ -52,7 +52,7 @@ export class Absentees {
       const ailment = pickFrom(this.#random, ailments);
       this.#absent.push({ member, ailment, end: this.#afflict(member, ailment) });
     }
-    simulation.log('phase', `without ${this}`, 'news');
+    simulation.log('phase', `without ${this}`, 'important');
   }
 
   end(): void {

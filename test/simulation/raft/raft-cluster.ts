@@ -118,7 +118,7 @@ export class RaftCluster<Node extends OperatedNode> {
    */
   mayRuin(victim: Node): boolean {
     if (!victim.isWhole) return false;
-    this.#lookAtMemberships();
+    this.#checkMemberships();
     const known = this.members
       .map(({ id }) => this.#memberships.get(id))
       .filter((membership) => membership !== undefined);
@@ -131,7 +131,7 @@ export class RaftCluster<Node extends OperatedNode> {
     return isVoter && sets.every((set) => this.#hasMajority(set, victim.id));
   }
 
-  #lookAtMemberships(): void {
+  #checkMemberships(): void {
     for (const { id, raft } of this.members) {
       if (raft !== null) this.#memberships.set(id, raft.status.membership);
     }
@@ -225,7 +225,7 @@ export class RaftCluster<Node extends OperatedNode> {
     const text = changes
       .map((change) => (change.kind === 'remove' ? `-${change.id}` : `+${change.member.id}`))
       .join(' ');
-    simulation.log('operator', `asks ${node.status.id} for ${text}`, 'news');
+    simulation.log('operator', `asks ${node.status.id} for ${text}`, 'important');
     const changed = applyChanges(node.status.membership.incoming, changes);
     const asked = { incoming: changed.kind === 'members' ? changed.members : [], outgoing: [] };
     this.#asked.add(asked);
@@ -242,10 +242,10 @@ export class RaftCluster<Node extends OperatedNode> {
   #inspect(): void {
     const { simulation } = this.#options;
     simulation.after(inspectionUs, () => this.#inspect());
-    this.#lookAtMemberships();
+    this.#checkMemberships();
     const membership = this.settledMembership;
     if (membership === null) return;
-    for (const member of membership.incoming) this.#noteJoined(member);
+    for (const member of membership.incoming) this.#recordJoined(member);
     if (this.#options.isDeclared === true) return;
     const ruined = membership.incoming.find(({ id }) => this.#find(id)?.ruin !== null);
     if (ruined !== undefined) this.replace(ruined.id, 1);
@@ -255,7 +255,7 @@ export class RaftCluster<Node extends OperatedNode> {
     }
   }
 
-  #noteJoined(member: Member): void {
+  #recordJoined(member: Member): void {
     const isInitial = this.initial.incoming.some(({ id }) => id === member.id);
     if (isInitial || !isVoting(member) || this.#joined.has(member.id)) return;
     this.#joined.add(member.id);

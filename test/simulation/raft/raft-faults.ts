@@ -88,7 +88,7 @@ export class RaftFaults {
       ([kind]) => kind === fault.kind,
     )?.[1];
     if (action === undefined) throw new RangeError(`${fault.kind} is no fault of this scenario`);
-    this.#options.simulation.log('fault', `${fault.kind} for ${fault.forMs} ms`, 'news');
+    this.#options.simulation.log('fault', `${fault.kind} for ${fault.forMs} ms`, 'important');
     action(this, fault, randomOf(fault));
   }
 
@@ -307,7 +307,7 @@ export class RaftFaults {
     this.crash(leader, { atMs: 0, kind: '', pick: 0, forMs });
     const endUs = simulation.nowUs + forMs * 1000;
     let cut: Cut | null = null;
-    const look = (): void => {
+    const poll = (): void => {
       const isOver = simulation.nowUs >= endUs;
       const isCandidate = !isOver && candidate.raft?.status.role === 'candidate';
       if (isCandidate) {
@@ -316,9 +316,9 @@ export class RaftFaults {
         cut?.lift();
         cut = null;
       }
-      if (!isOver) this.#after(1, look);
+      if (!isOver) this.#after(1, poll);
     };
-    look();
+    poll();
   }
 
   /** The TimeoutNow of an aborted transfer arrives late, while the leader is isolated. */

@@ -3,9 +3,9 @@ import {
   drawFaults,
   happens,
   knobOf,
+  type PlanOverrides,
   pickFrom,
   type RunPlan,
-  type Wishes,
 } from '../kernel/index.ts';
 import { faultKinds } from './raft-faults.ts';
 import type { MemberSettings } from './raft-member.ts';
@@ -16,10 +16,10 @@ const defaultFaultyMs = 60_000;
  * Swarm testing (Groce et al. 2012): each run leaves out about half of the troubles, and draws how
  * hard the others are.
  */
-export function drawRaftPlan(scenario: string, seed: number, wishes: Wishes): RunPlan {
+export function drawRaftPlan(scenario: string, seed: number, overrides: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
-  const nodeCount = wishes.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 5, 5, 5, 7]);
-  const faultyMs = wishes.faultyMs ?? defaultFaultyMs;
+  const nodeCount = overrides.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 5, 5, 5, 7]);
+  const faultyMs = overrides.faultyMs ?? defaultFaultyMs;
   const isCalm = random.below(0, 20) === 0;
   const on = (): boolean => !isCalm && random.below(0, 2) === 0;
   /** Small values are the rule, the largest happens. */

@@ -45,7 +45,7 @@ test('a majority serves while the rest is down, stopped, cut off or without its 
   for (const seed of [1, 2, 3, 4, 5, 6]) {
     const knobs = { clients: 3, thinkMs: 50, hasAbsentees: 1 };
     const plan = { ...drawn, seed, faults: [], knobs };
-    const { report, lines } = await runPlan(plan, { level: 'news' });
+    const { report, lines } = await runPlan(plan, { level: 'important' });
     expect(report.violation).toBeNull();
     expect(report.counts).toMatchObject({ absences: 1 });
     texts.push(...lines.filter((line) => line.includes('phase without')));

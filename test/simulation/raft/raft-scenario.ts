@@ -64,7 +64,7 @@ const checkEveryUs = 50_000;
  */
 export const raftScenario: Scenario = {
   name: 'raft',
-  draw: (seed, wishes) => drawRaftPlan('raft', seed, wishes),
+  draw: (seed, overrides) => drawRaftPlan('raft', seed, overrides),
   run: (plan, trace) => new RaftRun(plan, trace).run(),
   missingIn,
 };
@@ -291,12 +291,12 @@ class RaftRun {
 
   async #recover(): Promise<void> {
     const simulation = this.#simulation;
-    simulation.log('phase', 'healed', 'news');
+    simulation.log('phase', 'healed', 'important');
     this.#network.setConditions(perfectNetwork);
     this.#faults.heal();
     const before = this.#clients.map(({ done }) => done);
     const isServed = (): boolean =>
-      this.#clients.every(({ done }, place) => done >= (before[place] ?? 0) + recoveryCalls);
+      this.#clients.every(({ done }, position) => done >= (before[position] ?? 0) + recoveryCalls);
     const absentees = this.#startAbsence();
     const startUs = simulation.nowUs;
     const msMax = absentees.count === 0 ? recoveryMsMax : absenceMsMax;
@@ -332,7 +332,7 @@ class RaftRun {
 
   async #converge(): Promise<void> {
     const simulation = this.#simulation;
-    simulation.log('phase', 'quiet', 'news');
+    simulation.log('phase', 'quiet', 'important');
     for (const client of this.#clients) client.stop();
     await this.#runUntil(() => this.#isConverged(), convergenceMsMax);
     simulation.check(

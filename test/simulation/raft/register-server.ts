@@ -14,6 +14,7 @@ export type RegisterRequest =
   | { readonly kind: 'read'; readonly key: string; readonly isAnywhere: boolean };
 
 export type RegisterResponse =
+  /** `place` is the log index at which the request took effect. The name is part of the trace. */
   | { readonly kind: 'done'; readonly place: number; readonly value: string | null }
   /** Certainly not carried out. */
   | { readonly kind: 'refused'; readonly leader: string | null }

@@ -42,12 +42,12 @@ export class SimTransport implements Transport {
   open(events: TransportEvents): Promise<void> {
     const { process, datagrams } = this.#options;
     this.#isOpen = true;
-    const heard = new Set<NodeId>();
+    const reached = new Set<NodeId>();
     datagrams.bind(process, ({ from, message }) => {
       const peer = nodeId(hostOf(from));
       if (this.#options.refuses?.(peer) === true) return;
-      if (this.#options.hasOtherDisk === true && !heard.has(peer)) events.onPeer(peer, 'up');
-      heard.add(peer);
+      if (this.#options.hasOtherDisk === true && !reached.has(peer)) events.onPeer(peer, 'up');
+      reached.add(peer);
       events.onMessage(peer, message);
     });
     this.#stopProbing = process.clock.every(probeMs, () => this.#probe(events));

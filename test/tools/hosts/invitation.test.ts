@@ -76,8 +76,8 @@ async function call(key: Buffer = invited.key): Promise<MessageLine> {
 
 test('the host of a member gets the secrets, once', async () => {
   const line = await call();
-  const { challenge = '', ...told } = await line.receive(settingsMessage);
-  expect(told).toEqual(welcome);
+  const { challenge = '', ...received } = await line.receive(settingsMessage);
+  expect(received).toEqual(welcome);
   await using _greeter = await PortGreeter.open({ host, ports: peerPorts(guest) }, challenge);
   line.send({ node: 'n2', greeting: challenge });
   expect(await line.receive(filesMessage)).toEqual({

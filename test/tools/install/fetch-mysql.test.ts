@@ -78,11 +78,11 @@ test('a fetch ends as one complete tree, verified by running it, with nothing le
     optionsIn(directory.path, { onProgress: ({ phase }) => phases.push(phase) }),
   );
 
-  const place = join(directory.path, 'cache/mysql/ubuntu-amd64-9.9.1');
+  const location = join(directory.path, 'cache/mysql/ubuntu-amd64-9.9.1');
   expect(found).toMatchObject({ origin: 'fetched', version: '9.9.1' });
-  expect(found.mysqldCommand.at(-1)).toBe(join(place, 'usr/sbin/mysqld'));
+  expect(found.mysqldCommand.at(-1)).toBe(join(location, 'usr/sbin/mysqld'));
   expect(await readdir(join(directory.path, 'cache/mysql'))).toEqual(['ubuntu-amd64-9.9.1']);
-  expect(JSON.parse(await readFile(join(place, 'binraft-tree.json'), 'utf8'))).toEqual({
+  expect(JSON.parse(await readFile(join(location, 'binraft-tree.json'), 'utf8'))).toEqual({
     version: '9.9.1',
     architecture: 'amd64',
     packages: ['SHA256:aa a_1_amd64.deb'],

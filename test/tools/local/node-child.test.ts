@@ -36,7 +36,7 @@ function supervised(): {
   readonly child: NodeChild;
   readonly clock: FakeClock;
   readonly processes: FakeProcess[];
-  readonly told: string[];
+  readonly reported: string[];
 } & Disposable {
   const directory = temporaryDirectory();
   const clock = new FakeClock();
@@ -67,7 +67,7 @@ function supervised(): {
     child,
     clock,
     processes,
-    told: reported,
+    reported,
     [Symbol.dispose]: () => directory[Symbol.dispose](),
   };
 }
@@ -86,7 +86,7 @@ test('a node that died is restarted, and its return is reported', async () => {
   await pass(node.clock, 1);
   expect(node.processes).toHaveLength(2);
   node.processes[1]?.says({ kind: 'open' });
-  expect(node.told).toEqual(['restart: exit status 1', 'return']);
+  expect(node.reported).toEqual(['restart: exit status 1', 'return']);
 });
 
 test('the restart delay grows after quick exits, and is reset by a healthy run', async () => {
@@ -116,7 +116,7 @@ test('a node stays down after a permanent error', async () => {
   await pass(node.clock, 60_000);
   expect(node.processes).toHaveLength(1);
   expect(node.child.isGivenUp).toBe(true);
-  expect(node.told).toEqual(['fatal: DATA_FOREIGN: not ours']);
+  expect(node.reported).toEqual(['fatal: DATA_FOREIGN: not ours']);
 });
 
 test('the exit status classifies the error of a node that could not report it', async () => {
@@ -124,7 +124,9 @@ test('the exit status classifies the error of a node that could not report it', 
   node.processes[0]?.dies(10);
   await pass(node.clock, 60_000);
   expect(node.processes).toHaveLength(1);
-  expect(node.told).toEqual([expect.stringMatching(/^fatal: CONFIG_INVALID: see .*node\.log$/)]);
+  expect(node.reported).toEqual([
+    expect.stringMatching(/^fatal: CONFIG_INVALID: see .*node\.log$/),
+  ]);
 });
 
 test('a transient error is reported, and the node is restarted', async () => {
@@ -134,14 +136,14 @@ test('a transient error is reported, and the node is restarted', async () => {
   await pass(node.clock, 200);
   expect(node.processes).toHaveLength(2);
   expect(node.child.isGivenUp).toBe(false);
-  expect(node.told).toEqual(['restart: exit status 13: held by another']);
+  expect(node.reported).toEqual(['restart: exit status 13: held by another']);
 });
 
 test('a node that waits for disk space is reported, and so is its return', () => {
   using node = supervised();
   node.processes[0]?.says({ kind: 'waiting', code: 'DISK_FULL', message: 'no room' });
   node.processes[0]?.says({ kind: 'open' });
-  expect(node.told).toEqual(['wait: DISK_FULL: no room', 'return']);
+  expect(node.reported).toEqual(['wait: DISK_FULL: no room', 'return']);
   expect(node.processes).toHaveLength(1);
 });
 

@@ -10,7 +10,7 @@ async function install(copies: readonly (typeof intact)[], acceptsDamagedPages: 
   using directory = temporaryDirectory();
   const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
   const open = (start: unknown) => Promise.resolve(start === intact.manifest ? intact : damaged);
-  const note = await installStart(
+  const manifest = await installStart(
     { starts: copies.map((copy) => copy.manifest), open, acceptsDamagedPages },
     {
       directory: directory.path,
@@ -20,7 +20,7 @@ async function install(copies: readonly (typeof intact)[], acceptsDamagedPages: 
       signal: new AbortController().signal,
     },
   );
-  return { note, output: terminal.line.mock.calls.join() };
+  return { note: manifest, output: terminal.line.mock.calls.join() };
 }
 
 test('an intact snapshot is preferred to a better one with a damaged page', async () => {

@@ -43,8 +43,8 @@ test('a problem is a cause and the next command, within 80 columns', () => {
   };
   const down = { code: 'unreachable', nodes: ['n3'], text: 'no answer\nfor 1500 ms.' } as const;
   const broken = { code: 'server-down', nodes: ['n1'], text: 'word '.repeat(40) } as const;
-  const place = { pid: 7, admin: '127.0.0.1:7105', files };
-  const text = renderProblems([problemOf(down, place), problemOf(broken, place)], style);
+  const context = { pid: 7, admin: '127.0.0.1:7105', files };
+  const text = renderProblems([problemOf(down, context), problemOf(broken, context)], style);
   expect(text.split('\n').slice(0, 3)).toEqual([
     'n3: no answer for 1500 ms.',
     '  Check its host and the network. If the node is not running, start it:',

@@ -31,9 +31,9 @@ function begin(context: SessionContext): Step {
     const grant = `${name} may select`;
     const kind = random.below(0, 8);
     if (kind === 0)
-      await look(context, name, `SELECT COUNT(*) AS found FROM mysql.user WHERE user = '${name}'`);
+      await read(context, name, `SELECT COUNT(*) AS found FROM mysql.user WHERE user = '${name}'`);
     else if (kind === 1)
-      await look(context, grant, `SELECT COUNT(*) AS found FROM mysql.db WHERE user = '${name}'`);
+      await read(context, grant, `SELECT COUNT(*) AS found FROM mysql.db WHERE user = '${name}'`);
     else if (kind < 4) {
       await make(context, name, 'there', `CREATE USER ${name} IDENTIFIED BY 'a-password'`);
     } else if (kind === 4) {
@@ -58,6 +58,6 @@ async function make(
   return (await change(context, { stream: 'accounts', object, presence, sql })).type;
 }
 
-async function look(context: SessionContext, object: string, sql: string): Promise<void> {
+async function read(context: SessionContext, object: string, sql: string): Promise<void> {
   await lookUp(context, { stream: 'accounts', object, sql });
 }

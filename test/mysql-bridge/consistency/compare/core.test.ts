@@ -44,14 +44,14 @@ test.for([
   ['no two agree', 'abc', { kind: 'undecided', odd: ['n1', 'n2', 'n3'] }],
   ['one gave no answer, and the others differ', 'ab', { kind: 'undecided', odd: ['n1', 'n2'] }],
 ] as const)('%s: %s', ([, texts, verdict]) => {
-  const answers = [...texts].map((text, place) => ({ node: `n${place + 1}`, text }));
+  const answers = [...texts].map((text, position) => ({ node: `n${position + 1}`, text }));
   expect(classifyByMajority(answers, { primary: 'n1', memberCount: 3 })).toEqual(verdict);
 });
 
 test('two of five nodes that differ from the primary are outvoted, but three are not', () => {
   const of = (texts: string): unknown =>
     classifyByMajority(
-      [...texts].map((text, place) => ({ node: `n${place + 1}`, text })),
+      [...texts].map((text, position) => ({ node: `n${position + 1}`, text })),
       { primary: 'n1', memberCount: 5 },
     );
   expect(of('aabba')).toEqual({ kind: 'followers-odd', odd: ['n3', 'n4'] });

@@ -9,7 +9,7 @@ interface Site {
   readonly clock: FakeClock;
   readonly status: { role: 'follower' | 'leader'; term: number };
   /** The indexes that the feed has reported to its listener. */
-  readonly heard: number[];
+  readonly received: number[];
   commitUpTo(index: number): void;
 }
 
@@ -29,23 +29,23 @@ function site(): Site {
     },
   };
   const feed = new PausableFeed({ ledger, raft: { status }, clock });
-  const heard: number[] = [];
-  feed.onAdvance(() => heard.push(feed.ledgerIndex));
+  const received: number[] = [];
+  feed.onAdvance(() => received.push(feed.ledgerIndex));
   const commitUpTo = (index: number): void => {
     ledger.ledgerIndex = logIndex(index);
     for (const listener of listeners) listener(ledger.ledgerIndex);
   };
-  return { feed, clock, status, heard, commitUpTo };
+  return { feed, clock, status, received, commitUpTo };
 }
 
 test('a paused feed stops at its log index, and resumes from there', () => {
-  const { feed, heard, commitUpTo } = site();
+  const { feed, received, commitUpTo } = site();
   feed.hold();
   commitUpTo(20);
   feed.advanceTo(15);
   feed.advanceTo(12);
   feed.release();
-  expect(heard).toEqual([10, 15, 15, 20]);
+  expect(received).toEqual([10, 15, 15, 20]);
 });
 
 test('a pause that nobody ends times out', () => {
@@ -57,11 +57,11 @@ test('a pause that nobody ends times out', () => {
 });
 
 test('a leader ignores the pause, because its server must become the primary', () => {
-  const { feed, status, heard, commitUpTo } = site();
+  const { feed, status, received, commitUpTo } = site();
   feed.hold();
   status.role = 'leader';
   commitUpTo(20);
-  expect(heard).toEqual([20]);
+  expect(received).toEqual([20]);
 });
 
 test('a pinned pause has no timeout, and counts as broken once the node may have led', () => {

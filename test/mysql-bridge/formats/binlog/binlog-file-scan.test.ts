@@ -61,9 +61,9 @@ test('a file that is truncated anywhere yields the complete transactions before 
 
 test('a flipped byte ends the scan before its transaction', () => {
   const { transactions } = scan(bytes);
-  const places = fc.integer({ min: Number(fileHeadEnd), max: bytes.length - 1 });
+  const positions = fc.integer({ min: Number(fileHeadEnd), max: bytes.length - 1 });
   fc.assert(
-    fc.property(places, fc.integer({ min: 1, max: 255 }), (at, mask) => {
+    fc.property(positions, fc.integer({ min: 1, max: 255 }), (at, mask) => {
       const flipped = bytes.with(at, (bytes[at] ?? 0) ^ mask);
 
       const found = scanOrRefusal(flipped);

@@ -66,10 +66,10 @@ test.each([
 test('session state changes are sent only to a client that tracks them', () => {
   const ok: OkPacket = { ...plainOk, message: 'done', sessionChanges: Uint8Array.of(1, 2, 1, 116) };
 
-  const told = readOk(writeOk(ok, tracking), tracking);
-  const untold = readOk(writeOk({ ...ok, status: told.status }, 0), 0);
+  const parsed = readOk(writeOk(ok, tracking), tracking);
+  const untold = readOk(writeOk({ ...ok, status: parsed.status }, 0), 0);
 
-  expect(told).toEqual({ ...ok, status: ok.status | ServerStatus.sessionStateChanged });
+  expect(parsed).toEqual({ ...ok, status: ok.status | ServerStatus.sessionStateChanged });
   expect(untold).toEqual({ ...ok, sessionChanges: null });
 });
 

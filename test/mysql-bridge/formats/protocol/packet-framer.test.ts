@@ -35,9 +35,13 @@ function oneByteAtATime(bytes: Uint8Array): Uint8Array[] {
 
 /** Cuts at the given fractions of the whole. */
 function cut(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
-  const places = [0, ...cuts.map((place) => Math.floor(place * bytes.length)), bytes.length];
-  places.sort((left, right) => left - right);
-  return places.slice(1).map((end, index) => bytes.subarray(places[index], end));
+  const positions = [
+    0,
+    ...cuts.map((position) => Math.floor(position * bytes.length)),
+    bytes.length,
+  ];
+  positions.sort((left, right) => left - right);
+  return positions.slice(1).map((end, index) => bytes.subarray(positions[index], end));
 }
 
 test('captured packets are framed the same whole, one byte at a time, and concatenated', () => {
@@ -55,11 +59,11 @@ test('packets cut at random come out as they were written', () => {
   const payloads = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
   const cuts = fc.array(anyShare, { maxLength: 12 });
   fc.assert(
-    fc.property(payloads, fc.nat(255), cuts, (written, firstSequence, places) => {
+    fc.property(payloads, fc.nat(255), cuts, (written, firstSequence, positions) => {
       const writer = new PacketWriter(firstSequence);
       const wire = concatBytes(written.flatMap((payload) => writer.packet(payload)));
 
-      const read = framed(cut(wire, places));
+      const read = framed(cut(wire, positions));
 
       expect(read.map(({ payload }) => Array.from(payload))).toEqual(
         written.map((payload) => Array.from(payload)),

@@ -61,8 +61,8 @@ async function withConnection(
 }
 
 function lost(number?: number): object {
-  const told = number === undefined ? {} : { serverErrorNumber: number };
-  return { code: 'MYSQL_CONNECTION_LOST', retryable: true, ...told };
+  const fields = number === undefined ? {} : { serverErrorNumber: number };
+  return { code: 'MYSQL_CONNECTION_LOST', retryable: true, ...fields };
 }
 
 describe('a log-in', () => {

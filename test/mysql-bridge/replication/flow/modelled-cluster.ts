@@ -84,8 +84,8 @@ export class ModelledCluster {
   #nowMs = 0;
 
   addSessions(count: number, session: ModelledSession): this {
-    for (let place = 0; place < count; place += 1)
-      this.#thinking.set({ ...session }, this.#nowMs + (place * session.thinkMs) / count);
+    for (let position = 0; position < count; position += 1)
+      this.#thinking.set({ ...session }, this.#nowMs + (position * session.thinkMs) / count);
     return this;
   }
 
@@ -130,8 +130,8 @@ export class ModelledCluster {
     const nowMs = this.#nowMs;
     for (const replica of this.replicas) replica.step(this.#log, nowMs);
     if (nowMs % 100 === 0) {
-      const replicas = this.replicas.map(({ reported, isElectable }, place) => {
-        return { id: `n${place + 2}`, appliedIndex: reported, isElectable };
+      const replicas = this.replicas.map(({ reported, isElectable }, position) => {
+        return { id: `n${position + 2}`, appliedIndex: reported, isElectable };
       });
       this.#throttle = this.#policy.step(replicas, this.#costs, nowMs);
     }

@@ -283,7 +283,7 @@ test('the commit timings receive each transaction, and each ack before it is sen
   node.raft.commit(2);
   node.raft.change({ commitIndex: logIndex(2), persistedIndex: logIndex(2) });
 
-  expect(node.told).toEqual([
+  expect(node.reported).toEqual([
     'begin',
     'received, written at 1',
     'proposed 1 at 77 for 5',

@@ -39,7 +39,7 @@ export class IntakeNode {
   readonly logged: GtidSet = new GtidSet();
   readonly lost: string[] = [];
   /** The calls to `IntakeTimings`, each with the acks sent by then. */
-  readonly told: string[] = [];
+  readonly reported: string[] = [];
   /** The calls to `IntakeRounds`, each with the acks sent by then. */
   readonly rounds: string[] = [];
   isPaused = false;
@@ -85,16 +85,16 @@ export class IntakeNode {
 
   #timings(): IntakeTimings {
     return {
-      begin: () => this.told.push('begin'),
+      begin: () => this.reported.push('begin'),
       received: (commitTimestampUs) => {
-        this.told.push(`received, written at ${commitTimestampUs}`);
+        this.reported.push(`received, written at ${commitTimestampUs}`);
         return 77;
       },
       proposed: ({ lastIndex, receivedAtMs, connectionId, needsAck }) =>
-        this.told.push(
+        this.reported.push(
           `proposed ${lastIndex} at ${receivedAtMs} for ${connectionId}${needsAck ? '' : ', no ack'}`,
         ),
-      acking: (upTo) => this.told.push(`acking ${upTo} after ${this.acks.length} acks`),
+      acking: (upTo) => this.reported.push(`acking ${upTo} after ${this.acks.length} acks`),
     };
   }
 

@@ -145,7 +145,7 @@ test('whatever Raft refuses in between, each payload goes in once and in order',
     fc.property(fc.array(fc.constantFrom('add', 'flush', 'refuse', 'accept')), (moves) => {
       const log = new Log();
       const outbox = new ProposalOutbox(term(3), log.propose);
-      const places: LogIndex[] = [];
+      const positions: LogIndex[] = [];
       let added = 0;
       for (const move of moves) {
         if (move === 'add') {
@@ -155,14 +155,14 @@ test('whatever Raft refuses in between, each payload goes in once and in order',
         }
         if (move === 'refuse') log.refusal = new TooManyInFlightError('full');
         if (move === 'accept') log.refusal = null;
-        if (move === 'flush') outbox.flush(({ lastIndex }) => places.push(lastIndex));
+        if (move === 'flush') outbox.flush(({ lastIndex }) => positions.push(lastIndex));
       }
       log.refusal = null;
-      outbox.flush(({ lastIndex }) => places.push(lastIndex));
+      outbox.flush(({ lastIndex }) => positions.push(lastIndex));
 
       const all = Array.from({ length: added }, (_, index) => index + 1);
       expect(log.taken).toEqual(all);
-      expect(places).toEqual(all);
+      expect(positions).toEqual(all);
       expect([outbox.bytes, outbox.transactions]).toEqual([0, 0]);
     }),
   );

@@ -68,7 +68,8 @@ async function gapsOf(
   writer: string | null,
 ): Promise<{ readonly unrecorded: string; readonly unexplained: string | null }> {
   const steps = [a, a, a, a, a, b, b].map(
-    (server, place) => ({ kind: 'transaction', server, fragments: place < 2 ? 1 : 4 }) as const,
+    (server, position) =>
+      ({ kind: 'transaction', server, fragments: position < 2 ? 1 : 4 }) as const,
   );
   const raft = new ArrayRaft(buildLog(steps, payloadOf).entries);
   raft.change({ commitIndex: raft.status.lastIndex });

@@ -148,10 +148,12 @@ test('the first missing transaction is reported, as a gap if a later one is exec
       const ledger = await openLedger(raft);
       raft.commit();
       await ledger.caughtUpTo(logIndex(log.entries.length));
-      const isThere = log.transactions.map((_, place) => choices[place % choices.length] === true);
+      const isThere = log.transactions.map(
+        (_, position) => choices[position % choices.length] === true,
+      );
       const errant = gtidOf(1_000_000);
       const executed = GtidSet.of(
-        ...log.transactions.filter((_, place) => isThere[place]).map(({ gtid }) => gtid),
+        ...log.transactions.filter((_, position) => isThere[position]).map(({ gtid }) => gtid),
         errant,
       );
 

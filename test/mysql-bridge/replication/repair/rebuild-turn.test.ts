@@ -20,14 +20,14 @@ function other(id: string, server: Partial<OtherServer['server']> | null = {}): 
   return { id, server: server === null ? null : { ...healthy, ...server } };
 }
 
-function turn(wish: Partial<Parameters<typeof rebuildTurn>[0]>): unknown {
+function turn(request: Partial<Parameters<typeof rebuildTurn>[0]>): unknown {
   return rebuildTurn({
     self: 'n2',
     isRunning: true,
     stuckAt,
     others: [],
     givenUp: nobody,
-    ...wish,
+    ...request,
   });
 }
 
@@ -77,10 +77,10 @@ test('nodes that want a rebuild at the same time get their turns one at a time',
   interface Node {
     readonly stage: RebuildStage;
     /** The replies that the node has received since it published its claim. */
-    readonly heard: readonly RebuildStage[];
+    readonly received: readonly RebuildStage[];
     readonly isAt: 'idle' | 'asking' | 'building' | 'done';
   }
-  const start: readonly Node[] = ids.map(() => ({ stage: 'none', heard: [], isAt: 'idle' }));
+  const start: readonly Node[] = ids.map(() => ({ stage: 'none', received: [], isAt: 'idle' }));
   const seen = new Set<string>();
   const ends = new Set<string>();
   const queue = [start];
@@ -91,38 +91,38 @@ test('nodes that want a rebuild at the same time get their turns one at a time',
     seen.add(key);
     expect(nodes.filter(({ isAt }) => isAt === 'building').length, key).toBeLessThanOrEqual(1);
     if (nodes.every(({ isAt }) => isAt === 'done')) ends.add(key);
-    nodes.forEach((node, place) => {
-      const next = step(nodes, node, place);
-      if (next !== null) queue.push(nodes.with(place, next));
+    nodes.forEach((node, position) => {
+      const next = step(nodes, node, position);
+      if (next !== null) queue.push(nodes.with(position, next));
     });
   }
   expect(ends.size).toBe(1);
 
-  function step(nodes: readonly Node[], node: Node, place: number): Node | null {
-    const others = ids.filter((_, at) => at !== place);
+  function step(nodes: readonly Node[], node: Node, position: number): Node | null {
+    const others = ids.filter((_, at) => at !== position);
     switch (node.isAt) {
       case 'idle':
-        return { stage: 'under-way', heard: [], isAt: 'asking' };
+        return { stage: 'under-way', received: [], isAt: 'asking' };
       case 'building':
-        return { stage: 'none', heard: [], isAt: 'done' };
+        return { stage: 'none', received: [], isAt: 'done' };
       case 'done':
         return null;
       case 'asking':
         break;
     }
-    if (node.heard.length < others.length) {
-      const asked = nodes[ids.indexOf(others[node.heard.length] ?? 'n1')];
-      return { ...node, heard: [...node.heard, asked?.stage ?? 'none'] };
+    if (node.received.length < others.length) {
+      const asked = nodes[ids.indexOf(others[node.received.length] ?? 'n1')];
+      return { ...node, received: [...node.received, asked?.stage ?? 'none'] };
     }
     const answer = rebuildTurn({
-      self: ids[place] ?? '',
+      self: ids[position] ?? '',
       isRunning: false,
       stuckAt: null,
-      others: others.map((id, at) => other(id, { rebuild: node.heard[at] ?? 'none' })),
+      others: others.map((id, at) => other(id, { rebuild: node.received[at] ?? 'none' })),
       givenUp: nobody,
     });
-    if (answer.kind === 'go') return { stage: 'under-way', heard: [], isAt: 'building' };
-    return { stage: answer.stage, heard: [], isAt: 'idle' };
+    if (answer.kind === 'go') return { stage: 'under-way', received: [], isAt: 'building' };
+    return { stage: answer.stage, received: [], isAt: 'idle' };
   }
 });
 

@@ -98,16 +98,16 @@ test.for([outvoted, damaged, stuck(1032), stuck(1032, true)])(
 test('data is deleted for a clone only while two other servers run, or one if it is outdated', () => {
   const small = { copy: noCopy, spaceFault: 'no room', canDeleteData: true };
   const alone = { ...small, others: others({}, { isUp: false }) };
-  const condemned = { kind: 'condemned' } as const;
+  const marked = { kind: 'condemned' } as const;
 
   expect(run(damaged, small).kinds).toContain('mark-for-rebuild');
   expect(run(damaged, alone).kinds).not.toContain('mark-for-rebuild');
-  expect(run(condemned, small).kinds).toContain('delete-data');
-  expect(run(condemned, alone).machine.status.waitsFor).toContain('two other servers');
-  expect(run(condemned, alone).kinds).toEqual([]);
-  expect(run(condemned, { ...alone, isOutdated: true }).kinds).toContain('delete-data');
+  expect(run(marked, small).kinds).toContain('delete-data');
+  expect(run(marked, alone).machine.status.waitsFor).toContain('two other servers');
+  expect(run(marked, alone).kinds).toEqual([]);
+  expect(run(marked, { ...alone, isOutdated: true }).kinds).toContain('delete-data');
   const nobody = others(null, { isUp: false });
-  expect(run(condemned, { ...small, isOutdated: true, others: nobody }).kinds).toEqual([]);
+  expect(run(marked, { ...small, isOutdated: true, others: nobody }).kinds).toEqual([]);
 });
 
 test('replicas that all stop are reseeded with a replay barrier, unless they hold more than the primary', () => {

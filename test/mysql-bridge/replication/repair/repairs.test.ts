@@ -21,7 +21,7 @@ async function opened(world: FakeWorld): Promise<Repairs> {
 
 test('a rebuild blocks other rebuilds, and counts as a replay, until the server has caught up', async () => {
   const world = new FakeWorld();
-  world.server.note = `${uuid}:1-5`;
+  world.server.rebuildTarget = `${uuid}:1-5`;
   const repairs = await opened(world);
 
   const during = [

@@ -6,12 +6,12 @@ test.each(['follow', 'lead'] as const)(
   'the connection for events is closed before MySQL shuts down, which would wait for it: %s',
   async (role) => {
     const world = new FakeWorld();
-    const keeper = {
+    const manager = {
       prepare: () => Promise.resolve(),
       start: () => Promise.resolve(),
-      stop: () => world.calls.note('close-events'),
+      stop: () => world.calls.record('close-events'),
     };
-    const bridge = new Bridge({ ...world.parts, createEventManager: () => keeper }, fakeOptions);
+    const bridge = new Bridge({ ...world.parts, createEventManager: () => manager }, fakeOptions);
     await bridge.open();
     world.follow(2);
     await settle();
@@ -22,6 +22,6 @@ test.each(['follow', 'lead'] as const)(
     await bridge.close();
 
     const stops = world.calls.taken().filter((call) => /close-events|polite-stop/.test(call));
-    expect(stops.slice(0, 2)).toEqual(['close-events', 'polite-stop']);
+    expect(stops.slice(0, 2)).toEqual(['close-events', 'graceful-stop']);
   },
 );

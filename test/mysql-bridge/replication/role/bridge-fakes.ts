@@ -44,12 +44,12 @@ export class Calls {
 
   async make(name: string): Promise<void> {
     await Promise.resolve();
-    this.note(name);
+    this.record(name);
     const error = this.#failing.get(name);
     if (error !== undefined) throw error;
   }
 
-  note(name: string): void {
+  record(name: string): void {
     this.list.push(name);
   }
 
@@ -174,7 +174,7 @@ export class FakeAdmin implements ServerAdmin {
   }
   close(): void {
     this.isClosed = true;
-    this.#calls.note('admin-closed');
+    this.#calls.record('admin-closed');
   }
 }
 
@@ -199,11 +199,11 @@ export class FakeIntake implements Intake {
   }
   beginProposing(inTerm: number): boolean {
     if (this.isShut) return false;
-    this.#calls.note(`propose-in-${inTerm}`);
+    this.#calls.record(`propose-in-${inTerm}`);
     return true;
   }
   stopAcks(): void {
-    this.#calls.note('stop-acks');
+    this.#calls.record('stop-acks');
   }
   passedWithoutAck(executed: GtidSet): Gtid | null {
     return this.unacked.find((gtid) => executed.has(gtid)) ?? null;
@@ -218,7 +218,7 @@ export class FakeIntake implements Intake {
     this.reused = listener;
   }
   close(): void {
-    this.#calls.note('intake-closed');
+    this.#calls.record('intake-closed');
   }
 }
 
@@ -233,7 +233,7 @@ class FakeServer implements MySqlServer {
   disk: string | null = null;
   free: number = 1024 * 1024 * 1024;
   spaceFault: string | null = null;
-  note: string | null = null;
+  rebuildTarget: string | null = null;
   isComplete = false;
   isWatched = false;
   crash: () => void = () => undefined;
@@ -254,7 +254,7 @@ class FakeServer implements MySqlServer {
     return this.#calls.make('kill');
   }
   stop(): Promise<void> {
-    return this.#calls.make('polite-stop');
+    return this.#calls.make('graceful-stop');
   }
   async markForRebuild(mark: RebuildMark): Promise<void> {
     await this.#calls.make('mark-for-rebuild');
@@ -273,12 +273,12 @@ class FakeServer implements MySqlServer {
     return Promise.resolve(this.spaceFault);
   }
   recordReplay(gtids: string): Promise<void> {
-    this.note = gtids;
+    this.rebuildTarget = gtids;
     return Promise.resolve();
   }
   replay(): Promise<{ readonly gtids: string; readonly isComplete: boolean } | null> {
-    const { note, isComplete } = this;
-    return Promise.resolve(note === null ? null : { gtids: note, isComplete });
+    const { rebuildTarget, isComplete } = this;
+    return Promise.resolve(rebuildTarget === null ? null : { gtids: rebuildTarget, isComplete });
   }
   markComplete(): Promise<void> {
     this.isComplete = true;
@@ -342,17 +342,17 @@ class FakeGate implements ClientGate {
 
   openGate(inTerm: number): void {
     this.isOpen = true;
-    this.#calls.note(`open-gate-${inTerm}`);
+    this.#calls.record(`open-gate-${inTerm}`);
   }
   closeGate(): void {
     this.isOpen = false;
-    this.#calls.note('close-gate');
+    this.#calls.record('close-gate');
   }
   endLocalReadOnlySessions(): Promise<void> {
     return this.#calls.make('end-read-only');
   }
   endReaders(connectionIds: readonly number[]): void {
-    this.#calls.note(`end-readers-${connectionIds.join('-')}`);
+    this.#calls.record(`end-readers-${connectionIds.join('-')}`);
   }
   async holdStatements(): ReturnType<ClientGate['holdStatements']> {
     await this.#calls.make('hold');
@@ -361,7 +361,7 @@ class FakeGate implements ClientGate {
     return { kind: 'blocked', sessions: [session] };
   }
   releaseStatements(outcome: string): void {
-    this.#calls.note(`release-${outcome}`);
+    this.#calls.record(`release-${outcome}`);
   }
 }
 
@@ -374,10 +374,10 @@ class FakeRaft extends ArrayRaft {
   }
 
   override abdicate(): void {
-    this.#calls.note('abdicate');
+    this.#calls.record('abdicate');
   }
   override setElectable(isElectable = true): void {
-    this.#calls.note(isElectable ? 'electable' : 'not-electable');
+    this.#calls.record(isElectable ? 'electable' : 'not-electable');
   }
   override transferLeadership(): Promise<void> {
     return this.#calls.make('transfer');

@@ -15,8 +15,8 @@ test('the rebuild mark is on disk, with its reason and GTIDs, before the server 
   const { admin, server, calls } = node.world;
   admin.executed = `${uuid}:1`;
   const written = Promise.withResolvers<void>();
-  const condemn = server.markForRebuild.bind(server);
-  server.markForRebuild = (told) => written.promise.then(() => condemn(told));
+  const markForRebuild = server.markForRebuild.bind(server);
+  server.markForRebuild = (cause) => written.promise.then(() => markForRebuild(cause));
 
   await node.pass(400);
   const whileWriting = calls.taken();
@@ -165,6 +165,6 @@ test('a stopping primary that reuses GTIDs is killed instead of shut down (G2, H
 
   await node.bridge.close();
 
-  expect(calls.list).not.toContain('polite-stop');
+  expect(calls.list).not.toContain('graceful-stop');
   expect(node.world.server.mark).toMatchObject({ gtids: `${uuid}:3` });
 });

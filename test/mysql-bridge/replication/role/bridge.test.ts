@@ -562,10 +562,10 @@ test('a primary shuts down gracefully only if it is read-only and has no unacked
     'stop-acks',
     'intake-closed',
     'admin-closed',
-    'polite-stop',
+    'graceful-stop',
     'kill',
   ]);
-  expect(waiting.world.calls.list).not.toContain('polite-stop');
+  expect(waiting.world.calls.list).not.toContain('graceful-stop');
   expect(waiting.world.calls.list).toContain('kill');
 });
 
@@ -597,11 +597,11 @@ test('a server that is starting to follow is shut down only once it follows', as
 
   const closed = node.bridge.close();
   await settle();
-  expect(node.world.calls.list).not.toContain('polite-stop');
+  expect(node.world.calls.list).not.toContain('graceful-stop');
   started.resolve();
   await closed;
 
-  expect(node.world.calls.list).toContain('polite-stop');
+  expect(node.world.calls.list).toContain('graceful-stop');
 });
 
 test('a start that fails is tried again, and nothing is left unhandled', async () => {

@@ -9,7 +9,7 @@ test('the disk is probed every second, and each result is reported', async () =>
 
   await watch.polls(3);
 
-  expect(watch.heard).toEqual([null, 'full', null]);
+  expect(watch.received).toEqual([null, 'full', null]);
 });
 
 test('the disk is not probed while no server runs', async () => {
@@ -30,7 +30,7 @@ test('a result is ignored if the server has exited meanwhile', async () => {
 
   await watch.polls(1);
 
-  expect(watch.heard).toEqual([]);
+  expect(watch.received).toEqual([]);
 });
 
 test('the disk is probed again after a pause of the whole process (N5, H29)', async () => {
@@ -42,13 +42,13 @@ test('the disk is probed again after a pause of the whole process (N5, H29)', as
 
   await watch.polls(1);
 
-  expect(watch.heard).toEqual([null]);
+  expect(watch.received).toEqual([null]);
 });
 
 /** A watch whose polls a test lets happen. */
 class Watch implements AsyncDisposable {
   readonly clock: FakeClock = new FakeClock();
-  readonly heard: (string | null)[] = [];
+  readonly received: (string | null)[] = [];
   answers: (string | null)[] = [];
   asked = 0;
   isWanted = true;
@@ -60,7 +60,7 @@ class Watch implements AsyncDisposable {
     this.#watch = new DiskWatch({
       clock: this.clock,
       timeoutMs: 5000,
-      onFault: (fault) => this.heard.push(fault),
+      onFault: (fault) => this.received.push(fault),
     });
   }
 

@@ -123,8 +123,8 @@ test('a binlog that is turned off during a poll is detected before fencing erase
   await using watch = new Watch();
   watch.admin.settings = ['super_read_only is OFF'];
   const off = { text: 'SET `sql_log_bin` = ?', program: null, account: null, at: null };
-  const looks = [[], [off]];
-  watch.admin.bypasses = () => Promise.resolve({ semisync: [], traces: looks.shift() ?? [] });
+  const polls = [[], [off]];
+  watch.admin.bypasses = () => Promise.resolve({ semisync: [], traces: polls.shift() ?? [] });
 
   await watch.polls(1);
 

@@ -61,14 +61,14 @@ test('a rebuild needs as much free space as the old data, and a shortage names b
 
 test('the target of a rebuild is remembered, and a damaged file is distinguished from a missing one', async () => {
   using directory = temporaryDirectory();
-  const note = { gtids: '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee:1-5', atMs: 1_000_000_000_000 };
+  const target = { gtids: '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee:1-5', atMs: 1_000_000_000_000 };
 
   const before = await readRebuildTarget(directory.path);
-  await writeRebuildTarget(directory.path, { ...note, gtids: '' });
-  await writeRebuildTarget(directory.path, note);
+  await writeRebuildTarget(directory.path, { ...target, gtids: '' });
+  await writeRebuildTarget(directory.path, target);
   const after = await readRebuildTarget(directory.path);
   writeFileSync(join(directory.path, 'replayed.json'), '{"version":1}\n5\n');
 
-  expect([before, after]).toEqual([null, note]);
+  expect([before, after]).toEqual([null, target]);
   await expect(readRebuildTarget(directory.path)).rejects.toThrow(/replayed\.json cannot be read/);
 });

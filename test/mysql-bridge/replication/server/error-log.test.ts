@@ -77,9 +77,9 @@ test('new lines are copied whole and once, also after a trim, and a flood is cut
   const path = join(directory.path, 'mysqld.log');
   const clock = new FakeClock();
   const lines: string[] = [];
-  const note = (event: string, fields?: LogFields): void =>
+  const record = (event: string, fields?: LogFields): void =>
     void lines.push(`${event} ${fields?.['line']}`);
-  const logger = { ...silentLogger, info: note, warn: note, error: note };
+  const logger = { ...silentLogger, info: record, warn: record, error: record };
   const copied = (count: number): Promise<boolean> =>
     eventually(() => {
       clock.advance(500);

@@ -57,11 +57,11 @@ test('data from the whole log has no origin, and a damaged origin counts as olde
 test.each(['../evil', '/etc/passwd', 'a/../../b', 'a//b', '.', ''])(
   'a manifest that lists the file %j is refused',
   (path) => {
-    const noteWith = (name: string): string =>
+    const manifestWith = (name: string): string =>
       encodeManifest(madeSnapshot({ [name]: '' }).manifest);
 
-    expect(decodeManifest(noteWith('shop/a.ibd'))).toMatchObject({ index: 7 });
-    expect(() => decodeManifest(noteWith(path))).toThrow();
+    expect(decodeManifest(manifestWith('shop/a.ibd'))).toMatchObject({ index: 7 });
+    expect(() => decodeManifest(manifestWith(path))).toThrow();
   },
 );
 

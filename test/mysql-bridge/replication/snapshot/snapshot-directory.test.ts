@@ -14,7 +14,7 @@ const clock = new SystemClock();
 const order = { signal: new AbortController().signal, onChunk: () => undefined };
 const contents = { ibdata1: 'abc', 'mysql.ibd': 'defgh' };
 
-function noteOf(index: number): SnapshotManifest {
+function manifestOf(index: number): SnapshotManifest {
   return madeSnapshot(contents, { index }).manifest;
 }
 
@@ -52,14 +52,14 @@ async function interrupted(directory: string): Promise<SnapshotDirectory> {
 test('a fetch resumes after a restart at the byte where it stopped', async () => {
   using temporary = temporaryDirectory();
   const directory = await interrupted(temporary.path);
-  expect(directory).toMatchObject({ held: [], partial: noteOf(7) });
+  expect(directory).toMatchObject({ held: [], partial: manifestOf(7) });
   const copy = madeSnapshot(contents);
 
   await directory.fetch(copy, order);
 
   expect(copy.reads).toEqual([[1, 2]]);
   expect(readFileSync(join(temporary.path, '7', 'data', 'mysql.ibd'), 'utf8')).toBe('defgh');
-  expect(directory).toMatchObject({ held: [noteOf(7)], partial: null });
+  expect(directory).toMatchObject({ held: [manifestOf(7)], partial: null });
 });
 
 test('a file that a loss of power has spoilt is fetched again, and nothing else', async () => {
@@ -109,7 +109,7 @@ test('finished snapshots are found again, oldest first, with the same manifests'
   await take(snapshots, 90);
   await take(snapshots, 1000);
 
-  expect((await reopened(directory)).held).toEqual([noteOf(90), noteOf(1000)]);
+  expect((await reopened(directory)).held).toEqual([manifestOf(90), manifestOf(1000)]);
 });
 
 test('what a crash left unfinished is removed at the next start, and before the next copy', async () => {
@@ -119,7 +119,7 @@ test('what a crash left unfinished is removed at the next start, and before the 
   await take(snapshots, 7);
   mkdirSync(join(directory, 'copying'));
 
-  expect((await reopened(directory)).held).toEqual([noteOf(7)]);
+  expect((await reopened(directory)).held).toEqual([manifestOf(7)]);
   expect(readdirSync(directory)).toEqual(['7']);
   mkdirSync(join(directory, 'fetching', 'data'), { recursive: true });
   await take(snapshots, 9);
@@ -140,7 +140,7 @@ test('only the snapshots to keep stay, and unreadable ones are removed', async (
 
   await again.keep([2]);
 
-  expect(again.held).toEqual([noteOf(2)]);
+  expect(again.held).toEqual([manifestOf(2)]);
   expect(readdirSync(directory)).toEqual(['2']);
 });
 

@@ -30,10 +30,10 @@ async function managerOf(directory: string, how: { copies: 'at once' | 'never' }
       query: async (sql) => {
         statements.push(sql);
         if (sql.startsWith('KILL')) kill();
-        const [, place = ''] = /^CLONE .*'(.+)'$/.exec(sql) ?? [];
-        if (place === '') return [];
-        mkdirSync(place);
-        writeFileSync(join(place, 'ibdata1'), 'abc');
+        const [, location = ''] = /^CLONE .*'(.+)'$/.exec(sql) ?? [];
+        if (location === '') return [];
+        mkdirSync(location);
+        writeFileSync(join(location, 'ibdata1'), 'abc');
         if (how.copies === 'never')
           await new Promise<void>((_, reject) => {
             kill = () => reject(new Error('Query execution was interrupted'));
@@ -120,7 +120,7 @@ async function managerOf(directory: string, how: { copies: 'at once' | 'never' }
     clock,
     logger: silentLogger,
   } as unknown as SnapshotParts;
-  return { keeper: new SnapshotManager(options), node, become, statements };
+  return { manager: new SnapshotManager(options), node, become, statements };
 }
 
 async function over(manager: SnapshotManager): Promise<void> {
@@ -132,22 +132,22 @@ async function over(manager: SnapshotManager): Promise<void> {
 
 test("a request takes a snapshot at the ledger's index, and the two newest snapshots stay", async () => {
   using directory = temporaryDirectory();
-  const { keeper, node } = await managerOf(directory.path, { copies: 'at once' });
-  keeper.open();
+  const { manager, node } = await managerOf(directory.path, { copies: 'at once' });
+  manager.open();
 
   for (const index of [5, 5, 60, 700]) {
     node.index = index;
-    expect(keeper.request()).toEqual({ outcome: 'begun', reason: '' });
-    await over(keeper);
-    expect(keeper.status.fault).toBeNull();
+    expect(manager.request()).toEqual({ outcome: 'begun', reason: '' });
+    await over(manager);
+    expect(manager.status.fault).toBeNull();
   }
 
   await eventually(
-    async () => (keeper.status.held.length === 2 ? true : null),
+    async () => (manager.status.held.length === 2 ? true : null),
     'the oldest is removed',
   );
-  await keeper.close();
-  expect(keeper.status.held).toMatchObject([
+  await manager.close();
+  expect(manager.status.held).toMatchObject([
     { index: 60, bytes: 3 },
     { index: 700, bytes: 3 },
   ]);
@@ -156,20 +156,20 @@ test("a request takes a snapshot at the ledger's index, and the two newest snaps
 
 test('a replica that is promoted kills its snapshot in progress, and removes its files', async () => {
   using directory = temporaryDirectory();
-  const { keeper, become, statements } = await managerOf(directory.path, { copies: 'never' });
-  keeper.open();
-  keeper.request();
+  const { manager, become, statements } = await managerOf(directory.path, { copies: 'never' });
+  manager.open();
+  manager.request();
   await eventually(
     () => Promise.resolve(statements.some((sql) => sql.startsWith('CLONE')) ? true : null),
     'the copy has begun',
   );
 
   become({ kind: 'catching-up', term: 2 });
-  await over(keeper);
+  await over(manager);
 
   expect(statements).toContain('KILL QUERY 7');
-  expect(keeper.status).toMatchObject({ held: [], fault: expect.stringContaining('catching-up') });
+  expect(manager.status).toMatchObject({ held: [], fault: expect.stringContaining('catching-up') });
   expect(readdirSync(join(directory.path, 'snapshots'))).toEqual([]);
-  expect(keeper.request()).toMatchObject({ outcome: 'refused' });
-  await keeper.close();
+  expect(manager.request()).toMatchObject({ outcome: 'refused' });
+  await manager.close();
 });

@@ -33,37 +33,42 @@ const oneShot = { flags: BinlogDumpFlag.nonBlock };
 test('any log arrives in its order, each missing transaction once and whole (HAZARDS C7, G6, G9)', async () => {
   const reach = mustReach({ sent: 30 });
   await fc.assert(
-    fc.asyncProperty(steps, fc.nat(), fc.infiniteStream(fc.boolean()), async (plan, at, luck) => {
-      const log = buildLog(plan, eventPayload);
-      const commitIndex = at % (log.entries.length + 1);
-      const committed = log.transactions.filter(({ finalIndex }) => finalIndex <= commitIndex);
-      const executed = GtidSet.of(
-        ...committed.filter(() => luck.next().value === true).map(({ gtid }) => gtid),
-      );
-      const raft = new ArrayRaft(log.entries);
-      raft.commit(commitIndex);
-      const ledger = await ledgerOf(raft);
-      await ledger.caughtUpTo(logIndex(commitIndex));
+    fc.asyncProperty(
+      steps,
+      fc.nat(),
+      fc.infiniteStream(fc.boolean()),
+      async (plan, at, choices) => {
+        const log = buildLog(plan, eventPayload);
+        const commitIndex = at % (log.entries.length + 1);
+        const committed = log.transactions.filter(({ finalIndex }) => finalIndex <= commitIndex);
+        const executed = GtidSet.of(
+          ...committed.filter(() => choices.next().value === true).map(({ gtid }) => gtid),
+        );
+        const raft = new ArrayRaft(log.entries);
+        raft.commit(commitIndex);
+        const ledger = await ledgerOf(raft);
+        await ledger.caughtUpTo(logIndex(commitIndex));
 
-      const clock = new FakeClock();
-      const { reader, end } = startDump({ raft, ledger, clock, executed, request: oneShot });
-      const ending = await end;
+        const clock = new FakeClock();
+        const { reader, end } = startDump({ raft, ledger, clock, executed, request: oneShot });
+        const ending = await end;
 
-      const missing = committed.filter(({ gtid }) => !executed.has(gtid));
-      if (missing.length > 1) reach('sent');
-      expect(reader.transactions).toEqual(
-        missing.map(({ gtid }) => ({
-          gtid: formatGtid(gtid),
-          bytes: concatBytes(transactionEvents(gtid)),
-        })),
-      );
-      expect(ending).toEqual({
-        kind: 'end-of-log',
-        sequence: ((reader.lastSequence ?? 0) + 1) & 0xff,
-      });
-      expectAscendingClock(reader);
-      await ledger.close();
-    }),
+        const missing = committed.filter(({ gtid }) => !executed.has(gtid));
+        if (missing.length > 1) reach('sent');
+        expect(reader.transactions).toEqual(
+          missing.map(({ gtid }) => ({
+            gtid: formatGtid(gtid),
+            bytes: concatBytes(transactionEvents(gtid)),
+          })),
+        );
+        expect(ending).toEqual({
+          kind: 'end-of-log',
+          sequence: ((reader.lastSequence ?? 0) + 1) & 0xff,
+        });
+        expectAscendingClock(reader);
+        await ledger.close();
+      },
+    ),
     { numRuns: 150 },
   );
 });

@@ -18,11 +18,11 @@ const answer = encodePacket(said, 1);
 
 test('a preamble precedes the handshake response only if the client has a certificate', () => {
   const both = withCertificatePreamble({ certificate }, said, 1);
-  const note = both.subarray(0, both.length - answer.length);
-  expect(concatBytes([note, answer])).toEqual(both);
-  expect(readCertificatePreamble(note.subarray(wireHeaderBytes))).toEqual(certificate);
+  const preamble = both.subarray(0, both.length - answer.length);
+  expect(concatBytes([preamble, answer])).toEqual(both);
+  expect(readCertificatePreamble(preamble.subarray(wireHeaderBytes))).toEqual(certificate);
   expect(withCertificatePreamble({ certificate: null }, said, 1)).toEqual(answer);
-  expect(readCertificatePreamble(note.subarray(wireHeaderBytes, 20))).toBeNull();
+  expect(readCertificatePreamble(preamble.subarray(wireHeaderBytes, 20))).toBeNull();
 });
 
 test('a client cannot forge a certificate preamble with any handshake response', () => {

@@ -45,13 +45,13 @@ class Dialogue {
   }
 
   clientBytes(bytes: Uint8Array): this {
-    for (const effect of this.#login.fromClient(bytes)) this.#note(effect);
+    for (const effect of this.#login.fromClient(bytes)) this.#record(effect);
     return this;
   }
 
   server(sequence: number, payload: Uint8Array): this {
     for (const effect of this.#login.fromSession(encodePacket(payload, sequence))) {
-      this.#note(effect);
+      this.#record(effect);
     }
     return this;
   }
@@ -61,7 +61,7 @@ class Dialogue {
     return this;
   }
 
-  #note(effect: ReturnType<SecureLogin['fromClient']>[number]): void {
+  #record(effect: ReturnType<SecureLogin['fromClient']>[number]): void {
     if (effect.kind === 'refuse') this.lines.push(`refused ${effect.sequence} ${effect.code}`);
     else {
       const arrow = effect.kind === 'to-session' ? '→' : '←';

@@ -70,18 +70,18 @@ test('over TLS the server gets the cleartext password, and the session does not 
   const nonce = new Uint8Array(20).fill(7);
   login.secured();
   const lines: string[] = [];
-  const note = (effects: readonly ServerLoginEffect[]): void => {
+  const record = (effects: readonly ServerLoginEffect[]): void => {
     for (const effect of effects) {
       if (effect.kind === 'abort') lines.push('abort');
       else lines.push(`${effect.kind} ${effect.bytes[3]} ${fromUtf8(effect.bytes.subarray(4))}`);
     }
   };
-  note(login.fromSession(encodePacket(utf8('response'), 1)));
-  note(login.fromServer(encodePacket(Uint8Array.of(1, 4), 3)));
-  note(login.fromSession(encodePacket(Uint8Array.of(2), 3)));
+  record(login.fromSession(encodePacket(utf8('response'), 1)));
+  record(login.fromServer(encodePacket(Uint8Array.of(1, 4), 3)));
+  record(login.fromSession(encodePacket(Uint8Array.of(2), 3)));
   const sealed = concatBytes([utf8('S'), maskClearPassword(utf8('secret\0'), nonce)]);
-  note(login.fromSession(encodePacket(sealed, 5)));
-  note(login.fromServer(encodePacket(Uint8Array.of(0, 0), 5)));
+  record(login.fromSession(encodePacket(sealed, 5)));
+  record(login.fromServer(encodePacket(Uint8Array.of(0, 0), 5)));
   expect(lines).toEqual([
     'to-server 2 response',
     'to-session 2 \u0001\u0004',

@@ -1,5 +1,5 @@
 import {
-  binlogPlace,
+  binlogPosition,
   fieldOf,
   type ModelCase,
   prepareTable,
@@ -20,7 +20,7 @@ export const crashCases: readonly ModelCase[] = [
       'executed: own+1-4',
       'open transaction: gone',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       mysql.acknowledgeAll(true);
       for (const name of ['writer', 'account', 'open']) await mysql.connect(name);
@@ -33,20 +33,20 @@ export const crashCases: readonly ModelCase[] = [
       await mysql.begin('account', { kind: 'create-user', user: 'u' });
       await mysql.bridge.received(4);
       await mysql.kill();
-      note(`rows: ${words(await rows.answer())}`);
+      record(`rows: ${words(await rows.answer())}`);
       await mysql.start();
       await mysql.connect('after');
       const seen = words(await mysql.ask('after', say.scan('t')));
-      note(`seen: ${seen}`);
-      note(`schema: ${words(await mysql.ask('after', { kind: 'show-schema' }))}`);
-      note(`executed: ${await mysql.executed()}`);
-      note(`open transaction: ${seen.includes('open') ? 'there' : 'gone'}`);
+      record(`seen: ${seen}`);
+      record(`schema: ${words(await mysql.ask('after', { kind: 'show-schema' }))}`);
+      record(`executed: ${await mysql.executed()}`);
+      record(`open transaction: ${seen.includes('open') ? 'there' : 'gone'}`);
     },
   },
   {
     name: 'kill -9 and a cut in front of what waited: rows, tables and accounts behind it are rolled back, their numbers free again',
     expected: ['seen: rows acked=1', 'schema: rows table t=', 'executed: own+1-2', 'next: own+3'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       mysql.acknowledgeAll(true);
       for (const name of ['writer', 'account', 'table']) await mysql.connect(name);
@@ -61,17 +61,17 @@ export const crashCases: readonly ModelCase[] = [
       await mysql.cutBinlogBefore(3);
       await mysql.start();
       await mysql.connect('after');
-      note(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
-      note(`schema: ${words(await mysql.ask('after', { kind: 'show-schema' }))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
+      record(`schema: ${words(await mysql.ask('after', { kind: 'show-schema' }))}`);
+      record(`executed: ${await mysql.executed()}`);
       await mysql.begin('after', say.insert('t', 'next'));
-      note(`next: ${(await mysql.bridge.received(1)).at(-1)?.gtid}`);
+      record(`next: ${(await mysql.bridge.received(1)).at(-1)?.gtid}`);
     },
   },
   {
     name: 'ALTER and DROP TABLE that waited are rolled back by the cut, too',
     expected: ['schema: rows table altered= table dropped=', 'seen: rows a=1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 'altered');
       mysql.acknowledgeAll(true);
       await mysql.ask('setup', say.createTable('dropped'));
@@ -86,15 +86,15 @@ export const crashCases: readonly ModelCase[] = [
       await mysql.cutBinlogBefore(4);
       await mysql.start();
       await mysql.connect('after');
-      note(`schema: ${words(await mysql.ask('after', { kind: 'show-schema' }))}`);
-      note(`seen: ${words(await mysql.ask('after', say.scan('dropped')))}`);
+      record(`schema: ${words(await mysql.ask('after', { kind: 'show-schema' }))}`);
+      record(`seen: ${words(await mysql.ask('after', say.scan('dropped')))}`);
     },
   },
   {
     name: 'the commit in the engine is in no file before the next flush: killed right behind it, a cut takes even that back',
     expected: ['seen: rows', 'executed: own+1', 'next: own+2'],
     ifFlushedFirst: ['seen: rows a=1', 'executed: own+1-2', 'next: own+3'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       await mysql.connect('writer');
       const call = await mysql.begin('writer', say.insert('t', 'a'));
@@ -105,16 +105,16 @@ export const crashCases: readonly ModelCase[] = [
       await mysql.cutBinlogBefore(2);
       await mysql.start();
       await mysql.connect('after');
-      note(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
+      record(`executed: ${await mysql.executed()}`);
       await mysql.begin('after', say.insert('t', 'next'));
-      note(`next: ${(await mysql.bridge.received(1)).at(-1)?.gtid}`);
+      record(`next: ${(await mysql.bridge.received(1)).at(-1)?.gtid}`);
     },
   },
   {
     name: 'a cut does not take back what is committed in the redo log: the row stays, and so does its GTID',
     expected: ['seen: rows a=1', 'executed: own+1-2', 'next: own+3'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['writer', 'later']) await mysql.connect(name);
       const call = await mysql.begin('writer', say.insert('t', 'a'));
@@ -127,10 +127,10 @@ export const crashCases: readonly ModelCase[] = [
       await mysql.cutBinlogBefore(2);
       await mysql.start();
       await mysql.connect('after');
-      note(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
+      record(`executed: ${await mysql.executed()}`);
       await mysql.begin('after', say.insert('t', 'next'));
-      note(`next: ${(await mysql.bridge.received(1)).at(-1)?.gtid}`);
+      record(`next: ${(await mysql.bridge.received(1)).at(-1)?.gtid}`);
     },
   },
   {
@@ -142,7 +142,7 @@ export const crashCases: readonly ModelCase[] = [
       'after: rows a=1 b=1',
       'executed: own+1-3',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['first', 'second', 'open', 'holder']) await mysql.connect(name);
       await mysql.ask('holder', { kind: 'begin' });
@@ -153,13 +153,13 @@ export const crashCases: readonly ModelCase[] = [
       const second = await mysql.begin('second', say.insert('t', 'b'));
       await mysql.bridge.received(3);
       await mysql.shutDown();
-      note(`first: ${words(await first.answer())}`);
-      note(`second: ${words(await second.answer())}`);
-      note(`open: ${words(await open.answer())}`);
+      record(`first: ${words(await first.answer())}`);
+      record(`second: ${words(await second.answer())}`);
+      record(`open: ${words(await open.answer())}`);
       await mysql.start();
       await mysql.connect('after');
-      note(`after: ${words(await mysql.ask('after', say.scan('t')))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`after: ${words(await mysql.ask('after', say.scan('t')))}`);
+      record(`executed: ${await mysql.executed()}`);
     },
   },
   {
@@ -174,23 +174,23 @@ export const crashCases: readonly ModelCase[] = [
       'semisync: ON, 0 clients',
       'replica: receiver=stopped applier=stopped',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       await mysql.connect('before');
-      const first = await binlogPlace(mysql, 'before');
+      const first = await binlogPosition(mysql, 'before');
       for (const name of ['setup', 'before']) await mysql.disconnect(name);
       await mysql.shutDown();
       await mysql.startOnly();
       await mysql.connect('between');
-      const second = await binlogPlace(mysql, 'between');
-      note(`files: ${second.file === first.file + 1 ? 'next' : 'another'}`);
-      note(`position: ${second.position}`);
+      const second = await binlogPosition(mysql, 'between');
+      record(`files: ${second.file === first.file + 1 ? 'next' : 'another'}`);
+      record(`position: ${second.position}`);
       await mysql.kill();
       await mysql.startOnly();
       await mysql.connect('after');
-      const third = await binlogPlace(mysql, 'after');
-      note(`after kill: ${third.file === second.file + 1 ? 'next' : 'another'}`);
-      note(`write: ${words(await mysql.ask('after', say.insert('t', 'a')))}`);
+      const third = await binlogPosition(mysql, 'after');
+      record(`after kill: ${third.file === second.file + 1 ? 'next' : 'another'}`);
+      record(`write: ${words(await mysql.ask('after', say.insert('t', 'a')))}`);
       const settings = await mysql.ask('after', { kind: 'global-settings' });
       const names = [
         'eventScheduler',
@@ -199,11 +199,11 @@ export const crashCases: readonly ModelCase[] = [
         'semisyncWaitPoint',
         'superReadOnly',
       ];
-      note(`settings: ${pick(settings, names)}`);
+      record(`settings: ${pick(settings, names)}`);
       const semisync = await mysql.ask('after', { kind: 'semisync-status' });
-      note(`semisync: ${fieldOf(semisync, 'status')}, ${fieldOf(semisync, 'clients')} clients`);
+      record(`semisync: ${fieldOf(semisync, 'status')}, ${fieldOf(semisync, 'clients')} clients`);
       const replica = await mysql.ask('after', { kind: 'replica-status' });
-      note(`replica: ${pick(replica, ['receiver', 'applier'])}`);
+      record(`replica: ${pick(replica, ['receiver', 'applier'])}`);
     },
   },
 ];

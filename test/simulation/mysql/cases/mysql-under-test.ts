@@ -112,7 +112,7 @@ export interface ModelCase {
    * background thread of a real server writes first. Such a run shows nothing, and is set up again.
    */
   readonly ifFlushedFirst?: readonly string[];
-  readonly run: (mysql: MysqlUnderTest, note: (line: string) => void) => Promise<void>;
+  readonly run: (mysql: MysqlUnderTest, record: (line: string) => void) => Promise<void>;
 }
 
 /** `ok 1`, `rows a=1 b=2`, `error 1290`, `closed`. */
@@ -164,7 +164,7 @@ export async function askAcknowledged(
 }
 
 /** Where the next event goes, in the binlog file of this number. */
-export async function binlogPlace(
+export async function binlogPosition(
   mysql: MysqlUnderTest,
   session: string,
 ): Promise<{ readonly file: number; readonly position: number }> {

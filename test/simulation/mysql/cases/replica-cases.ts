@@ -14,7 +14,7 @@ export const replicaCases: readonly ModelCase[] = [
       'executed: source:1-8',
       'binlog: unchanged',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await mysql.connect('reader');
       await mysql.ask('reader', readOnly);
       const before = words(await mysql.ask('reader', { kind: 'binlog-status' }));
@@ -29,18 +29,18 @@ export const replicaCases: readonly ModelCase[] = [
       await mysql.upstream({ kind: 'create-user', user: 'u' });
       await mysql.upstream(say.insert('t', 'c', '3'));
       await mysql.caughtUp();
-      note(`seen: ${words(await mysql.ask('reader', say.scan('t')))}`);
-      note(`schema: ${words(await mysql.ask('reader', { kind: 'show-schema' }))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`seen: ${words(await mysql.ask('reader', say.scan('t')))}`);
+      record(`schema: ${words(await mysql.ask('reader', { kind: 'show-schema' }))}`);
+      record(`executed: ${await mysql.executed()}`);
       const after = words(await mysql.ask('reader', { kind: 'binlog-status' }));
-      note(`binlog: ${after === before ? 'unchanged' : 'written'}`);
+      record(`binlog: ${after === before ? 'unchanged' : 'written'}`);
     },
   },
   {
     beginsEmpty: true,
     name: 'what is executed already is not applied again, and a stopped replica goes on where it was',
     expected: ['stopped: rows n=1', 'executed: source:1-2', 'started: rows n=3', 'again: rows n=3'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await mysql.connect('reader');
       await mysql.ask('reader', readOnly);
       const add = {
@@ -54,13 +54,13 @@ export const replicaCases: readonly ModelCase[] = [
       await mysql.ask('reader', { kind: 'stop-replica' });
       await mysql.upstream(add);
       await mysql.upstream(add);
-      note(`stopped: ${words(await mysql.ask('reader', say.scan('t')))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`stopped: ${words(await mysql.ask('reader', say.scan('t')))}`);
+      record(`executed: ${await mysql.executed()}`);
       await mysql.ask('reader', { kind: 'start-replica' });
       await mysql.caughtUp();
-      note(`started: ${words(await mysql.ask('reader', say.scan('t')))}`);
+      record(`started: ${words(await mysql.ask('reader', say.scan('t')))}`);
       await mysql.caughtUp();
-      note(`again: ${words(await mysql.ask('reader', say.scan('t')))}`);
+      record(`again: ${words(await mysql.ask('reader', say.scan('t')))}`);
     },
   },
   {
@@ -72,7 +72,7 @@ export const replicaCases: readonly ModelCase[] = [
       'named: ok 0, ok 0',
       'executed: source:1-2',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await mysql.connect('reader');
       await mysql.ask('reader', readOnly);
       const ask = async (
@@ -84,20 +84,20 @@ export const replicaCases: readonly ModelCase[] = [
       };
       await mysql.upstream(say.createTable('t'));
       await mysql.caughtUp();
-      note(`running: ${await ask('reset-replica', 'change-source')}`);
+      record(`running: ${await ask('reset-replica', 'change-source')}`);
       await mysql.ask('reader', { kind: 'stop-replica' });
-      note(`forgotten: ${await ask('reset-replica', 'start-replica')}`);
-      note(`named: ${await ask('change-source', 'start-replica')}`);
+      record(`forgotten: ${await ask('reset-replica', 'start-replica')}`);
+      record(`named: ${await ask('change-source', 'start-replica')}`);
       await mysql.upstream(say.insert('t', 'n'));
       await mysql.caughtUp();
-      note(`executed: ${await mysql.executed()}`);
+      record(`executed: ${await mysql.executed()}`);
     },
   },
   {
     beginsEmpty: true,
     name: 'killed in the middle of applying, it has each transaction once in the end',
     expected: ['seen: rows n=40', 'executed: source:1-41'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await mysql.connect('admin');
       await mysql.ask('admin', { kind: 'set-global', settings: { flushLogAtCommit: 2 } });
       await mysql.ask('admin', readOnly);
@@ -115,8 +115,8 @@ export const replicaCases: readonly ModelCase[] = [
       await mysql.startOnly();
       await mysql.connect('reader');
       await mysql.caughtUp();
-      note(`seen: ${words(await mysql.ask('reader', say.scan('t')))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`seen: ${words(await mysql.ask('reader', say.scan('t')))}`);
+      record(`executed: ${await mysql.executed()}`);
     },
   },
   {
@@ -128,7 +128,7 @@ export const replicaCases: readonly ModelCase[] = [
       'executed: own+1, source:1-2',
       'refused: 1236',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await mysql.connect('admin');
       await mysql.ask('admin', readOnly);
       await mysql.upstream(say.createTable('t'));
@@ -140,22 +140,22 @@ export const replicaCases: readonly ModelCase[] = [
       const [received] = await mysql.bridge.received(1);
       mysql.bridge.ack(1);
       await call.answer();
-      note(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
-      note(`received: ${received?.gtid} ${received?.needsAck ? 'asks' : 'asks not'}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
+      record(`received: ${received?.gtid} ${received?.needsAck ? 'asks' : 'asks not'}`);
+      record(`executed: ${await mysql.executed()}`);
       const lacking = await mysql.attach({
         isSemisync: false,
         excludes: 'nothing',
         name: 'lacking',
       });
-      note(`refused: ${await lacking.ended()}`);
+      record(`refused: ${await lacking.ended()}`);
     },
   },
   {
     beginsEmpty: true,
     name: 'an errant row makes the applier stop with an error, and the row that meets it stays as it was',
     expected: ['error: 1062', 'seen: rows x=errant', 'executed: source:1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await mysql.connect('admin');
       await mysql.upstream(say.createTable('t'));
       await mysql.caughtUp();
@@ -167,9 +167,9 @@ export const replicaCases: readonly ModelCase[] = [
       const status = await mysql.ask('admin', { kind: 'replica-status' });
       const error =
         status.kind === 'rows' ? status.rows.find(([name]) => name === 'applier_error') : null;
-      note(`error: ${error?.[1].split(' ')[0]}`);
-      note(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`error: ${error?.[1].split(' ')[0]}`);
+      record(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
+      record(`executed: ${await mysql.executed()}`);
     },
   },
   {
@@ -181,7 +181,7 @@ export const replicaCases: readonly ModelCase[] = [
       'errant: closed',
       'seen: rows n=right other=1',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       for (const name of ['admin', 'errant']) await mysql.connect(name);
       await mysql.upstream(say.createTable('t'));
       await mysql.caughtUp();
@@ -192,23 +192,23 @@ export const replicaCases: readonly ModelCase[] = [
       await mysql.applierWaits();
       // The applier shows as waiting from the start of its commit, before the row is visible.
       while (words(await mysql.ask('admin', say.scan('t'))) === 'rows') await mysql.pass();
-      note(`meanwhile: ${words(await mysql.ask('admin', say.scan('t')))}`);
-      note(`executed: ${await mysql.executed()}`);
+      record(`meanwhile: ${words(await mysql.ask('admin', say.scan('t')))}`);
+      record(`executed: ${await mysql.executed()}`);
       await mysql.stillWaits(errant);
       await mysql.kill();
-      note(`errant: ${words(await errant.answer())}`);
+      record(`errant: ${words(await errant.answer())}`);
       await mysql.cutBinlogBefore(1);
       await mysql.startOnly();
       await mysql.connect('after');
       await mysql.caughtUp();
-      note(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
+      record(`seen: ${words(await mysql.ask('after', say.scan('t')))}`);
     },
   },
   {
     beginsEmpty: true,
     name: 'transactions of its own UUID and server id are applied like any other, and their numbers are not given again',
     expected: ['seen: rows again=1 new=1', 'received: own+3'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await mysql.connect('admin');
       await mysql.ask('admin', readOnly);
       mysql.upstreamIsOwn();
@@ -221,8 +221,8 @@ export const replicaCases: readonly ModelCase[] = [
       const [received] = await mysql.bridge.received(1);
       mysql.bridge.ack(1);
       await call.answer();
-      note(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
-      note(`received: ${received?.gtid}`);
+      record(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
+      record(`received: ${received?.gtid}`);
     },
   },
 ];

@@ -1,7 +1,7 @@
 import type { SimStatement } from '../statements.ts';
 import {
   askAcknowledged,
-  binlogPlace,
+  binlogPosition,
   fieldOf,
   type ModelCase,
   type MysqlUnderTest,
@@ -38,7 +38,7 @@ export const settingCases: readonly ModelCase[] = [
       'seen: rows a=1 n=1 o=1',
       'afterwards: error 1290',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['open', 'change', 'admin', 'new']) await mysql.connect(name);
       await mysql.ask('open', { kind: 'begin' });
@@ -52,18 +52,18 @@ export const settingCases: readonly ModelCase[] = [
       await mysql.stillWaits(turning);
       await mysql.stillWaits(heldUp);
       mysql.acknowledgeAll(true);
-      note(`change: ${words(await change.answer())}`);
-      note(`commit: ${words(await commit.answer())}`);
-      note(`read-only: ${words(await turning.answer())}`);
-      note(`held up: ${words(await heldUp.answer())}`);
-      note(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
-      note(`afterwards: ${words(await mysql.ask('change', say.insert('t', 'z')))}`);
+      record(`change: ${words(await change.answer())}`);
+      record(`commit: ${words(await commit.answer())}`);
+      record(`read-only: ${words(await turning.answer())}`);
+      record(`held up: ${words(await heldUp.answer())}`);
+      record(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
+      record(`afterwards: ${words(await mysql.ask('change', say.insert('t', 'z')))}`);
     },
   },
   {
     name: 'super_read_only waits for a COMMIT that waits for its ack; KILL QUERY takes the attempt back',
     expected: ['attempt: error 1317', 'commit: ok 0', 'next: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['writer', 'admin', 'killer']) await mysql.connect(name);
       await mysql.ask('writer', { kind: 'begin' });
@@ -74,26 +74,26 @@ export const settingCases: readonly ModelCase[] = [
       const session = mysql.sessionNumber('admin');
       await mysql.stillWaits(turning);
       await mysql.ask('killer', { kind: 'kill', session, what: 'query' });
-      note(`attempt: ${words(await turning.answer())}`);
+      record(`attempt: ${words(await turning.answer())}`);
       mysql.acknowledgeAll(true);
-      note(`commit: ${words(await commit.answer())}`);
-      note(`next: ${words(await mysql.ask('writer', say.insert('t', 'b')))}`);
+      record(`commit: ${words(await commit.answer())}`);
+      record(`next: ${words(await mysql.ask('writer', say.insert('t', 'b')))}`);
     },
   },
   {
     name: 'an open transaction cannot commit on a server that became read-only: it is rolled back',
     expected: ['commit: error 1290', 'seen: rows', 'again: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['writer', 'admin']) await mysql.connect(name);
       await mysql.ask('writer', { kind: 'begin' });
       await mysql.ask('writer', say.insert('t', 'a'));
       await mysql.ask('admin', readOnly);
-      note(`commit: ${words(await mysql.ask('writer', { kind: 'commit' }))}`);
-      note(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
+      record(`commit: ${words(await mysql.ask('writer', { kind: 'commit' }))}`);
+      record(`seen: ${words(await mysql.ask('admin', say.scan('t')))}`);
       await mysql.ask('admin', writable);
       mysql.acknowledgeAll(true);
-      note(`again: ${words(await mysql.ask('writer', say.insert('t', 'a')))}`);
+      record(`again: ${words(await mysql.ask('writer', say.insert('t', 'a')))}`);
     },
   },
   {
@@ -107,22 +107,22 @@ export const settingCases: readonly ModelCase[] = [
       'for update: error 1290',
       'empty commit: ok 0',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       mysql.acknowledgeAll(true);
       for (const name of ['writer', 'admin']) await mysql.connect(name);
       await mysql.ask('writer', say.insert('t', 'a'));
       await mysql.ask('admin', readOnly);
-      note(`write: ${words(await mysql.ask('writer', say.insert('t', 'b')))}`);
-      note(`table: ${words(await mysql.ask('writer', say.createTable('other')))}`);
-      note(`account: ${words(await mysql.ask('writer', { kind: 'create-user', user: 'u' }))}`);
+      record(`write: ${words(await mysql.ask('writer', say.insert('t', 'b')))}`);
+      record(`table: ${words(await mysql.ask('writer', say.createTable('other')))}`);
+      record(`account: ${words(await mysql.ask('writer', { kind: 'create-user', user: 'u' }))}`);
       await mysql.ask('writer', { kind: 'begin' });
       const read = { kind: 'read', table: 't', keys: ['a', 'b'] } as const;
-      note(`read: ${words(await mysql.ask('writer', read))}`);
+      record(`read: ${words(await mysql.ask('writer', read))}`);
       for (const lock of ['share', 'update'] as const) {
-        note(`for ${lock}: ${words(await mysql.ask('writer', { ...read, lock }))}`);
+        record(`for ${lock}: ${words(await mysql.ask('writer', { ...read, lock }))}`);
       }
-      note(`empty commit: ${words(await mysql.ask('writer', { kind: 'commit' }))}`);
+      record(`empty commit: ${words(await mysql.ask('writer', { kind: 'commit' }))}`);
     },
   },
   {
@@ -135,7 +135,7 @@ export const settingCases: readonly ModelCase[] = [
       'on again: ON',
       'third: ok 1',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['first', 'second', 'admin']) await mysql.connect(name);
       const first = await mysql.begin('first', say.insert('t', 'a'));
@@ -144,48 +144,48 @@ export const settingCases: readonly ModelCase[] = [
       await mysql.bridge.received(3);
       const noTransactions = await statusOf(mysql, 'no_tx');
       await mysql.ask('admin', { kind: 'set-global', settings: { semisyncEnabled: false } });
-      note(`first: ${words(await first.answer())}`);
-      note(`second: ${words(await second.answer())}`);
+      record(`first: ${words(await first.answer())}`);
+      record(`second: ${words(await second.answer())}`);
       const bypassed = Number(await statusOf(mysql, 'no_tx')) - Number(noTransactions);
-      note(`status: ${await statusOf(mysql, 'status')}, not acknowledged: ${bypassed}`);
-      note(`after: ${words(await mysql.ask('first', say.insert('t', 'c')))}`);
+      record(`status: ${await statusOf(mysql, 'status')}, not acknowledged: ${bypassed}`);
+      record(`after: ${words(await mysql.ask('first', say.insert('t', 'c')))}`);
       await mysql.ask('admin', { kind: 'set-global', settings: { semisyncEnabled: true } });
-      note(`on again: ${await statusOf(mysql, 'status')}`);
+      record(`on again: ${await statusOf(mysql, 'status')}`);
       const third = await mysql.begin('second', say.insert('t', 'd'));
       await mysql.bridge.received(5);
       await mysql.stillWaits(third);
       mysql.bridge.ack(5);
-      note(`third: ${words(await third.answer())}`);
+      record(`third: ${words(await third.answer())}`);
     },
   },
   {
     name: 'the ack of any other semisync replica releases a commit, too',
     expected: ['clients: 2', 'answer: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['writer', 'admin']) await mysql.connect(name);
       const other = await mysql.attach({ isSemisync: true, excludes: 'executed', name: 'other' });
-      note(`clients: ${await statusOf(mysql, 'clients')}`);
+      record(`clients: ${await statusOf(mysql, 'clients')}`);
       const call = await mysql.begin('writer', say.insert('t', 'a'));
       await mysql.bridge.received(2);
       await other.received(1);
       await mysql.stillWaits(call);
       other.ack(1);
-      note(`answer: ${words(await call.answer())}`);
+      record(`answer: ${words(await call.answer())}`);
       await other.close();
     },
   },
   {
     name: 'a dump of the same replica ends the one before it',
     expected: ['ended: 1236', 'answer: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       await mysql.connect('writer');
       const first = await mysql.attach({ isSemisync: false, excludes: 'executed', name: 'twin' });
       const second = await mysql.attach({ isSemisync: false, excludes: 'executed', name: 'twin' });
-      note(`ended: ${await first.ended()}`);
+      record(`ended: ${await first.ended()}`);
       mysql.acknowledgeAll(true);
-      note(`answer: ${words(await mysql.ask('writer', say.insert('t', 'a')))}`);
+      record(`answer: ${words(await mysql.ask('writer', say.insert('t', 'a')))}`);
       await second.received(1);
       await second.close();
     },
@@ -193,7 +193,7 @@ export const settingCases: readonly ModelCase[] = [
   {
     name: 'without a replica a commit waits all the same; one that attaches gets it, and its ack releases it',
     expected: ['received: own+2 asks', 'answer: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       await mysql.connect('writer');
       await mysql.killDump();
@@ -201,16 +201,16 @@ export const settingCases: readonly ModelCase[] = [
       await mysql.stillWaits(call);
       const next = await mysql.attach({ isSemisync: true, excludes: 'executed', name: 'next' });
       const [received] = await next.received(1);
-      note(`received: ${received?.gtid} ${received?.needsAck ? 'asks' : 'asks not'}`);
+      record(`received: ${received?.gtid} ${received?.needsAck ? 'asks' : 'asks not'}`);
       next.ack(1);
-      note(`answer: ${words(await call.answer())}`);
+      record(`answer: ${words(await call.answer())}`);
       await next.close();
     },
   },
   {
     name: 'RESET BINARY LOGS AND GTIDS waits for what waits; then GTIDs are gone, rows are not, and numbers begin anew',
     expected: ['writer: ok 1', 'reset: ok 0', 'executed: ', 'seen: rows a=1', 'next: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['writer', 'admin', 'reader']) await mysql.connect(name);
       const call = await mysql.begin('writer', say.insert('t', 'a'));
@@ -219,15 +219,15 @@ export const settingCases: readonly ModelCase[] = [
       await mysql.stillWaits(reset);
       await mysql.stillWaits(call);
       mysql.bridge.ack(2);
-      note(`writer: ${words(await call.answer())}`);
-      note(`reset: ${words(await reset.answer())}`);
-      note(`executed: ${words(await mysql.ask('reader', { kind: 'gtid-executed' }))}`);
-      note(`seen: ${words(await mysql.ask('reader', say.scan('t')))}`);
+      record(`writer: ${words(await call.answer())}`);
+      record(`reset: ${words(await reset.answer())}`);
+      record(`executed: ${words(await mysql.ask('reader', { kind: 'gtid-executed' }))}`);
+      record(`seen: ${words(await mysql.ask('reader', say.scan('t')))}`);
       const next = await mysql.attach({ isSemisync: true, excludes: 'nothing', name: 'anew' });
       const write = await mysql.begin('writer', say.insert('t', 'b'));
       await next.received(1);
       next.ack(1);
-      note(`next: ${words(await write.answer())}`);
+      record(`next: ${words(await write.answer())}`);
       await next.close();
     },
   },
@@ -243,28 +243,28 @@ export const settingCases: readonly ModelCase[] = [
       'first: ok 1',
       'second: ok 1',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['writer', 'other', 'admin']) await mysql.connect(name);
       await askAcknowledged(mysql, 'writer', say.insert('t', 'a'));
-      const sent = await binlogPlace(mysql, 'admin');
-      note(`reset: ${words(await mysql.ask('admin', { kind: 'reset-binary-logs' }))}`);
+      const sent = await binlogPosition(mysql, 'admin');
+      record(`reset: ${words(await mysql.ask('admin', { kind: 'reset-binary-logs' }))}`);
       const first = await mysql.begin('writer', say.insert('t', 'b'));
       await mysql.stillWaits(first);
-      note(`received: ${(await mysql.bridge.received(0)).length}`);
-      const isInFront = (await binlogPlace(mysql, 'admin')).position < sent.position;
-      note(`the binlog ends in front of what was sent: ${isInFront}`);
+      record(`received: ${(await mysql.bridge.received(0)).length}`);
+      const isInFront = (await binlogPosition(mysql, 'admin')).position < sent.position;
+      record(`the binlog ends in front of what was sent: ${isInFront}`);
       const second = await mysql.begin('other', say.insert('t', 'c'));
       const ended = await mysql.bridge.ended();
-      note(`received: ${(await mysql.bridge.received(0)).length}`);
-      note(`ended: ${ended}`);
+      record(`received: ${(await mysql.bridge.received(0)).length}`);
+      record(`ended: ${ended}`);
       await mysql.stillWaits(first);
       await mysql.stillWaits(second);
       const next = await mysql.attach({ isSemisync: true, excludes: 'nothing', name: 'anew' });
       await next.received(2);
       next.ack(2);
-      note(`first: ${words(await first.answer())}`);
-      note(`second: ${words(await second.answer())}`);
+      record(`first: ${words(await first.answer())}`);
+      record(`second: ${words(await second.answer())}`);
       await next.close();
     },
   },
@@ -272,18 +272,18 @@ export const settingCases: readonly ModelCase[] = [
     name: 'a dump of the first file goes on behind RESET and FLUSH, and brings a GTID a second time',
     beginsEmpty: true,
     expected: ['executed before: ok 0', 'received: own+1 source:1 source:1', 'again: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['first', 'skipped', 'again', 'admin']) await mysql.connect(name);
       await askAcknowledged(mysql, 'first', replayed('a'));
-      note(`executed before: ${words(await mysql.ask('skipped', replayed('b')))}`);
+      record(`executed before: ${words(await mysql.ask('skipped', replayed('b')))}`);
       await resetAndFlush(mysql);
       const again = await mysql.begin('again', replayed('c'));
       const received = await mysql.bridge.received(3);
-      note(`received: ${received.map(({ gtid }) => gtid).join(' ')}`);
+      record(`received: ${received.map(({ gtid }) => gtid).join(' ')}`);
       await mysql.stillWaits(again);
       mysql.bridge.ack(3);
-      note(`again: ${words(await again.answer())}`);
+      record(`again: ${words(await again.answer())}`);
       // Later cases know nothing of the source yet.
       await mysql.ask('admin', { kind: 'reset-binary-logs' });
     },
@@ -292,7 +292,7 @@ export const settingCases: readonly ModelCase[] = [
     name: 'behind RESET and FLUSH, a GTID that a dump was told to leave out is not sent; the ack of a later one commits it',
     beginsEmpty: true,
     expected: ['received: own+2 source:2', 'again: ok 1', 'later: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['first', 'again', 'later', 'admin']) await mysql.connect(name);
       await askAcknowledged(mysql, 'first', replayed('a'));
@@ -304,10 +304,10 @@ export const settingCases: readonly ModelCase[] = [
       const again = await mysql.begin('again', replayed('b'));
       await mysql.stillWaits(again);
       const later = await mysql.begin('later', replayed('d', 2n));
-      note(`received: ${(await late.received(2)).map(({ gtid }) => gtid).join(' ')}`);
+      record(`received: ${(await late.received(2)).map(({ gtid }) => gtid).join(' ')}`);
       late.ack(2);
-      note(`again: ${words(await again.answer())}`);
-      note(`later: ${words(await later.answer())}`);
+      record(`again: ${words(await again.answer())}`);
+      record(`later: ${words(await later.answer())}`);
       await late.close();
       await mysql.ask('admin', { kind: 'reset-binary-logs' });
     },
@@ -315,20 +315,20 @@ export const settingCases: readonly ModelCase[] = [
   {
     name: 'RESET ends a dump of a later file with error 1236, and what commits then waits',
     expected: ['ended: 1236', 'received: 2', 'write: ok 1'],
-    async run(mysql, note) {
+    async run(mysql, record) {
       await prepareTable(mysql, 't');
       for (const name of ['writer', 'admin']) await mysql.connect(name);
       await mysql.ask('admin', { kind: 'flush-binary-logs' });
       await askAcknowledged(mysql, 'writer', say.insert('t', 'a'));
       await mysql.ask('admin', { kind: 'reset-binary-logs' });
       const write = await mysql.begin('writer', say.insert('t', 'b'));
-      note(`ended: ${await mysql.bridge.ended()}`);
-      note(`received: ${(await mysql.bridge.received(0)).length}`);
+      record(`ended: ${await mysql.bridge.ended()}`);
+      record(`received: ${(await mysql.bridge.received(0)).length}`);
       await mysql.stillWaits(write);
       const next = await mysql.attach({ isSemisync: true, excludes: 'nothing', name: 'anew' });
       await next.received(1);
       next.ack(1);
-      note(`write: ${words(await write.answer())}`);
+      record(`write: ${words(await write.answer())}`);
       await next.close();
     },
   },
@@ -342,24 +342,24 @@ export const settingCases: readonly ModelCase[] = [
       'its session is gone: yes',
       'after a kill: missing',
     ],
-    async run(mysql, note) {
+    async run(mysql, record) {
       for (const name of ['admin', 'unlogged']) await mysql.connect(name);
-      note(`before: ${await statusOf(mysql, 'was_log_bin_off')}`);
+      record(`before: ${await statusOf(mysql, 'was_log_bin_off')}`);
       await mysql.ask('unlogged', { kind: 'begin' });
       const refused = await mysql.ask('unlogged', { kind: 'set-log-bin', isOn: false });
-      note(`refused: ${words(refused)}`);
-      note(`within a transaction: ${await statusOf(mysql, 'was_log_bin_off')}`);
+      record(`refused: ${words(refused)}`);
+      record(`within a transaction: ${await statusOf(mysql, 'was_log_bin_off')}`);
       await mysql.ask('unlogged', { kind: 'rollback' });
       await mysql.ask('unlogged', { kind: 'set-log-bin', isOn: false });
       // MySQL records a statement after its answer, and before it reads the next one.
       await mysql.ask('unlogged', { kind: 'gtid-executed' });
-      note(`after: ${await statusOf(mysql, 'was_log_bin_off')}`);
+      record(`after: ${await statusOf(mysql, 'was_log_bin_off')}`);
       await mysql.disconnect('unlogged');
-      note(`its session is gone: ${await statusOf(mysql, 'was_log_bin_off')}`);
+      record(`its session is gone: ${await statusOf(mysql, 'was_log_bin_off')}`);
       await mysql.kill();
       await mysql.startOnly();
       await mysql.connect('admin');
-      note(`after a kill: ${await statusOf(mysql, 'was_log_bin_off')}`);
+      record(`after a kill: ${await statusOf(mysql, 'was_log_bin_off')}`);
     },
   },
 ];

@@ -20,7 +20,7 @@ const anyCosts = fc.array(anyCost, { minLength: 1, maxLength: 300, size: 'max' }
 
 function costsOf(all: readonly ApplyCost[], after = 0, totalsMax?: number): LogCosts {
   const costs = new LogCosts(after, totalsMax);
-  for (const [place, cost] of all.entries()) costs.add(after + place + 1, cost);
+  for (const [position, cost] of all.entries()) costs.add(after + position + 1, cost);
   return costs;
 }
 

@@ -73,6 +73,6 @@ test.for([
   [1062, "Duplicate entry '1' for key 't.PRIMARY'", { kind: 'data' }],
   [1146, "Table 'shop.t' doesn't exist", { kind: 'data' }],
   [9999, 'of which nothing is known', { kind: 'data' }],
-] as const)('%i %s', ([number, error, judgement]) => {
-  expect(classifyApplierError({ number, error })).toEqual(judgement);
+] as const)('%i %s', ([number, error, expected]) => {
+  expect(classifyApplierError({ number, error })).toEqual(expected);
 });

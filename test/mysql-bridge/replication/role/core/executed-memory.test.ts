@@ -57,9 +57,9 @@ test.each([
     ],
     ['', '', ''],
   ],
-] as const)('vanished GTIDs: %s (G6, N8)', (_seen, looks, expected) => {
+] as const)('vanished GTIDs: %s (G6, N8)', (_seen, polls, expected) => {
   const memory = new ExecutedMemory<GtidSet>();
-  const forgotten = looks.map(([executed, life]) =>
+  const forgotten = polls.map(([executed, life]) =>
     memory.observe(setOf(executed), life).toString(),
   );
 

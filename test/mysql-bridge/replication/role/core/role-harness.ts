@@ -59,11 +59,11 @@ export class RoleHarness {
 
   /** The mark is on disk. */
   markWritten(): readonly RoleEffect[] {
-    return this.give({ kind: 'mark-written', ...this.#takeCondemnation() });
+    return this.give({ kind: 'mark-written', ...this.#takePendingMark() });
   }
 
-  condemnFailed(reason = 'the disk is full'): readonly RoleEffect[] {
-    this.#takeCondemnation();
+  markFailed(reason = 'the disk is full'): readonly RoleEffect[] {
+    this.#takePendingMark();
     return this.give({ kind: 'mark-failed', reason });
   }
 
@@ -86,7 +86,7 @@ export class RoleHarness {
     return found[0];
   }
 
-  #takeCondemnation(): RebuildCause {
+  #takePendingMark(): RebuildCause {
     const rebuildCause = this.pendingMark;
     if (rebuildCause === null) throw new Error('nothing is being condemned');
     this.pendingMark = null;

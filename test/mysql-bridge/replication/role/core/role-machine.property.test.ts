@@ -121,7 +121,7 @@ function play(node: RoleHarness, each: Move): readonly RoleEffect[] {
     case 'marked':
       return node.pendingMark === null ? [] : node.markWritten();
     case 'mark-failed':
-      return node.pendingMark === null ? [] : node.condemnFailed();
+      return node.pendingMark === null ? [] : node.markFailed();
     case 'mark-found':
       return node.give({ kind: 'mark-written', reason: 'found', gtids: '', isFound: true });
     default:

@@ -237,7 +237,7 @@ test('a mark that cannot be written is tried again, and until then the server st
   node.give(errant);
   node.finish('kill-server');
 
-  const failed = node.condemnFailed('ENOSPC');
+  const failed = node.markFailed('ENOSPC');
   const waits: number[] = [];
   for (let attempt = 0; attempt < 3; attempt += 1) {
     let ticks = 0;
@@ -248,7 +248,7 @@ test('a mark that cannot be written is tried again, and until then the server st
       ticks += 1;
     }
     waits.push(ticks);
-    if (attempt < 2) node.condemnFailed();
+    if (attempt < 2) node.markFailed();
   }
 
   expect(failed).toEqual([

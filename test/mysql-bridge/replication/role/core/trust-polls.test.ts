@@ -20,16 +20,16 @@ test.each([
   ['a gap that came back', [gap, gap, null, gap, gap], replica, [null, null, null, null, null]],
   ['what a replica lacks at the end is to come', [end, end, end], replica, [null, null, null]],
   ['a primary has executed everything', [end, end, end], primary, [null, null, end]],
-] as const)('missing transactions: %s (G6, N8)', (_seen, looks, server, expected) => {
+] as const)('missing transactions: %s (G6, N8)', (_seen, results, server, expected) => {
   const polls = new MissingPolls();
-  expect(looks.map((missing) => polls.observe(missing, server))).toEqual(expected);
+  expect(results.map((missing) => polls.observe(missing, server))).toEqual(expected);
 });
 
 test('replication that is stopped for three polls causes a restart, and the count starts over', () => {
   const polls = new ReplicationStopPolls();
-  const looks = [stopped, stopped, [], stopped, stopped, ['receiver stopped'], stopped];
+  const results = [stopped, stopped, [], stopped, stopped, ['receiver stopped'], stopped];
 
-  expect(looks.map((faults) => polls.classify(faults, mayHelp).kind)).toEqual([
+  expect(results.map((faults) => polls.classify(faults, mayHelp).kind)).toEqual([
     ...['fine', 'fine', 'fine', 'fine', 'fine'],
     'restart',
     'fine',

@@ -29,7 +29,7 @@ test.each<[string, SnapshotPeer, Partial<SnapshotCriteria>, string | null]>([
     { isTrusted: () => false, acceptsUntrusted: true },
     'n2 20',
   ],
-])('a node fetches %s', (_, other, wish, chosen) => {
+])('a node fetches %s', (_, other, request, chosen) => {
   const usual = {
     from: 0,
     to: 50,
@@ -39,7 +39,7 @@ test.each<[string, SnapshotPeer, Partial<SnapshotCriteria>, string | null]>([
     waitsForDonor: true,
   };
 
-  const donation = chooseDonation([leader, other], { ...usual, ...wish });
+  const donation = chooseDonation([leader, other], { ...usual, ...request });
 
   expect(donation && `${donation.donor} ${donation.snapshot.index}`).toBe(chosen);
 });
@@ -59,10 +59,10 @@ test.each<[string, SnapshotPeer, Partial<CloneCriteria>, string]>([
   ],
   ['nobody of another series', follower, { mysqlVersion: '8.4.6' }, 'no healthy node has'],
   ['nobody with a newer MySQL', follower, { mysqlVersion: '9.7.3' }, 'no healthy node has'],
-])('a node clones %s', (_, other, wish, expected) => {
+])('a node clones %s', (_, other, request, expected) => {
   const usual = { mysqlVersion: '9.7.4', onlyFrom: null, failed: new Set<string>() };
 
-  const choice = chooseCloneDonor([primary, other], { ...usual, ...wish });
+  const choice = chooseCloneDonor([primary, other], { ...usual, ...request });
 
   expect('donor' in choice ? choice.donor : choice.obstacle).toMatch(new RegExp(`^${expected}`));
   expect('donor' in choice).toBe(/^n\d$/.test(expected));

@@ -68,12 +68,12 @@ test('a member that has just started holds what it had, though it knows of no co
 test('a member that answers and gets no further counts as absent after a minute', () => {
   const holds = new MemberHolds();
 
-  const looks = Array.from(
+  const polls = Array.from(
     { length: 14 },
     () => holds.observe([reportingPeer('n2', 40)], log)[0]?.isUnlimited,
   );
 
-  expect(looks.indexOf(false)).toBe(12);
+  expect(polls.indexOf(false)).toBe(12);
 });
 
 test('a transfer holds the log through ten minutes without network, and not for ever', () => {
@@ -81,24 +81,24 @@ test('a transfer holds the log through ten minutes without network, and not for 
   const fetching = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
   holds.observe([reportingPeer('n2', 0, { fetching })], log);
 
-  const looks = Array.from({ length: 200 }, () =>
+  const polls = Array.from({ length: 200 }, () =>
     holds.observe(away, log).filter((claim) => isWithinLimits(claim, sizes)),
   );
 
-  expect(looks[600 / 5]).toMatchObject([{ index: 30 }]);
-  expect(looks.at(-1)).toEqual([]);
+  expect(polls[600 / 5]).toMatchObject([{ index: 30 }]);
+  expect(polls.at(-1)).toEqual([]);
 });
 
 test('a member that catches up holds the log through ten minutes without network, and not for ever', () => {
   const holds = new MemberHolds();
   holds.observe([reportingPeer('n2', 20)], log);
 
-  const looks = Array.from({ length: 200 }, () =>
+  const polls = Array.from({ length: 200 }, () =>
     holds.observe(away, log).filter((claim) => isWithinLimits(claim, sizes)),
   );
 
-  expect(looks[600 / 5]).toMatchObject([{ index: 20 }]);
-  expect(looks.at(-1)).toEqual([]);
+  expect(polls[600 / 5]).toMatchObject([{ index: 20 }]);
+  expect(polls.at(-1)).toEqual([]);
 });
 
 test('the byte limit applies to an absent member that had kept up under load, or had stalled', () => {
@@ -106,7 +106,7 @@ test('the byte limit applies to an absent member that had kept up under load, or
   keptUp.observe([reportingPeer('n2', 39)], log);
   keptUp.observe([reportingPeer('n2', 89)], { ...log, commitIndex: 90 });
   const stoodStill = new MemberHolds();
-  for (let look = 0; look < 14; look += 1) stoodStill.observe([reportingPeer('n2', 20)], log);
+  for (let poll = 0; poll < 14; poll += 1) stoodStill.observe([reportingPeer('n2', 20)], log);
 
   for (const holds of [keptUp, stoodStill])
     expect(holds.observe(away, log)).toMatchObject([{ isUnlimited: false }]);

@@ -21,7 +21,7 @@ test('a rebuild mark and its reason survive a kill of the node, and the errant w
     vi.unstubAllEnvs();
   });
   await using cluster = await BinraftCluster.start({
-    basePort: basePortOf('condemned'),
+    basePort: basePortOf('rebuild-mark'),
     isPatient: true,
   });
   const { node: id, mysql } = await cluster.leader();
@@ -41,9 +41,9 @@ test('a rebuild mark and its reason survive a kill of the node, and the errant w
   }
   const before = await untilMarkedForRebuild(cluster, node);
   const mark = readMark(node, 'data');
-  const sidecar = lifeOf((await cluster.nodeStatus(id)).pid);
-  kill(sidecar.pid, 'SIGKILL');
-  await eventually(() => Promise.resolve(isDead(sidecar) ? true : null), 'the sidecar is gone');
+  const nodeProcess = lifeOf((await cluster.nodeStatus(id)).pid);
+  kill(nodeProcess.pid, 'SIGKILL');
+  await eventually(() => Promise.resolve(isDead(nodeProcess) ? true : null), 'the sidecar is gone');
 
   const after = await untilMarkedForRebuild(cluster, node);
   expect(after.pid).not.toBe(before.pid);

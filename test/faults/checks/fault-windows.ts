@@ -64,19 +64,19 @@ function windowsOf(fault: SeenFault, input: WindowInput): readonly FaultWindow[]
   const isBesideEnd = others.some(
     (other) => other.beginMs < endMs + serviceMs && endOf(other, stoppedMs) > endMs,
   );
-  const place = `${fault.name} at ${(beginMs / 1000).toFixed(1)} s`;
+  const label = `${fault.name} at ${(beginMs / 1000).toFixed(1)} s`;
   const nextMs = Math.min(stoppedMs, ...others.map((o) => o.beginMs).filter((at) => at > endMs));
   const windows: FaultWindow[] = [];
   const ends = others.map((other) => endOf(other, stoppedMs)).filter((at) => at <= beginMs);
   const beforeFromMs = Math.max(startedMs, beginMs - beforeMs, ...ends);
   if (!isBesideBegin) {
-    windows.push({ kind: 'before', what: `before ${place}`, fromMs: beforeFromMs, toMs: beginMs });
+    windows.push({ kind: 'before', what: `before ${label}`, fromMs: beforeFromMs, toMs: beginMs });
   }
   if (fault.isMajorityWhole) {
-    windows.push({ kind: 'during', what: `during ${place}`, fromMs: beginMs, toMs: endMs });
+    windows.push({ kind: 'during', what: `during ${label}`, fromMs: beginMs, toMs: endMs });
   }
   if (!isBesideEnd) {
-    windows.push({ kind: 'after', what: `after ${place}`, fromMs: endMs, toMs: nextMs });
+    windows.push({ kind: 'after', what: `after ${label}`, fromMs: endMs, toMs: nextMs });
   }
   return windows;
 }

@@ -216,13 +216,15 @@ test('a run fails if it is too short to measure a rate', () => {
 
 test('a run in rounds may be slow, but needs every workload and every fault', () => {
   const slow = { operations: steady().slice(0, 2) };
-  const judged = (change: Partial<VacuityInput>): readonly string[] =>
+  const incomplete = (change: Partial<VacuityInput>): readonly string[] =>
     violations({ ...slow, ...change }, (input) => completenessChecks(input));
 
-  expect(judged({})).toEqual([]);
-  expect(judged({ operations: [] })).toEqual(['no operation of set succeeded']);
-  expect(judged({ schedule: { planned: 2, leftOut: 1 } })).toEqual([
+  expect(incomplete({})).toEqual([]);
+  expect(incomplete({ operations: [] })).toEqual(['no operation of set succeeded']);
+  expect(incomplete({ schedule: { planned: 2, leftOut: 1 } })).toEqual([
     expect.stringContaining('1 of 2 faults'),
   ]);
-  expect(judged({ faults: faultsOf(partition({ confirmed: false }), originMs) })).toHaveLength(2);
+  expect(incomplete({ faults: faultsOf(partition({ confirmed: false }), originMs) })).toHaveLength(
+    2,
+  );
 });

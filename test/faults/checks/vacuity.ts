@@ -18,7 +18,7 @@ export interface VacuityInput extends CompletenessInput {
 }
 
 /** A window with its mean rates. */
-export interface JudgedWindow extends FaultWindow, Rates {
+export interface RatedWindow extends FaultWindow, Rates {
   /** The time from the window's start until service had been sustained; null if it never was. */
   readonly servedAfterMs: number | null;
 }
@@ -32,7 +32,7 @@ const stepMs = 250;
  */
 export function vacuityChecks(
   input: VacuityInput,
-  windows: readonly JudgedWindow[] = judgedWindows(input),
+  windows: readonly RatedWindow[] = ratedWindows(input),
 ): readonly Check[] {
   const hasFaults = input.schedule !== null;
   return [
@@ -45,12 +45,12 @@ export function vacuityChecks(
 }
 
 /** Measures the rates in each window in which service is checked. */
-export function judgedWindows({
+export function ratedWindows({
   operations,
   faults,
   stoppedMs,
   minima,
-}: Pick<VacuityInput, 'operations' | 'faults' | 'stoppedMs' | 'minima'>): readonly JudgedWindow[] {
+}: Pick<VacuityInput, 'operations' | 'faults' | 'stoppedMs' | 'minima'>): readonly RatedWindow[] {
   // Client processes take a while to start.
   const startedMs = operations.reduce(
     (earliest, { endMs }) => Math.min(earliest, endMs),
@@ -115,7 +115,7 @@ function workloadCheck({ operations, stoppedMs, workloadRates, minima }: Vacuity
   });
 }
 
-function calmCheck({ minima }: VacuityInput, all: readonly JudgedWindow[]): Check {
+function calmCheck({ minima }: VacuityInput, all: readonly RatedWindow[]): Check {
   const windows = all.filter(({ kind }) => kind === 'calm');
   return simpleCheck({
     group: 'non-vacuity',
@@ -125,7 +125,7 @@ function calmCheck({ minima }: VacuityInput, all: readonly JudgedWindow[]): Chec
   });
 }
 
-function tooLittle(window: JudgedWindow, needed: Rates): readonly string[] {
+function tooLittle(window: RatedWindow, needed: Rates): readonly string[] {
   const { what, fromMs, toMs } = window;
   if (toMs - fromMs < serviceMs) {
     return [`only ${secondsText(toMs - fromMs)} ${what}: too short for a rate`];
@@ -140,7 +140,7 @@ function tooLittle(window: JudgedWindow, needed: Rates): readonly string[] {
  */
 function serviceCheck(
   { minima, schedule }: VacuityInput,
-  all: readonly JudgedWindow[],
+  all: readonly RatedWindow[],
   kind: 'before' | 'during' | 'after',
 ): Check {
   const windows = all.filter((window) => window.kind === kind);

@@ -21,13 +21,13 @@ export interface Verdict {
 }
 
 /** Servers that run case after case. */
-export interface Judge extends AsyncDisposable {
-  judge(steps: readonly Step[], ending?: Ending): Promise<Verdict>;
+export interface CaseRunner extends AsyncDisposable {
+  check(steps: readonly Step[], ending?: Ending): Promise<Verdict>;
   /**
    * A quicker verdict, for shrinking. `known` holds verdicts by their statements, so that none of
    * them has to be tried twice.
    */
-  judgeOnce(steps: readonly Step[], known: Map<string, Verdict>, ending?: Ending): Promise<Verdict>;
+  checkOnce(steps: readonly Step[], known: Map<string, Verdict>, ending?: Ending): Promise<Verdict>;
 }
 
 /** A case that crashes a plain server has no right outcome, so the cluster does not run it. */

@@ -30,7 +30,7 @@ const lastWrites = `${faultsDatabase}.last_writes`;
 export class BackupTrial implements Disposable {
   readonly #site: RunningSite;
   readonly #directory: string;
-  readonly #archive: string;
+  readonly #backup: string;
   readonly #port: number;
   readonly #isTimed: boolean;
   readonly #following: ChildProcess;
@@ -42,12 +42,12 @@ export class BackupTrial implements Disposable {
   ) {
     this.#site = site;
     this.#directory = scratch;
-    this.#archive = join(scratch, 'archive');
+    this.#backup = join(scratch, 'archive');
     this.#port = port;
     this.#isTimed = isTimed;
     mkdirSync(scratch, { recursive: true });
     const log = openSync(join(scratch, 'backup.log'), 'a');
-    this.#following = followWithBackup(this.#archive, site.asking(site.nodes[0]?.id ?? ''), log);
+    this.#following = followWithBackup(this.#backup, site.asking(site.nodes[0]?.id ?? ''), log);
     closeSync(log);
   }
 
@@ -70,10 +70,10 @@ export class BackupTrial implements Disposable {
     const atRest = { id, contents: await contentsOf(nodeOf(site, id)) };
     const dropped = await this.#dropTable(id);
     const { history, destroyedMs } = await this.#destroyUnderLoad(id);
-    const untilMs = await completeUntilMs(this.#archive);
+    const untilMs = await completeUntilMs(this.#backup);
     const behindMs = destroyedMs - untilMs;
 
-    await mustSucceed(['backup', 'verify', this.#archive]);
+    await mustSucceed(['backup', 'verify', this.#backup]);
     const contents = await this.#restored(
       'drop',
       ['--before', `DROP TABLE ${dropped}`],
@@ -128,7 +128,7 @@ export class BackupTrial implements Disposable {
     await writers.progress(100);
     const failedOverMs = Date.now();
     await eventually(
-      async () => (await completeUntilMs(this.#archive)) > failedOverMs || null,
+      async () => (await completeUntilMs(this.#backup)) > failedOverMs || null,
       'the backup follows the new leader',
     );
     await writers.progress(1000);
@@ -149,7 +149,7 @@ export class BackupTrial implements Disposable {
     const found: Found[] = [];
     const running = /Ctrl-C stops it/;
     const { status, output } = await whileRunning(
-      ['restore', this.#archive, ...into, ...until],
+      ['restore', this.#backup, ...into, ...until],
       running,
       async (said) => {
         if (running.test(said)) found.push(await read({ directory }));
