@@ -91,7 +91,7 @@ async function runStatus(
   const { terminal, clock } = shell;
   const cluster = await fetchCluster(options.admin);
   const style = { colours: terminal.hasColours, nowMs: clock.wallMs() };
-  // Judged here: the node that was asked may be of an earlier version.
+  // The summary is computed here, because a node of version 0.1.0a sends none.
   const summary = summarize(cluster, style.nowMs);
   if (options.json) terminal.line(JSON.stringify({ ...cluster, summary }, null, 2));
   else {

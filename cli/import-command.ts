@@ -38,7 +38,7 @@ export function addImport(program: Command, { terminal, clock }: CommandShell): 
     .option('--check', 'check the source and the cluster; nothing is changed', false)
     .option('--force', 'import the rest when something cannot be imported', false)
     .option('--follow', 'apply later changes too, until binraft cutover', false)
-    // Earlier releases read the source with the client programs of this MySQL.
+    // Version 0.2.0 and earlier read the source with the client programs of this MySQL.
     .addOption(new Option('--mysqld <path>').hideHelp())
     .action((from: string, more: readonly string[], options: AskingArguments & ImportArguments) =>
       importCommand({ ...options, from, more }, { terminal, clock }),

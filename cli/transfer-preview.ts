@@ -38,6 +38,7 @@ export function renderTransferPreview(
 }
 
 function remarksOn({ busyMs, endsBecause }: ListedSession): string[] {
+  // Version 0.1.0 does not send `endsBecause`.
   const reason = endsBecause ?? 'the primary runs an earlier version';
   const runningMs = busyMs ?? 0;
   return [

@@ -112,7 +112,9 @@ export class Peers {
     }
   }
 
-  /** The suspect statements that a member knows. None if it does not answer, or runs 0.1.0. */
+  /**
+   * The suspect statements that a member knows. None if it does not answer, or runs version 0.1.0.
+   */
   async suspectsOf(id: string): Promise<readonly SuspectStatement[]> {
     const { link, members } = this.#options;
     const peer = members.find((member) => member.id === id);

@@ -115,7 +115,9 @@ export class LevelLogStore implements LogStore {
     this.#scrubbing = this.#scrub();
   }
 
-  /** From the next write on, entries go to segments, and releases up to 0.2.0 refuse the log. */
+  /**
+   * From the next write on, entries go to segments, and version 0.2.0 and earlier refuse the log.
+   */
   startSegments(): void {
     this.#durable.startSegments();
   }

@@ -33,7 +33,7 @@ export interface RaftNodeOptions {
    * §6.4.1).
    */
   readonly isLeaseOn?: boolean;
-  /** Whether the log must stay readable for the previous release. Asked at each tick. */
+  /** Whether the log must stay readable for version 0.1.0a. Asked at each tick. */
   readonly isUpgrading?: () => boolean;
   /** By how much the monotonic clocks of two nodes may differ in rate, for leases. */
   readonly driftBound?: number;

@@ -60,7 +60,9 @@ export class HttpClusterLink implements ClusterLink {
   }
 }
 
-/** Nodes of earlier versions read these paths and bodies too. */
+/**
+ * These paths and bodies are a released format: nodes of version 0.2.0 and earlier read them too.
+ */
 function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isRepeatable'> {
   switch (request.kind) {
     case 'status':

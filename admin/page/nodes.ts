@@ -99,7 +99,7 @@ function actionsOf(member: MemberStatus): PageAction[] {
   if (drain === 'drained') return [undrainAction(id)];
   if (drain === 'stopping' || raft.isRemoved) return [];
   const canLead = mysql.role === 'replica' && raft.memberKind === 'voter';
-  // An earlier version reports no `drain`, and cannot be drained. The button that comes and goes
-  // with the role is the last, so that it never takes the place of the other.
+  // Version 0.1.0 reports no `drain`, and cannot be drained. The button that depends on the role
+  // comes last, so that the other one never moves.
   return [...(drain === 'none' ? [drainAction(id)] : []), ...(canLead ? [transferAction(id)] : [])];
 }

@@ -32,7 +32,10 @@ export interface WatchedBackup {
   readonly report: BackupReport | null;
   /** The time since that report, or since the node started. */
   readonly silentMs: number;
-  /** The time since the backup was last up to date. Absent without a report, and up to 0.2.0. */
+  /**
+   * The time since the backup was last up to date. Absent without a report, and up to version
+   * 0.2.0.
+   */
   readonly ageMs?: number;
   /** The same time; null unless the backup should run continuously. */
   readonly lagMs: number | null;

@@ -145,7 +145,7 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
     const text = 'it is not a member of the cluster: it was removed, or never added';
     return [problemOf({ code: 'removed', nodes, text }, context)];
   }
-  // An earlier version reports only `complaints`.
+  // Version 0.1.0a reports only `complaints`.
   const found =
     problems ?? mysql.complaints.map((said) => ({ code: 'other' as const, text: said }));
   if (found.length > 0) {

@@ -22,7 +22,7 @@ export function leadersOf(statuses: readonly NodeStatus[]): readonly NodeStatus[
 }
 
 /**
- * Whether the node's MySQL could be the primary. An earlier version does not report `standstill`.
+ * Whether the node's MySQL could be the primary. Version 0.1.0a does not report `standstill`.
  */
 export function hasWorkingServer({ mysql: { role, standstill = null } }: NodeStatus): boolean {
   return isServerReady(role) && standstill === null;

@@ -50,7 +50,7 @@ export interface NodeStatus {
     /** Absent if the node serves no gRPC. */
     readonly grpc?: number;
   };
-  // What follows is absent in the answer of an earlier version.
+  // Version 0.1.0a reports none of the fields below. Version 0.1.0b and 0.2.0 report only some.
   /** What this node knows to be wrong with itself. */
   readonly problems?: readonly OwnProblem[];
   /** Nodes that refuse this one, each with its reason. */
@@ -192,7 +192,7 @@ export interface DiskStatus {
   /** The size of the Raft log. */
   readonly logBytes: number;
   readonly mysqlBytes: number;
-  /** Absent in the answer of an earlier version. */
+  /** The size of the node's snapshots. */
   readonly snapshotBytes?: number;
   /** The size of the file with the rows that a repair has replaced. Absent up to version 0.2.0. */
   readonly replacedRowsBytes?: number;
@@ -204,7 +204,10 @@ export interface CheckStatus {
   readonly isRunning: boolean;
   /** The last check of all tables; null if there was none since this node started. */
   readonly last: CheckSummary | null;
-  /** How far a `binraft check` on this node is. This and `background` are absent up to 0.2.0. */
+  /**
+   * How far a `binraft check` on this node is. This and `background` are absent up to version
+   * 0.2.0.
+   */
   readonly progress?: CheckProgress | null;
   readonly background?: BackgroundStatus;
 }
@@ -221,8 +224,8 @@ export interface MySqlStatus {
   /** What is wrong when health is not `ok`; empty otherwise. */
   readonly complaints: readonly string[];
   /**
-   * The transaction at which replication has stopped; null if it has not. The server's data is
-   * kept, and can be read.
+   * The transaction at which replication has stopped (a "standstill"); null if it has not. The
+   * server's data is kept, and can be read.
    */
   readonly standstill: {
     readonly gtid: string;
@@ -260,7 +263,7 @@ export interface MySqlStatus {
   /**
    * How far this replica's data may be behind the primary's, exact to half a second. It also grows
    * while the node cannot reach a leader. It is 0 on a primary, null on a server that is neither,
-   * and absent on a witness and in the answer of an earlier version.
+   * and absent on a witness and in version 0.1.0.
    */
   readonly lagSeconds?: number | null;
   /**
@@ -275,7 +278,7 @@ export interface MySqlStatus {
   readonly unackedTransactions: number;
   /**
    * How long this server would need, at its recent pace, to apply its backlog before it could be
-   * the primary. Earlier versions report neither this nor `heldBy`.
+   * the primary. Version 0.1.0a reports neither this nor `heldBy`.
    */
   readonly takeOverSeconds?: number;
   /** Describes the session that blocks the applier; null if there is none. */

@@ -5,7 +5,7 @@ import { versionOrder } from './version-order.ts';
 // Which node should lead. A rank never stops an election: it chooses the target of a switchover,
 // and decides who campaigns first. Pure.
 
-/** The priority of a node whose `node.yaml` names none, or that runs an earlier version. */
+/** The priority of a node whose `node.yaml` names none, or that runs version 0.1.0. */
 export const defaultPriority = 1;
 
 /** What makes a node a better or a worse leader. */

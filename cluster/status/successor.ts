@@ -183,7 +183,7 @@ function backlogText(takeOverMs: number): string {
   return `it has to apply the log for about ${Math.ceil(takeOverMs / 1000)} s first`;
 }
 
-/** Nodes of an earlier version report no estimate. */
+/** Version 0.1.0a reports no estimate. */
 function takeOverMsOf({ takeOverSeconds }: MySqlStatus): number {
   return 1000 * (takeOverSeconds ?? 0);
 }

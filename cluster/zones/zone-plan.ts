@@ -58,7 +58,7 @@ export function planZoneTransfer(view: ClusterView, zone: string): ZonePlan {
   return keepsVotes ? planSwitchover(layout) : planMove(layout);
 }
 
-/** Nodes that report no `zones` also reject the requests to promote and demote. */
+/** Version 0.2.0 and earlier report no `zones`, and reject requests to promote and demote. */
 export function versionRefusal({ reached }: ClusterView): string | null {
   const old = reached.find((one) => hasWorkingServer(one) && one.zones === undefined);
   return old ? `${old.node} runs an earlier version of binraft: upgrade all nodes first` : null;

@@ -59,8 +59,8 @@ export class SegmentLog {
   }
 
   /**
-   * Continues a log of an earlier format in segments. One synced write to LevelDB makes the change,
-   * together with `operations`, so a crash leaves either format. No entry is moved.
+   * Continues a log of version 0.2.0 or earlier in segments. One synced write to LevelDB makes the
+   * change, together with `operations`, so a crash leaves either format. No entry is moved.
    */
   static async begin(
     log: Pick<Checkpoint, 'state' | 'snapshot' | 'termRuns'>,

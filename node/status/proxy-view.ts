@@ -37,7 +37,7 @@ export function proxyView(facts: {
   };
 }
 
-/** Whether another node should get new read-only sessions. An earlier version reports no lag. */
+/** Whether another node should get new read-only sessions. Version 0.1.0 reports no lag. */
 export function isFitReplica(status: NodeStatus, lagMaxMs: number): boolean {
   if (isOutOfService(status)) return false;
   const { mysql } = status;

@@ -76,6 +76,7 @@ export class LeaderChange {
   /** Why a switchover would end the session; null if this node knows of no reason. */
   get obstacle(): string | null {
     const { frontend, isForwarded, machine } = this.#session;
+    // Version 0.1.0 forwards sessions without frames.
     if (isForwarded && !frontend.isFramed) return 'it comes through a node of an earlier version';
     return machine.moveObstacle;
   }

@@ -70,7 +70,7 @@ export class RaftState {
   isServerUp = true;
   /** The local MySQL needs seconds for the rest of the log, however few its entries are. */
   isLagging = false;
-  /** The operator has not ended an upgrade yet, so the previous release must still read the log. */
+  /** The operator has not ended an upgrade yet, so version 0.1.0a must still read the log. */
   isUpgrading = false;
   /** See `RaftConfig.needsBootstrapPermit`. */
   hasBootstrapPermit = false;

@@ -75,8 +75,8 @@ export function withSizes(settings: HostSettings, sizes: Partial<NodeSizes>): Ho
 
 /**
  * Sizes a joining host for itself. A size that differs from what `init` chooses on the inviting
- * host was set on purpose, and stays. So does a field that is absent, which a node of an earlier
- * version may not know. Pure.
+ * host was set on purpose, and stays. So does a field that is absent, because version 0.2.0 and
+ * earlier reject `redoLogMiB`. Pure.
  */
 export function resizedSettings(
   settings: HostSettings,

@@ -294,7 +294,7 @@ function writing<Result>(directory: string, write: () => Result): Result {
 }
 
 /**
- * Whether a downgrade is still possible. An earlier release refuses fields that it does not know.
+ * Whether a downgrade to version 0.1.0 is still possible, which refuses unknown fields.
  */
 function mayDowngrade({ configPath }: LocalNode): boolean {
   const directory = dirname(configPath);

@@ -25,7 +25,7 @@ export async function runFinishUpgrade(address: AdminAddress, terminal: Terminal
   throw new OperationalError('ADMIN_UPGRADE_NOT_FINISHED', what, { retryable: true });
 }
 
-/** An older node does not know the request, so its version is checked first. */
+/** Version 0.1.0 does not know the request, so the node's version is checked first. */
 async function askToFinish(address: AdminAddress): Promise<FinishReport> {
   const cluster = await fetchCluster(address);
   const asked = reachedOf(cluster).find(({ node }) => node === cluster.askedNode);

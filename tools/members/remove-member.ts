@@ -113,7 +113,7 @@ function removalOf(cluster: ClusterStatus, node: string): MemberRequest {
   return { kind: 'remove', node, ifMembershipIndex: leader.raft.membershipIndex };
 }
 
-/** Earlier versions report no `drain`. They reject a drain, and a removal with a condition. */
+/** Version 0.1.0 reports no `drain`. It rejects a drain, and a removal with a condition. */
 function isUpToDate(cluster: ClusterStatus): boolean {
   return reachedOf(cluster).every(({ drain }) => drain !== undefined);
 }

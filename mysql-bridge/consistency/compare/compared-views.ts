@@ -83,7 +83,7 @@ export class ComparedViews {
     return this.#nodes.filter(({ id }) => !this.#missing.has(id));
   }
 
-  /** Whether no node is of an earlier release; see `compareRevision`. */
+  /** Whether every node is newer than version 0.2.0; see `compareRevision`. */
   get areAllCurrent(): boolean {
     return this.present.every(({ id }) => this.#current.has(id));
   }
@@ -219,6 +219,7 @@ export class ComparedViews {
     if ((begun.revision ?? 0) >= compareRevision) this.#current.add(node.id);
     else this.#current.delete(node.id);
     if (begun.method === compareMethod) return begun;
+    // Version 0.1.0 names no method.
     await node.ask('end', {});
     throw new CompareError('never', `${node.id} runs an older version`);
   }

@@ -51,8 +51,8 @@ export class VerificationState {
   }
 
   /**
-   * Without a file, verification begins after `lastIndex`: nobody knows which node ran the
-   * statements of an earlier version. After a damaged file, everything is verified again.
+   * Without a file, verification begins after `lastIndex`: version 0.1.0 did not record which node
+   * ran a statement. After a damaged file, everything is verified again.
    */
   async load(lastIndex: number): Promise<void> {
     try {

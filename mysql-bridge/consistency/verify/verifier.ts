@@ -413,6 +413,7 @@ export class Verifier {
 function pauseReason(peers: readonly VerifiedPeer[], mysqlVersion: string): string | null {
   for (const { id, reported } of peers) {
     if (reported === null) continue;
+    // Version 0.1.0 does not verify statements.
     if (reported.verification === undefined) return `${id} runs an older version of binraft`;
     if (reported.mysqlVersion !== mysqlVersion) return `${id} runs MySQL ${reported.mysqlVersion}`;
   }

@@ -207,7 +207,7 @@ export function isUnfinished({ mark, isLocked, isComplete }: FoundAccount): bool
 }
 
 /**
- * For an account without a digest, which SQL or an earlier version has created: whether the file
+ * For an account without a digest, which SQL or version 0.1.0a has created: whether the file
  * has a newer password.
  */
 async function isFileNewer(found: FoundAccount, options: EnsureOptions): Promise<boolean> {

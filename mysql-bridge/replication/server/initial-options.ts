@@ -62,7 +62,7 @@ async function readState(dataDirectory: string): Promise<Options | null> {
   try {
     return stateSchema.parse(JSON.parse(await readFile(statePath(dataDirectory), 'utf8')));
   } catch {
-    // Earlier releases wrote no state file, and could start a server only with the defaults.
+    // Version 0.1.0 wrote no state file, and could start a server only with the defaults.
     const hasStarted = await pathExists(join(dataDirectory, 'auto.cnf'));
     return hasStarted ? defaults : null;
   }

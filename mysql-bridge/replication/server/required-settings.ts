@@ -17,12 +17,12 @@ export interface RequiredSetting {
   /** The safe values as text, for an error message. */
   readonly allowed: string;
   /**
-   * A value that is safe only once the new formats are on, because older releases need the syncs.
+   * A value that is safe only once the new formats are on, because version 0.1.0 needs the syncs.
    */
   readonly unsynced?: string;
-  /** First version that has it. */
+  /** The first MySQL version that has the variable. */
   readonly since?: string;
-  /** First version that no longer has it. */
+  /** The first MySQL version that no longer has the variable. */
   readonly until?: string;
 }
 
@@ -43,7 +43,10 @@ export const refusedEngines: readonly string[] = [
   'ndbcluster',
 ];
 
-/** Seven weeks, the maximum of older versions. Newer ones accept the largest 64-bit number (H9). */
+/**
+ * Seven weeks, the maximum of older MySQL versions. Newer ones accept the largest 64-bit number
+ * (H9).
+ */
 const semisyncTimeoutMsMin = 4_294_967_295n;
 
 const all: readonly RequiredSetting[] = [

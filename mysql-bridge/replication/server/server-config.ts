@@ -161,7 +161,7 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
 function redoLogOptions({ tuning, version }: ServerConfigOptions): readonly Option[] {
   const { redoLogBytes } = tuning;
   if (redoLogBytes === undefined) return [];
-  // Older versions have two files.
+  // Older MySQL versions have two files.
   return isAtLeast(version, '8.0.30')
     ? [['innodb_redo_log_capacity', redoLogBytes]]
     : [['innodb_log_file_size', redoLogBytes / 2]];

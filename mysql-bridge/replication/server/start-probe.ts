@@ -83,7 +83,7 @@ export class StartProbe {
     const { account, directory } = this.#options;
     const mark = await classifyAccount(this.#options.dataDirectory, this.#options);
     if (mark !== 'unknown') return mark === 'another';
-    // An earlier version recorded no digest. If root is refused too, all accounts were replaced.
+    // Version 0.1.0a recorded no digest. If root is refused too, all accounts were replaced.
     const password = await readFile(join(directory, 'root.password'), 'utf8').catch(() => '');
     const sql = 'SELECT User FROM mysql.user WHERE User = ?';
     const root = { user: 'root', password: password.trim() };

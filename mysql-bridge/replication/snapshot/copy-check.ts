@@ -17,7 +17,7 @@ interface Check {
 
 /**
  * Verifies a snapshot in the background before it replaces a running server's data. Its files may
- * have decayed on the disk, and earlier releases did not verify pages.
+ * have decayed on the disk, and version 0.2.0 and earlier did not verify pages.
  */
 export class CopyCheck {
   readonly #parts: Pick<SnapshotParts, 'clock' | 'logger' | 'storage'>;

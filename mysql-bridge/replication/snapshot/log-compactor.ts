@@ -134,7 +134,8 @@ export class LogCompactor {
 
   /**
    * The highest index up to `wanted` after which the node could start with the rest of its log. In
-   * the older formats, the log is compacted only up to a snapshot, whose manifest serves for that.
+   * the formats of version 0.2.0 and earlier, the log is compacted only up to a snapshot, whose
+   * manifest serves for that.
    */
   async #startableUpTo(wanted: number): Promise<number> {
     if (!this.#memory.mayGoWithout) return wanted;

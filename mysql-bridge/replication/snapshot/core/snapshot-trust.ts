@@ -22,7 +22,7 @@ export interface ReplayBarrier {
 
 /**
  * A barrier is kept among the suspicions, under a name that no node can have. So every node and
- * every backup keeps it and passes it on, those of earlier versions included.
+ * every backup keeps it and passes it on, including version 0.1.0b, which knows no barriers.
  */
 export function barrierName({ first, last }: ReplayBarrier): string {
   return `log:${first}-${last}`;
