@@ -52,7 +52,10 @@ export function checkRoute(host: CheckHost, logger: Logger): Handler {
   };
 }
 
-/** `POST /repair`: keeps the data of the primary, which must be named. Answers as `POST /check`. */
+/**
+ * `POST /repair`: keeps the data of the primary, which must be named. The response is that of `POST
+ * /check`.
+ */
 export function repairRoute(host: CheckHost, logger: Logger): Handler {
   return ({ body }, reply) => {
     const primary = typeof body === 'object' && body !== null && 'keep' in body ? body.keep : null;

@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 
-/** Answers one request with what it returns, or through `reply`. */
+/** Handles one request. The response is its return value, or is sent through `reply`. */
 export type Handler = (request: FastifyRequest, reply: FastifyReply) => unknown;
 
 /** Names the node that forwarded a request. */

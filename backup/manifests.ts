@@ -39,6 +39,7 @@ const identitySchema = z.object({
   oldestPiece: count.default(1),
   /** The snapshots that were copied completely, oldest first. */
   snapshots: z.array(snapshotSchema).readonly().default([]),
+  /** For each node, the time up to which its snapshots are untrusted. */
   suspicions: z.record(z.string(), z.string()).default({}),
   /** Oldest first. Version 0.1.0 recorded none. */
   serverSettings: z.array(settingsSchema).readonly().default([]),

@@ -14,6 +14,7 @@ import type { StoredBackup } from './stored-backup.ts';
 
 /** The result of verifying a backup. */
 export interface BackupVerification {
+  /** The number of log segments, which the command's output calls pieces. */
   readonly pieces: number;
   readonly bytes: number;
   readonly transactions: bigint;

@@ -56,7 +56,7 @@ export async function* followLog(
       const events = new BinlogEvents(client, decoder.seen, access.clock);
       return yield* readDump({ events, decoder, turns }, range.until, access);
     } catch (thrown) {
-      // Transactions that ended before the failure are sound.
+      // Transactions that ended before the failure are valid.
       yield* decoder.flush();
       turns.failed(thrown);
     }

@@ -81,7 +81,7 @@ export function addSnapshot(program: Command, { terminal, clock }: CommandShell)
 }
 
 /**
- * `binraft status`: what it comes to, the table, and each problem; or everything as JSON. Answers
+ * `binraft status`: prints the summary, the table and each problem, or everything as JSON. Returns
  * the exit status.
  */
 async function runStatus(

@@ -15,7 +15,7 @@ export type LeaseAnswer =
 
 /**
  * The backup processes that report to this node, one for each target. The lease keeps a second
- * process from starting. It is not what protects the archive: a process that has lost its lease is
+ * process from starting. It is not what protects the backup: a process that has lost its lease is
  * stopped by the store. A target is remembered until somebody calls `forget`.
  */
 export class BackupLeases {

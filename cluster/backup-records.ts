@@ -34,6 +34,7 @@ const fileSchema = z.object({
 /** What a node knows of one target. The times are on its own clock, so skew does not matter. */
 export interface BackupRecord {
   readonly report: BackupReport;
+  /** When the last report arrived. */
   readonly heardMs: number;
   /** When `completeUntil` last advanced. */
   readonly advancedMs: number;

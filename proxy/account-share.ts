@@ -21,7 +21,7 @@ const Cell = {
 } as const;
 
 /**
- * The counters of one account on this node, in memory that all threads share. A "place" is one of
+ * The counters of one account on this node, in memory that all threads share. A "slot" is one of
  * the concurrency slots that the account's `running` limit allows.
  */
 export class AccountShare {
@@ -43,7 +43,7 @@ export class AccountShare {
     return this.#read(Cell.running);
   }
 
-  /** Returns false if `max` places are taken. */
+  /** Returns false if `max` slots are taken. */
   takeSlot(max: number): boolean {
     return this.#addBelow(Cell.running, max);
   }
@@ -52,7 +52,7 @@ export class AccountShare {
     Atomics.sub(this.#cells, Cell.running, 1n);
   }
 
-  /** The commands that wait for a place. */
+  /** The commands that wait for a slot. */
   get waiting(): number {
     return this.#read(Cell.waiting);
   }
@@ -67,7 +67,7 @@ export class AccountShare {
     Atomics.store(this.#cells, Cell.firstWorker + worker, us);
   }
 
-  /** The worker whose command has waited longest for a place; null if none waits. */
+  /** The worker whose command has waited longest for a slot; null if none waits. */
   get nextWorker(): number | null {
     let next: number | null = null;
     let oldestUs = 0n;

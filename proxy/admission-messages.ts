@@ -13,7 +13,7 @@ export type AdmissionRequest =
   /** A command waits for the replica. It is answered by `fresher`. */
   | { readonly kind: 'refresh' }
   | { readonly kind: 'introduce'; readonly connectionId: number; readonly user: string }
-  /** A place is free, and the command that has waited longest is in another worker. */
+  /** A slot is free, and the command that has waited longest is in another worker. */
   | { readonly kind: 'offer-slot'; readonly user: string; readonly worker: number };
 
 /** A message from the main thread to a worker's admission control. */

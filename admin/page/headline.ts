@@ -35,7 +35,7 @@ function verdictOf(cluster: SummarizedCluster, nowMs: number): Verdict {
     const detail = `${leaders.join(' and ')} claim to lead. If this lasts, it is split brain.`;
     return { tone: 'error', title: `${leaders.length} nodes lead`, detail };
   }
-  // The primary has noted `since` on its own clock, and the clock of this node may be wrong.
+  // The primary has recorded `since` on its own clock, and the clock of this node may be wrong.
   const member = cluster.nodes.find(({ id }) => id === primary);
   const clockMs = (member?.kind === 'reached' ? member.status.clockMs : null) ?? nowMs;
   const lasted = since === null ? '' : ` for ${durationText(clockMs - Date.parse(since))}`;

@@ -29,7 +29,7 @@ export interface Verdict {
   readonly outcome: 'met' | 'missed' | 'not measured';
   /** Null when not measured. */
   readonly value: Spread | null;
-  /** The number of rounds behind the value. */
+  /** The number of rounds from which the value is computed. */
   readonly count: number;
 }
 

@@ -1,8 +1,8 @@
 /** What a backup process tells every node, every few seconds. Times are ISO 8601. */
 export interface BackupReport {
-  /** The id under which the process writes to its archive. */
+  /** The id under which the process writes to its backup. */
   readonly writer: string;
-  /** The id of the process that wrote to the same archive before; null for a new archive. */
+  /** The id of the process that wrote to the same backup before; null for a new backup. */
   readonly replaces: string | null;
   /** A URL, the directory that `node.yaml` names, or `HOST:DIRECTORY`. */
   readonly target: string;
@@ -12,14 +12,14 @@ export interface BackupReport {
   readonly state: 'claiming' | 'running' | 'stopped';
   /** Whether it copies new commits continuously. */
   readonly isFollowed: boolean;
-  /** The newest log index in the archive. */
+  /** The newest log index in the backup. */
   readonly index: number;
-  /** The archive has everything that was acknowledged before this time. */
+  /** The backup has everything that was acknowledged before this time. */
   readonly completeUntil: string | null;
   readonly provenAt: string | null;
   /** Why the last proof failed; null if it passed, or there was none. */
   readonly proofFailure: string | null;
-  /** Which part of the log the archive lacks; null if it lacks none. */
+  /** Which part of the log the backup lacks; null if it lacks none. */
   readonly gap: string | null;
   /** Why it is not copying; null while it is. */
   readonly failure: string | null;

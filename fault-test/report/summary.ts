@@ -12,6 +12,7 @@ interface Gaps {
 
 /** A run in numbers. */
 export interface RunSummary {
+  /** Whether every check held. */
   readonly isSound: boolean;
   readonly seconds: number;
   readonly operations: { readonly ok: number; readonly failed: number; readonly unknown: number };

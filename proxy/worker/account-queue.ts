@@ -10,13 +10,13 @@ export interface HeldSession {
 export interface AccountQueueOptions {
   readonly share: AccountShare;
   readonly worker: number;
-  /** A place is free, and it is the turn of a command in that other worker. */
+  /** A slot is free, and it is the turn of a command in that other worker. */
   readonly offerTo: (worker: number) => void;
 }
 
 /**
- * One worker's queue of the sessions that wait for a "place": one of the concurrency slots of an
- * account's `running` limit. Places are granted in order of arrival, across all workers.
+ * One worker's queue of the sessions that wait for a slot of an account's `running` limit. Slots
+ * are granted in order of arrival, across all workers.
  */
 export class AccountQueue {
   settings: AccountSettings = {};
@@ -31,7 +31,7 @@ export class AccountQueue {
     this.#options = options;
   }
 
-  /** Returns false if no place is free, or if another command has waited longer. */
+  /** Returns false if no slot is free, or if another command has waited longer. */
   takeSlot(session: HeldSession): boolean {
     const next = this.share.nextWorker;
     const isNext = next === null || (next === this.#options.worker && this.#first === session);
@@ -55,7 +55,7 @@ export class AccountQueue {
   }
 
   /**
-   * Offers a free place to the command that has waited longest. That happens after the current
+   * Offers a free slot to the command that has waited longest. That happens after the current
    * step of a session, so that steps never nest.
    */
   offerSlot(): void {
@@ -78,7 +78,7 @@ export class AccountQueue {
     return this.#waiting.keys().next().value;
   }
 
-  /** Another worker may have freed a place just before it could see the change. */
+  /** Another worker may have freed a slot just before it could see the change. */
   #changed(change: 1 | -1): void {
     this.share.setOldestWaiter(this.#options.worker, this.#waiting.values().next().value ?? null);
     this.share.countWaiting(change);

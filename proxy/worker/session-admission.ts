@@ -47,7 +47,7 @@ export class SessionAdmission implements Admission {
   /** When the command that waits arrived; null if none waits. */
   #arrivedAtMs: number | null = null;
   #queue: AccountQueue | null = null;
-  /** The account in which this session holds a place, that is, a slot of its `running` limit. */
+  /** The account in whose `running` limit this session holds a slot. */
   #slot: AccountQueue | null = null;
   #statement: TimedStatement | null = null;
   #isCutDecided = false;
@@ -111,7 +111,7 @@ export class SessionAdmission implements Admission {
 
   /**
    * The session leaves its server. MySQL would go on with a statement whose client is gone, beyond
-   * the limits of its account, so that statement is killed before its place is given back.
+   * the limits of its account, so that statement is killed before its slot is given back.
    */
   release(): void {
     this.#decided('pass');

@@ -36,6 +36,6 @@ export function voteOutcome(sets: VoterSets, votes: ReadonlyMap<NodeId, boolean>
 
 function majorityReached(voters: readonly NodeId[], reachedBy: (voter: NodeId) => number): number {
   const ascending = voters.map(reachedBy).sort((left, right) => left - right);
-  // Of n voters the one at ⌈n/2⌉-1 in ascending order has a majority at or above it.
+  // With n values in ascending order, a majority is at or above the one at index ⌈n/2⌉-1.
   return ascending[Math.ceil(ascending.length / 2) - 1] ?? 0;
 }

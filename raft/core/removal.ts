@@ -43,7 +43,7 @@ export function receiveRemovedNotice(state: RaftState, message: RemovedNotice): 
 }
 
 /**
- * Whether this node knows that it is no member any more; one that was never added does not count.
+ * Whether this node knows that it is no longer a member; one that was never added does not count.
  */
 export function isRemoved(state: RaftState): boolean {
   const { index, membership } = state.memberships.current;

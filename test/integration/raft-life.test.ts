@@ -132,7 +132,7 @@ test('a witness that is added to a compacted cluster begins without a state, and
   await until('its promotion', () => witness.node.status.memberKind === 'witness');
   expect(witness.node.status.firstIndex).toBeGreaterThan(200);
 
-  // Of four, three must hold an entry.
+  // With four voters, three must hold an entry.
   const [away] = cluster.followers(leader).filter(({ id }) => id !== n4);
   if (away === undefined) throw new Error('no follower');
   await cluster.stopMember(away.id);

@@ -76,7 +76,7 @@ function ask(session: Pair, sql: string): boolean {
   return wasSent(session);
 }
 
-test('places go to the commands that wait, in the order of their arrival', async () => {
+test('slots go to the commands that wait, in the order of their arrival', async () => {
   const worker = new Worker({ running: 1 });
   const [first, second, third] = [worker.login(), worker.login(), worker.login()];
   expect([ask(first, read), ask(third, read), ask(second, read)]).toEqual([true, false, false]);
@@ -87,7 +87,7 @@ test('places go to the commands that wait, in the order of their arrival', async
   expect([worker.share.running, worker.share.waiting]).toEqual([1, 2]);
 });
 
-test('a place is offered to another worker whose command has waited longer', async () => {
+test('a slot is offered to another worker whose command has waited longer', async () => {
   const worker = new Worker({ running: 1 });
   const [first, second] = [worker.login(), worker.login()];
   ask(first, read);
@@ -101,7 +101,7 @@ test('a place is offered to another worker whose command has waited longer', asy
   expect(worker.requests).toEqual([{ kind: 'offer-slot', user: 'app', worker: 1 }]);
 });
 
-test('a command that gets no place in time is not executed, and its session stays', async () => {
+test('a command that gets no slot in time is not executed, and its session stays', async () => {
   const worker = new Worker({ running: 1, waitMs: 300 });
   const [first, second] = [worker.login(), worker.login()];
   ask(first, read);
@@ -115,7 +115,7 @@ test('a command that gets no place in time is not executed, and its session stay
   expect([worker.share.refused('busy'), worker.share.waiting]).toEqual([1, 0]);
 });
 
-test('a transaction keeps its place, and nothing inside it waits', async () => {
+test('a transaction keeps its slot, and nothing inside it waits', async () => {
   const worker = new Worker({ running: 1 });
   const [first, second] = [worker.login(), worker.login()];
   ask(first, 'BEGIN');
@@ -143,7 +143,7 @@ test('pipelined commands queue like all others', async () => {
   expect(wasSent(first)).toBe(true);
 });
 
-test('a statement that the guard refuses gives its place back', () => {
+test('a statement that the guard refuses gives its slot back', () => {
   const worker = new Worker({ running: 1 });
 
   expect(ask(worker.login(), "XA START 'x'")).toBe(false);
@@ -179,7 +179,7 @@ test('a command that waits when its session ends is reported as not executed', (
   expect([wasSent(second), worker.share.waiting]).toEqual([false, 0]);
 });
 
-test('the statement of a client that is gone is killed before its place is free', async () => {
+test('the statement of a client that is gone is killed before its slot is free', async () => {
   const worker = new Worker({ running: 1 });
   const [first, second] = [worker.login(), worker.login()];
   ask(first, read);
@@ -296,7 +296,7 @@ test.each(['COMMIT; BEGIN', 'CALL p()', 'START TRANSACTION WITH CONSISTENT SNAPS
   },
 );
 
-test('a chain of transactions gives its place back after each one', async () => {
+test('a chain of transactions gives its slot back after each one', async () => {
   const worker = new Worker({ running: 1 });
   const [first, second] = [worker.login(), worker.login()];
   for (const sql of ['BEGIN', 'COMMIT AND CHAIN']) {
@@ -317,7 +317,7 @@ test('a command that is pipelined after a login waits for the login, and then fo
   expect(fromUtf8(client.take())).toContain('PROXY_BUSY');
 });
 
-test('a drill delays a command without a place, and waitMs begins after the delay', () => {
+test('a drill delays a command without a slot, and waitMs begins after the delay', () => {
   const worker = new Worker({ waitMs: 0, drill: { delayMs: 300, until: '2100-01-01T00:00Z' } });
   const session = worker.login();
   ask(session, read);
@@ -329,7 +329,7 @@ test('a drill delays a command without a place, and waitMs begins after the dela
   expect(wasSent(session)).toBe(true);
 });
 
-/** A session that has prepared statement 7 with one parameter, while another has the only place. */
+/** A session that has prepared statement 7 with one parameter, while another has the only slot. */
 async function prepared(): Promise<{ worker: Worker; session: Pair; other: Pair }> {
   const worker = new Worker({ running: 1, waitMs: 0 });
   const [session, other] = [worker.login(), worker.login()];

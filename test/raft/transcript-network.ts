@@ -98,7 +98,7 @@ export class TranscriptNetwork {
     drop: (words) => {
       this.#inFlight = this.#inFlight.filter((sent) => !matches(sent, words));
     },
-    /** A second copy of what is on the wire, behind everything else. */
+    /** A second copy of what is on the wire, delivered after everything else. */
     duplicate: (words) => {
       this.#inFlight.push(...this.#inFlight.filter((sent) => matches(sent, words)));
     },

@@ -73,7 +73,8 @@ export class BackupLease {
    */
   async claim(nodes: readonly LogNode[]): Promise<BackupReport | null> {
     const { store } = this.#options;
-    // Of two processes that claim at once, the first node refuses one before it asks the others.
+    // If two processes claim at once, the first node refuses one of them, which then asks no
+    // others.
     const sorted = nodes.toSorted((left, right) => left.id.localeCompare(right.id));
     // The writer in `archive.json` identifies a holder that spells the target differently.
     const readWriter = async (): Promise<string | null> => (await writerOf(store)) || null;

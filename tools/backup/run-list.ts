@@ -26,6 +26,7 @@ export interface BackupListing {
     readonly takenBy: string;
     readonly mysqlVersion: string;
     readonly bytes: number;
+    /** Whether the snapshot is untrusted, because the data of its node was found to differ. */
     readonly isSuspect: boolean;
   }[];
   readonly faults: readonly string[];

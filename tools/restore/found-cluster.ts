@@ -49,7 +49,7 @@ const startIndexStep = 1_000_000_000;
 
 /**
  * Gives the data of `source` to the first node of a new cluster: the one whose `node.yaml` is in
- * `into`, or that of a new folder for `binraft up`. The other nodes begin as learners, and are
+ * `into`, or that of a new directory for `binraft up`. The other nodes begin as learners, and are
  * seeded from it.
  */
 export async function foundCluster(

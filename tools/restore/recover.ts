@@ -50,9 +50,9 @@ import { checkServerStopped, findSurvivorData, type SurvivorData } from './survi
 const dialTimeoutMs = scaledDeadline(2000);
 
 export interface RecoverOptions {
-  /** Data folders of the nodes that are left. */
+  /** The data directories of the surviving nodes. */
   readonly directories: readonly string[];
-  /** A `node.yaml` of their cluster; null looks for one near the folders. */
+  /** A `node.yaml` of their cluster; if null, one is searched for near the directories. */
   readonly configFile: string | null;
   /** From `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
@@ -60,13 +60,14 @@ export interface RecoverOptions {
   readonly decisions: readonly ReplayDecision[];
   /** From `--retire-serving`. */
   readonly retiresServing: boolean;
-  /** Null only says what would be done. */
+  /** Null asks for a dry run, which only prints the plan. */
   readonly apply: { readonly plan: string; readonly into: string; readonly port: number } | null;
 }
 
 /**
- * `binraft recover`: a new cluster from what a minority holds. Rejects with RESTORE_REFUSED while a
- * member runs, and when the folders are no longer those of the plan.
+ * `binraft recover`: creates a new cluster from the data of a minority. Rejects with
+ * RESTORE_REFUSED while a member runs, and when the directories have changed since the plan was
+ * made.
  */
 export async function runRecover(
   { directories, configFile, mysqlOptions, decisions, retiresServing, apply }: RecoverOptions,

@@ -16,17 +16,20 @@ import type { EntryId } from '../../raft/core/types.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import type { LogStore } from '../../raft/log-store.ts';
 
-/** What the folder of a stopped node holds. */
+/** The contents of a stopped node's data directory. */
 export interface SurvivingNode extends AsyncDisposable {
   readonly directory: string;
   readonly identity: DataIdentity;
   readonly store: LogStore;
   readonly snapshots: SnapshotDirectory;
-  /** Of its newest entry. */
+  /** The term and the index of its newest log entry. */
   readonly last: EntryId;
 }
 
-/** Changes nothing in the folder. FatalError DATA_FOREIGN, DATA_IN_USE, LOG_STORE_CORRUPT. */
+/**
+ * Opens the data directory without changing it. Rejects with the FatalError DATA_FOREIGN,
+ * DATA_IN_USE or LOG_STORE_CORRUPT.
+ */
 export async function readSurvivingNode(directory: string, clock: Clock): Promise<SurvivingNode> {
   const identity = readIdentity(directory);
   if (identity === null || !existsSync(dataPath(directory, 'logDatabase')))

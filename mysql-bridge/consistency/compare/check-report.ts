@@ -18,6 +18,7 @@ export interface CheckDifference {
    * - `undecided`: there is no majority. An operator decides.
    */
   readonly verdict: 'followers-odd' | 'primary-odd' | 'undecided';
+  /** The diverged nodes, which the names of the verdicts call "odd". */
   readonly odd: readonly string[];
   /** Log indexes at which it was seen; the same one twice if nothing was committed in between. */
   readonly seenAt: readonly number[];

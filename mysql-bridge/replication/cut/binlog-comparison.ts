@@ -10,7 +10,7 @@ export type LoggedContent =
   /** The transaction was committed, but its entries have been compacted. */
   | { readonly kind: 'compacted' }
   /** The transaction does not come after the one that was looked up before it. */
-  | { readonly kind: 'not-behind' };
+  | { readonly kind: 'out-of-order' };
 
 /** Looks up committed transactions. They must be requested in log order. */
 export interface LoggedContents {
@@ -58,7 +58,7 @@ export class BinlogComparison {
   async #differenceOf({ gtid, start, end }: ScannedTransaction): Promise<string | null> {
     const logged = await this.#logged.find(gtid);
     if (logged.kind === 'compacted') return null;
-    if (logged.kind === 'not-behind') return 'stands at another place of the log than here';
+    if (logged.kind === 'out-of-order') return 'stands at another place of the log than here';
     let at = Number(start);
     for await (const chunk of logged.events) {
       if (at + chunk.length > Number(end)) return isSomethingElse;

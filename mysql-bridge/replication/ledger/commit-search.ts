@@ -19,8 +19,8 @@ export type CommitVerdict = 'committed' | 'absent' | 'unknown';
 const headBytesMax = 64 * 1024;
 
 /**
- * Notes which connections have committed in one term. It takes committed entries in order, and its
- * verdicts are final once it has taken all entries of that term.
+ * Records which connections have committed in one term. It takes committed entries in order, and
+ * its verdicts are final once it has taken all entries of that term.
  */
 export class CommitSearch {
   readonly #term: number;

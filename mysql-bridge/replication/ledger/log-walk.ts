@@ -44,7 +44,7 @@ export class LogWalk implements LoggedContents {
     if (this.#scan === null || before > this.#index) this.#skipTo(before);
     for (;;) {
       const step = this.#scan === null ? null : await this.#next(this.#scan);
-      if (step === null) return { kind: 'not-behind' };
+      if (step === null) return { kind: 'out-of-order' };
       if (isOf(step, gtid)) return this.#found(step);
     }
   }

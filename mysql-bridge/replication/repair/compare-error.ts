@@ -3,6 +3,7 @@ import { OperationalError } from '../../../base/errors.ts';
 // The error with which a node refuses a comparison, or the repair that a comparison asks for.
 
 /**
+ * The kinds are sent between nodes.
  * - `busy`: another comparison is running on the node.
  * - `moment`: a transient fault, such as a role change, a lock or a changed definition.
  * - `never`: a permanent fault, which a retry will not fix.

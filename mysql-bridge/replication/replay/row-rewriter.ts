@@ -41,7 +41,7 @@ export interface ReadRows extends RowsHead {
   readonly settings: readonly ImageSettings[] | null;
 }
 
-/** A careful form, and where the rewriter notes which further forms could help. */
+/** A careful form, and where the rewriter records which further forms could help. */
 export interface CarefulTry {
   readonly form: CarefulForm;
   readonly choices: CarefulChoices;

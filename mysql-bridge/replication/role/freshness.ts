@@ -7,7 +7,9 @@ import type { RoleState } from './core/role-types.ts';
 
 /** A replica asks the leader for its commit index at least this often. */
 const probeMs = 500;
-/** One wait inside the server. Between two of them, the progress of a lagging server is noted. */
+/**
+ * One wait inside the server. Between two of them, the progress of a lagging server is recorded.
+ */
 const waitMs = 200;
 const marksMax = 1024;
 /** A replica that lacks a commit for longer than this counts as behind. */
@@ -40,8 +42,8 @@ interface Mark {
 }
 
 /**
- * Measures how fresh the local replica is. It notes the time and then asks the leader for a read
- * index. Once the server has applied that index, it is fresh as of the noted time. Only this
+ * Measures how fresh the local replica is. It records the time and then asks the leader for a read
+ * index. Once the server has applied that index, it is fresh as of the recorded time. Only this
  * machine's monotonic clock is used.
  */
 export class Freshness {

@@ -48,7 +48,7 @@ export function admissionStep(command: WaitingCommand): AdmissionStep {
   if (waitedMs < 0) return { kind: 'wait', cause: 'drill' };
   const mayWait = waitedMs < waitMs;
 
-  // Freshness comes first, so that a command which waits for its replica holds no place.
+  // Freshness comes first, so that a command which waits for its replica holds no slot.
   if (staleMs !== undefined && command.freshAsOfMs < arrivedAtMs - staleMs) {
     if (mayWait) return { kind: 'wait', cause: 'freshness' };
     return refuse('stale', staleText(staleMs, waitMs));

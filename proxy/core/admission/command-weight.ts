@@ -7,8 +7,8 @@ import type { Run } from '../wire/wire-cutter.ts';
  * What admission has to do with a command:
  *
  * - `free`: nothing. The command reads no table and starts no work, and pools send it on their own.
- * - `lookup`: it needs a fresh schema, and takes no place.
- * - `begin`: it opens a transaction, so it needs fresh data and a place.
+ * - `lookup`: it needs a fresh schema, and takes no slot.
+ * - `begin`: it opens a transaction, so it needs fresh data and a slot.
  * - `work`: the same, and it is timed.
  */
 export type CommandWeight = 'free' | 'lookup' | 'begin' | 'work';

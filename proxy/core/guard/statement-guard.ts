@@ -159,7 +159,7 @@ export class StatementGuard {
 
   /** The latest command has been answered. `isWithoutEffect`: it failed, or was only prepared. */
   answered(isWithoutEffect: boolean): void {
-    // Of several statements, an earlier one may have taken effect before another failed.
+    // If a command has several statements, one may have taken effect before a later one failed.
     if (isWithoutEffect && this.#statements <= 1) this.#expected = this.#known;
     this.#known = this.#expected;
     this.#statements = 0;

@@ -15,7 +15,7 @@ const entry: Entry = {
   payload: new Uint8Array(),
 };
 
-/** Of three disks the first two hold the entry, and then the second is emptied. */
+/** The first two of three disks hold the entry, and then the second is emptied. */
 function rulesBroken(isLeaderInformed: boolean): readonly string[] {
   const simulation = new Simulation({ seed: 1, trace: new Trace() });
   const disks = ['n1', 'n2', 'n3'].map((id) => ({

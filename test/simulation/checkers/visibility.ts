@@ -22,7 +22,7 @@ interface Dumped {
 /**
  * G1: an ack covers only what is committed. G2: no engine, of no node, makes anything visible that
  * is not. G6: each engine commits in the order of the log, and under each GTID what the log has
- * under it. Looked at in the moment in which it happens.
+ * under it. This is checked when it happens.
  */
 export class VisibilityChecker implements DumpObserver {
   readonly #simulation: Simulation;

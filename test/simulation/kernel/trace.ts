@@ -1,5 +1,5 @@
 /**
- * `important` marks the important lines: faults, elections, starts and exits. `event` is the rest.
+ * `important` is the level of faults, elections, starts and exits. `event` is the rest.
  */
 export type TraceLevel = 'important' | 'event';
 

@@ -17,7 +17,10 @@ export interface PendingReseed {
 
 /** Why this node's data should be replaced. Of several causes, the first in this list counts. */
 export type RepairCause =
-  /** The server is marked for rebuild: no mysqld may run on the data again. */
+  /**
+   * The server is marked for rebuild: no mysqld may run on the data again. The status reports this
+   * kind, so its name stays.
+   */
   | { readonly kind: 'condemned' }
   /** The primary's data is right, and the log may not reproduce it. */
   | ({ readonly kind: 'overruled' } & PendingReseed)
@@ -117,7 +120,7 @@ export type RepairInput =
   /** The new server has applied what the log held when it was built. */
   | { readonly kind: 'replayed' };
 
-/** Only a poll (`poll`) has effects. Each must be durable before the next one begins. */
+/** Only a poll has effects. Each must be durable before the next one begins. */
 export type RepairEffect =
   /** The copies of this server, and the copy that it began from, may have its fault. */
   | { readonly kind: 'distrust-copies' }

@@ -4,7 +4,7 @@ const hintsMax = 4096;
 
 /**
  * The time zones that the log has named so far. They say which zone to try first, and they are all
- * that is known for a functional index. So a zone that only fits a column is not noted.
+ * that is known for a functional index. So a zone that only fits a column is not recorded.
  */
 export class ZoneHints {
   /** By the number of a session on the source, and by the name of a table. */

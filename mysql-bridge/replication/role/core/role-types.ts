@@ -41,7 +41,10 @@ export type RoleState =
   | { readonly kind: 'resuming'; readonly term: FencingEpoch }
   /** The gate is closed and mysqld is being killed. */
   | { readonly kind: 'fencing' }
-  /** No mysqld runs, and none will on this data. The rebuild mark is not durable yet. */
+  /**
+   * The server is being marked for rebuild, and the mark is not durable yet. No mysqld runs, and
+   * none will on this data.
+   */
   | { readonly kind: 'condemning' }
   /** The data cannot be trusted: the data directory is moved aside and rebuilt. */
   | { readonly kind: 'rebuilding' };

@@ -250,7 +250,7 @@ describe('committed transactions are compared with the log, byte by byte', () =>
       find: (gtid) =>
         gtid.number === 1n
           ? loggedOf(transactions).find(gtid)
-          : Promise.resolve({ kind: 'not-behind' }),
+          : Promise.resolve({ kind: 'out-of-order' }),
     };
 
     await expect(directory.cut(2n)).rejects.toMatchObject({

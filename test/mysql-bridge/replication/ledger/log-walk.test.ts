@@ -53,7 +53,7 @@ test('a transaction that precedes the previous lookup is reported as out of orde
   const walk = new LogWalk({ log: raft, ledger });
 
   expect(await walk.find(gtidOf(8, serverA))).toMatchObject({ kind: 'found' });
-  expect(await walk.find(gtidOf(7, serverA))).toEqual({ kind: 'not-behind' });
+  expect(await walk.find(gtidOf(7, serverA))).toEqual({ kind: 'out-of-order' });
 });
 
 test('a transaction that commits after the walk has reached the end is found', async () => {
@@ -66,7 +66,7 @@ test('a transaction that commits after the walk has reached the end is found', a
   raft.commit();
   await ledger.caughtUpTo(raft.status.lastIndex);
 
-  expect([first.kind, uncommitted.kind]).toEqual(['found', 'not-behind']);
+  expect([first.kind, uncommitted.kind]).toEqual(['found', 'out-of-order']);
   expect(await walk.find(gtidOf(9, serverA))).toMatchObject({ kind: 'found' });
 });
 
