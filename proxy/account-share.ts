@@ -21,8 +21,8 @@ const Cell = {
 } as const;
 
 /**
- * The counters of one account on this node, in memory that all threads share. A "slot" is one of
- * the concurrency slots that the account's `running` limit allows.
+ * The counters of one account on this node, in memory that all threads share. Each running
+ * statement or transaction holds one slot of the account's `running` limit.
  */
 export class AccountShare {
   readonly buffer: SharedArrayBuffer;

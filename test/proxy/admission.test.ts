@@ -8,9 +8,9 @@ import type { AccountSettings } from '../../proxy/core/admission/account-setting
 import { answer, command, greeting, modern, query, Response } from './core/wire.ts';
 import { type Pair, TableUnderTest } from './table-under-test.ts';
 
-// Goal: commands wait, pass or are refused correctly before they reach the server. A "place" is a
-// slot of an account's `running` limit. Method: the sessions of one worker, with time, the server
-// and the main thread played by the test. The clock begins at 1000.
+// Goal: commands wait, pass or are refused correctly before they reach the server. Method: the
+// sessions of one worker, with time, the server and the main thread played by the test. The clock
+// begins at 1000.
 
 const local = { kind: 'local', port: 3306 } as const;
 const read = 'SELECT * FROM t';
