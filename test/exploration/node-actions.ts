@@ -118,10 +118,10 @@ function listNodeProcess(model: Model, node: NodeState, list: Listing): void {
     if (next !== null) apply(step.node, next);
   });
   if (node.isClassifying) {
-    list('its sidecar judges an errant write', (step) => step.classifyErrant());
+    list('its node process classifies an errant write', (step) => step.classifyErrant());
   }
   if (node.isExitUntold) {
-    list('its sidecar hears that mysqld ended', (step) => {
+    list('its node process learns that mysqld ended', (step) => {
       step.node.isExitUntold = false;
       step.feed({ kind: 'server-exited', reason: 'mysqld ended' });
     });
@@ -162,7 +162,7 @@ function killSession(step: NodeStep, content: number): void {
 
 function listFaults(model: Model, node: NodeState, list: Listing): void {
   if (!node.isUp) {
-    list('its sidecar starts', (step) => startNodeProcess(model, step));
+    list('its node process starts', (step) => startNodeProcess(model, step));
     listMeddling(node, list);
     return;
   }
@@ -176,7 +176,11 @@ function listFaults(model: Model, node: NodeState, list: Listing): void {
       },
       crash,
     );
-    list('its sidecar crashes, mysqld lives on', ({ node: next }) => endNodeProcess(next), crash);
+    list(
+      'its node process crashes, mysqld lives on',
+      ({ node: next }) => endNodeProcess(next),
+      crash,
+    );
     listOperators(model, node, list);
   }
   list(
@@ -185,7 +189,7 @@ function listFaults(model: Model, node: NodeState, list: Listing): void {
     { cost: 'alarm' },
   );
   list(
-    'sidecar and mysqld crash',
+    'node process and mysqld crash',
     ({ node: next }) => {
       endServer(next);
       endNodeProcess(next);
@@ -207,7 +211,7 @@ function listOperators(model: Model, node: NodeState, list: Listing): void {
   const mayStop = state.kind === 'replica' || (state.kind === 'primary' && !waitingOf(node).length);
   if (mayStop) {
     list(
-      'it is stopped politely',
+      'it is stopped gracefully',
       ({ node: next }) => {
         stopGracefully(next);
         endNodeProcess(next);

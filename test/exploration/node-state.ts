@@ -229,7 +229,10 @@ export function renameTransaction(transaction: Transaction, to: readonly number[
   return transactionOf(contentOf(transaction), server, numberOf(transaction));
 }
 
-/** In the binlog and not in the engine. On a running server each of them waits for its ack. */
+/**
+ * Returns the transactions that are in the binlog and not in the engine. On a running server each
+ * of them waits for its ack.
+ */
 export function waitingOf(node: NodeState): readonly Transaction[] {
   return node.binlog.filter((transaction) => !node.engine.includes(transaction));
 }

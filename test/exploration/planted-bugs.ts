@@ -73,7 +73,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     property: 'G2',
   },
   {
-    name: 'a deposed primary is stopped politely',
+    name: 'a deposed primary is stopped gracefully',
     plants: ['graceful-kill'],
     bound: quiet,
     property: 'G2',
@@ -150,7 +150,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     property: 'one server',
   },
   {
-    name: 'a sidecar starts beside the server that an earlier one left behind',
+    name: 'a node process starts beside the server that an earlier one left behind',
     plants: ['left-behind-survives'],
     bound: withCrash,
     property: 'one server',
@@ -201,7 +201,7 @@ export const redundantRules: readonly Omit<PlantedBug, 'property'>[] = [
     bound: boundOf('a transfer', { transactions: 1, termMax: 2, faults: { transfer: 1 } }),
   },
   {
-    name: 'the intake does not look at Raft again once it proposes',
+    name: 'the intake does not check Raft again once it proposes',
     plants: ['intake-keeps-proposing'],
     bound: withLeaders,
   },

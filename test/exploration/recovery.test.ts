@@ -32,7 +32,7 @@ test('states are stuck if the end of a cancelled task is ignored', () => {
   const { stuck } = recoveryOf(bound, {
     statesMax,
     bug: {
-      name: 'the end of a cancelled task is not heard',
+      name: 'the end of a cancelled task is not reported',
       roleEdits: [
         {
           find: '      this.#ending = null;\n      const task = this.#deferredTask;',

@@ -33,7 +33,7 @@ function rowOf({ node, role }: NodeView): Row {
   return {
     raft: raftText(node),
     log: `${node.log.map(entryText).join(', ') || 'empty'} (committed ${node.commitIndex})`,
-    role: node.isUp ? role.kind : 'sidecar down',
+    role: node.isUp ? role.kind : 'node process down',
     task: taskText(node),
     gate: node.gateTerm === 0 ? 'shut' : `open, term ${node.gateTerm}`,
     mysqld: serverText(node),

@@ -2,7 +2,7 @@ import type { World, WorldState } from './world.ts';
 
 /** Steps of a cluster in which nothing goes wrong, the first that can be done first. */
 const happySteps: readonly RegExp[] = [
-  /sidecar starts$/,
+  /node process starts$/,
   /A: is elected in term 1 by B$/,
   /takes everything that leader A has$/,
   /Raft commits/,

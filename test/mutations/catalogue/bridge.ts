@@ -78,7 +78,7 @@ export const bridgeMutations: readonly Mutation[] = [
   {
     id: 'promotion-waits-for-nothing',
     rule: 'G3, G6',
-    breaks: 'A promotion neither waits for the applier nor holds the server against the log.',
+    breaks: 'A promotion neither waits for the applier nor compares the server with the log.',
     edits: [
       {
         file: roleTasks,
@@ -110,7 +110,7 @@ export const bridgeMutations: readonly Mutation[] = [
   {
     id: 'cut-before-the-log-decided',
     rule: 'G2, G3',
-    breaks: 'The binlog is cut by what was committed before anybody led.',
+    breaks: 'The binlog is cut at a commit index from before any leader was known.',
     edits: [
       {
         file: roleMachine,
@@ -125,7 +125,7 @@ export const bridgeMutations: readonly Mutation[] = [
     id: 'tail-decided-by-earlier-terms',
     rule: 'G5',
     breaks:
-      'A leader cuts what an earlier life of its server proposed in the same term and the log may still commit, and no binlog is compared with the log by content.',
+      'A leader cuts what an earlier process of its server proposed in the same term and the log may still commit, and no binlog is compared with the log by content.',
     edits: [
       {
         file: 'mysql-bridge/replication/role/core/leadership-view.ts',
@@ -233,7 +233,7 @@ export const bridgeMutations: readonly Mutation[] = [
     id: 'errant-server-serves',
     rule: 'G5',
     breaks:
-      'What a server executed is never held against the log, nor that it shut down with what the log does not hold as committed.',
+      'The transactions that a server executed are never compared with the log, not even after a shutdown with uncommitted ones.',
     edits: [
       {
         file: 'mysql-bridge/replication/ledger/transaction-ledger.ts',
@@ -257,7 +257,7 @@ export const bridgeMutations: readonly Mutation[] = [
   {
     id: 'unlogged-write-unseen',
     rule: 'G2, H10',
-    breaks: 'Nobody looks whether a session of a server turned its binlog off.',
+    breaks: 'No check detects that a session turned its binlog off.',
     edits: [
       {
         file: 'mysql-bridge/replication/role/core/unlogged-writes.ts',
@@ -291,7 +291,7 @@ export const bridgeMutations: readonly Mutation[] = [
     id: 'errant-without-a-leaders-word',
     rule: 'G5, H26',
     breaks:
-      'A server that starts is called errant by what this node knows of the log, and no leader is asked.',
+      'A starting server is classified as errant from the local log alone, without asking a leader.',
     edits: [
       {
         file: roleTasks,
@@ -318,7 +318,7 @@ export const bridgeMutations: readonly Mutation[] = [
   {
     id: 'condemnation-in-memory-alone',
     rule: 'G2, G5',
-    breaks: 'A server is condemned without a mark on disk, and no binlog is held against the log.',
+    breaks: 'The rebuild mark is not written to disk, and no binlog is compared with the log.',
     edits: [
       {
         file: 'mysql-bridge/replication/role/rebuild-mark-writer.ts',
@@ -334,7 +334,7 @@ export const bridgeMutations: readonly Mutation[] = [
     id: 'condemnation-not-read',
     rule: 'G2, G5',
     breaks:
-      'A node starts a server that it condemned in an earlier life, and no binlog is held against the log.',
+      'A node starts a server that it marked for rebuild before a restart, and no binlog is compared with the log.',
     edits: [
       {
         file: 'mysql-bridge/replication/role/bridge.ts',
@@ -343,8 +343,8 @@ export const bridgeMutations: readonly Mutation[] = [
       },
       {
         file: 'test/simulation/node/sim-server.ts',
-        find: 'const condemned = await this.rebuildMark();',
-        replace: 'const condemned: RebuildMark | null = null as RebuildMark | null;',
+        find: 'const rebuildMark = await this.rebuildMark();',
+        replace: 'const rebuildMark: RebuildMark | null = null as RebuildMark | null;',
       },
       notCompared,
     ],
@@ -355,7 +355,7 @@ export const bridgeMutations: readonly Mutation[] = [
     id: 'binlog-not-compared',
     rule: 'G2',
     breaks:
-      'The cut goes by GTIDs alone: what a server handed out again right before it died passes for what the log has.',
+      'The binlog cut compares only GTIDs, so a GTID that a server reused just before it died is taken for the one in the log.',
     edits: [notCompared],
     scenario: 'cluster',
     // While the node process sleeps or is cut off, an administrator resets the GTIDs and writes;
@@ -392,7 +392,7 @@ export const bridgeMutations: readonly Mutation[] = [
   {
     id: 'guard-absent',
     rule: 'G5',
-    breaks: 'Nobody hears of a write on a read-only server while it waits for its ack.',
+    breaks: 'A write on a read-only server is not reported while it waits for its ack.',
     edits: [
       {
         file: 'mysql-bridge/replication/intake/binlog-intake.ts',
@@ -502,7 +502,7 @@ export const bridgeMutations: readonly Mutation[] = [
   {
     id: 'left-behind-server-lives',
     rule: 'G2, G7',
-    breaks: 'A sidecar starts beside the server that an earlier one left behind.',
+    breaks: 'A node process starts beside the server that an earlier one left behind.',
     edits: [
       {
         file: 'test/simulation/node/sim-server.ts',
@@ -531,7 +531,7 @@ export const bridgeMutations: readonly Mutation[] = [
   {
     id: 'outbox-forgets-what-raft-refused',
     rule: 'G3',
-    breaks: 'What Raft has no room for now is dropped and never proposed.',
+    breaks: 'A transaction that Raft cannot accept yet is dropped and never proposed.',
     edits: [
       {
         file: 'mysql-bridge/replication/intake/proposal-outbox.ts',

@@ -7,7 +7,7 @@ export const peopleMutations: readonly Mutation[] = [
   {
     id: 'emptied-disk-votes',
     rule: 'H27',
-    breaks: 'A node with an empty folder votes at once, and its vote counts.',
+    breaks: 'A node with an empty data directory votes at once, and its vote counts.',
     edits: [
       { file: state, find: 'if (disk === undefined) return true;', replace: 'return true;' },
       {
@@ -24,7 +24,8 @@ export const peopleMutations: readonly Mutation[] = [
   {
     id: 'earlier-disk-counts',
     rule: 'H27, I9',
-    breaks: 'What a node acknowledged before its folder was emptied goes on being counted.',
+    breaks:
+      'Entries that a node acknowledged before its data directory was emptied are still counted.',
     edits: [
       {
         file: 'raft/core/introductions.ts',

@@ -83,7 +83,7 @@ export const proxyMutations: readonly Mutation[] = [
   {
     id: 'deposed-primary-answers',
     rule: 'G7, H16',
-    breaks: 'Sessions stay on a server that is no more what they came to it for.',
+    breaks: 'Sessions stay on a server after its role has changed.',
     edits: [
       {
         file: sessionFile,
@@ -140,7 +140,8 @@ export const proxyMutations: readonly Mutation[] = [
   {
     id: 'round-begun-before-the-command',
     rule: 'C8',
-    breaks: 'A response leaves by a round that was confirmed before its command came.',
+    breaks:
+      'A response is released by a quorum round that was confirmed before its command arrived.',
     edits: [
       {
         file: confirmationFile,

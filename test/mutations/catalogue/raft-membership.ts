@@ -230,7 +230,7 @@ export const raftMembershipMutations: readonly Mutation[] = [
     id: 'learner-taken-for-stateless',
     rule: 'G3, G6',
     breaks:
-      'A learner drops its log for what a snapshot is of, without the state in it, and becomes a voter.',
+      'A learner replaces its log with the metadata of a snapshot, without its data, and becomes a voter.',
     edits: [
       {
         file: 'raft/core/receive-snapshot.ts',

@@ -101,7 +101,7 @@ export const raftReadMutations: readonly Mutation[] = [
   {
     id: 'lease-too-long',
     rule: 'R9',
-    breaks: 'A lease lasts longer than the voters keep their silence.',
+    breaks: 'A lease lasts longer than the voters refuse to vote.',
     edits: [
       {
         file: 'raft/lease.ts',
@@ -128,7 +128,7 @@ export const raftReadMutations: readonly Mutation[] = [
     id: 'lease-without-restart-wait',
     rule: 'R9',
     breaks:
-      'A node that was restarted votes at once, though it may have promised a leader its silence.',
+      'A node that was restarted votes at once, although a lease may rely on its refusal to vote.',
     edits: [
       {
         file: 'raft/core/state.ts',
@@ -227,7 +227,7 @@ export const raftReadMutations: readonly Mutation[] = [
     id: 'late-timeout-now-heeded',
     rule: 'R9, I12',
     breaks:
-      'A node campaigns at the word of a leader of an earlier term, and lifts the lease of the present one.',
+      'A node campaigns at the request of a leader of an earlier term, and breaks the lease of the current one.',
     edits: [
       {
         file: 'raft/core/election.ts',

@@ -5,7 +5,7 @@ export const raftReplicationMutations: readonly Mutation[] = [
   {
     id: 'messages-before-sync',
     rule: 'I8, R1',
-    breaks: 'Messages that speak of a write leave before it is durable.',
+    breaks: 'Messages that depend on a write are sent before it is durable.',
     edits: [
       {
         file: 'raft/effect-runner.ts',
@@ -90,7 +90,8 @@ export const raftReplicationMutations: readonly Mutation[] = [
   {
     id: 'follower-commits-past-match',
     rule: 'I5',
-    breaks: 'A follower commits what lies behind the entries it knows to be those of the leader.',
+    breaks:
+      'A follower commits entries after the last one that it knows to match the log of the leader.',
     edits: [
       {
         file: 'raft/core/receive-append.ts',

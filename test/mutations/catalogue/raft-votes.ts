@@ -80,7 +80,8 @@ export const raftVoteMutations: readonly Mutation[] = [
   {
     id: 'strangers-counted',
     rule: 'R3',
-    breaks: 'Whoever sends a message is heeded, and votes are counted by message, not by member.',
+    breaks:
+      'Messages of non-members are accepted, and votes are counted by message, not by member.',
     edits: [
       {
         file: 'raft/core/machine.ts',
@@ -150,7 +151,7 @@ export const raftVoteMutations: readonly Mutation[] = [
   {
     id: 'old-candidate-not-told',
     rule: 'R6',
-    breaks: 'Who asks for pre-votes of a term that is over is not told the current one.',
+    breaks: 'A pre-vote request for a past term gets no response with the current term.',
     edits: [
       {
         file: 'raft/core/receive-vote.ts',
@@ -175,7 +176,8 @@ export const raftVoteMutations: readonly Mutation[] = [
   {
     id: 'votes-while-a-leader-lives',
     rule: 'R7, R9',
-    breaks: 'Pre-votes and votes are given while the leader is heard: they break its lease.',
+    breaks:
+      'Pre-votes and votes are granted while the leader is in contact, which breaks its lease.',
     edits: [
       {
         file: 'raft/core/receive-vote.ts',

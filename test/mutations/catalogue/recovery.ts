@@ -61,7 +61,7 @@ export const recoveryMutations: readonly Mutation[] = [
   {
     id: 'unrecorded-statements-run-again',
     rule: 'G6, H37',
-    breaks: 'Statements that only the binlog knew of are applied again, behind later ones.',
+    breaks: 'Statements that only the binlog knew of are applied again, after later ones.',
     edits: [
       {
         file: roleTasks,
@@ -74,7 +74,7 @@ export const recoveryMutations: readonly Mutation[] = [
   {
     id: 'lost-statements-count-as-run',
     rule: 'G8, H37',
-    breaks: 'Statements behind the newest transaction of the engine count as executed too.',
+    breaks: 'Statements after the newest transaction of the engine count as executed too.',
     edits: [
       {
         file: 'mysql-bridge/replication/ledger/log-gaps.ts',

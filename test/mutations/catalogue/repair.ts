@@ -38,7 +38,7 @@ export const repairMutations: readonly Mutation[] = [
   {
     id: 'discarded-before-the-copy',
     rule: 'G11',
-    breaks: 'A server is condemned before its replacement has arrived.',
+    breaks: 'A server is marked for rebuild before its replacement has arrived.',
     edits: [
       { file: machine, find: "copy.kind === 'wait' && !deletesFirst(facts)", replace: 'false' },
     ],

@@ -79,7 +79,7 @@ export const snapshotMutations: readonly Mutation[] = [
   {
     id: 'copy-counts-unseen',
     rule: 'G10, H10',
-    breaks: 'A copy counts before its server was looked at again.',
+    breaks: 'A snapshot counts before its server has passed another health check.',
     edits: [
       { file: `${directory}/snapshot-taker.ts`, find: 'bridge.trustedPolls + 2', replace: '0' },
     ],
@@ -101,7 +101,7 @@ export const snapshotMutations: readonly Mutation[] = [
   {
     id: 'outdated-server-kept',
     rule: 'C10',
-    breaks: 'A server that lacks what the log has lost is not rebuilt.',
+    breaks: 'A server that lacks entries which the log has compacted is not rebuilt.',
     edits: [
       {
         file: 'mysql-bridge/replication/role/core/server-trust.ts',

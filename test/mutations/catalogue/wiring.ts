@@ -7,7 +7,7 @@ export const wiringMutations: readonly Mutation[] = [
   {
     id: 'proxy-not-told-of-the-fence',
     rule: 'G7',
-    breaks: 'The node closes its gate, and its proxy does not hear of it.',
+    breaks: 'The node closes its gate, and does not notify its proxy.',
     edits: [
       {
         file: 'node/wiring/gate.ts',
