@@ -23,9 +23,9 @@ interface Watched {
 /** What this node provides for consistency checks. */
 export interface CheckHost {
   /** Compares all nodes. Rejects with the signal's reason. */
-  check(order: Watched & { readonly wanted: readonly WantedName[] }): Promise<CheckReport>;
+  check(request: Watched & { readonly wanted: readonly WantedName[] }): Promise<CheckReport>;
   /** Compares all nodes with the primary, and reseeds those that differ from it. */
-  keep(order: Watched & { readonly primary: string }): Promise<CheckReport>;
+  keep(request: Watched & { readonly primary: string }): Promise<CheckReport>;
   /** Runs one step of a comparison that another node leads. */
   compare(request: CompareRequest): Promise<CompareReply>;
 }

@@ -15,7 +15,7 @@ import { badRequest, forwardedByHeader, type Handler, refused } from './route.ts
 export interface AccessReport {
   /** Null if the primary has no administrator in `node.yaml`, or is still creating the account. */
   readonly administrator: { readonly user: string; readonly isLocked: boolean } | null;
-  /** In the order of the question. */
+  /** The accounts, in the order of the request. */
   readonly accounts: readonly ConsumerAccess[];
 }
 
@@ -76,13 +76,13 @@ export async function requestAccess(
 export function endConsumerRoute(parts: EndParts): Handler {
   return ({ body, headers }, reply) => {
     const { self, members, consumers } = parts;
-    const order = endSchema.safeParse(body).data;
-    const peer = members.find((member) => member.id === order?.node);
-    if (order === undefined || peer === undefined) {
+    const wanted = endSchema.safeParse(body).data;
+    const peer = members.find((member) => member.id === wanted?.node);
+    if (wanted === undefined || peer === undefined) {
       const ids = members.map((member) => member.id).join(', ');
       return badRequest(reply, `the body is {"node": NODE, "id": NUMBER}; nodes are ${ids}`);
     }
-    const { node, id } = order;
+    const { node, id } = wanted;
     if (node !== self && headers[forwardedByHeader] === undefined) return forward(peer, id, parts);
     return node === self && consumers?.end(id) === true
       ? { outcome: 'ended', reason: 'it can log in again unless its account is locked' }

@@ -16,13 +16,13 @@ const streamsMax = 4;
 export function logRoute(log: FedLog, clock: Clock): Handler {
   let streams = 0;
   return (request, reply) => {
-    const order = orderOf(request.query);
-    if (order === null) {
+    const wanted = wantedOf(request.query);
+    if (wanted === null) {
       const message = 'the query is first=N, a log index from 1, and perhaps follow';
       return badRequest(reply, message);
     }
     const { firstIndex } = log.status;
-    if (order.first < firstIndex) {
+    if (wanted.first < firstIndex) {
       const message = `the log of this node begins at ${firstIndex}`;
       return refused(reply, 410, message);
     }
@@ -36,14 +36,14 @@ export function logRoute(log: FedLog, clock: Clock): Handler {
       streams -= 1;
       stop.abort();
     });
-    const frames = feedLog(log, { ...order, clock, signal: stop.signal });
+    const frames = feedLog(log, { ...wanted, clock, signal: stop.signal });
     return reply
       .type('application/octet-stream')
       .send(Readable.from(frames, { objectMode: false }));
   };
 }
 
-function orderOf(
+function wantedOf(
   query: unknown,
 ): Pick<Parameters<typeof feedLog>[1], 'first' | 'isFollowed'> | null {
   if (typeof query !== 'object' || query === null || !('first' in query)) return null;

@@ -4,7 +4,7 @@ import { scaledDeadline } from './deadline.ts';
 import { networkOf } from './ip-address.ts';
 
 export interface PendingLimits {
-  /** From the connection to the login. Bytes that trickle in do not extend it. */
+  /** The time allowed from the connection to the login. Bytes that trickle in do not extend it. */
   readonly deadlineMs: number;
   readonly connectionsMax: number;
 }

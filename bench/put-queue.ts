@@ -41,7 +41,7 @@ interface Proposed {
 export class PutQueue {
   readonly #raft: Raft;
   readonly #waiting: Chunk[] = [];
-  /** In the order of the log. */
+  /** The uncommitted chunks, in log order. */
   readonly #proposed: Proposed[] = [];
   #uncommittedBytes = 0;
   #isFlushDue = false;

@@ -35,7 +35,9 @@ export interface ConsumerRequest {
 
 export interface ClusterAccess extends TurnOptions {
   readonly binlog: NodePorts;
-  /** For an initial copy; see `CopyAccess`. Null if there is no account for it. */
+  /**
+   * The primary's ports, for an initial copy; see `CopyAccess`. Null if there is no account for it.
+   */
   readonly primary: NodePorts | null;
   readonly replicas?: ReplicaPorts | undefined;
   /** The tables that the consumer may read, if those are fewer than the accounts above may. */

@@ -95,5 +95,5 @@ export interface ClusterLink {
   /** Opens a snapshot that the peer holds, to read its files. */
   openCopy(peer: AdminPeer, snapshot: SnapshotLabel, signal: AbortSignal): Promise<SnapshotCopy>;
   /** Connects a client to the peer's MySQL, for a clone. Returns what MySQL answers. */
-  openTunnel(peer: AdminPeer, order: TunnelRequest): Promise<Readable>;
+  openTunnel(peer: AdminPeer, tunnel: TunnelRequest): Promise<Readable>;
 }

@@ -35,8 +35,8 @@ export class MemberDonors implements Donors {
     return this.#send(member, { kind: 'clone', request });
   }
 
-  async openTunnel(member: string, order: TunnelRequest): Promise<Readable> {
-    return await this.#link.openTunnel(this.#peer(member), order);
+  async openTunnel(member: string, tunnel: TunnelRequest): Promise<Readable> {
+    return await this.#link.openTunnel(this.#peer(member), tunnel);
   }
 
   async #send<Request extends NodeRequest>(

@@ -31,7 +31,7 @@ export class FormatSwitch {
     return this.#status;
   }
 
-  /** For the parts whose behaviour changes with this format. */
+  /** Returns the switch for the parts of a node whose behaviour changes with this format. */
   since(format: number): NewFormats {
     const isOn = (): boolean => this.#status.current >= format;
     return {

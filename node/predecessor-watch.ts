@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { z } from 'zod';
 import type { PeerAccess } from '../admin/client/peer-request.ts';
 import { requestPeer } from '../admin/client/peer-request.ts';
-import type { RetireOrder } from '../admin/retire-route.ts';
+import type { RetireRequest } from '../admin/retire-route.ts';
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { dialPort } from '../base/dial-port.ts';
@@ -93,7 +93,7 @@ export class PredecessorWatch implements Disposable {
   /** Asks the node to retire. Returns null on success, and otherwise the reason. */
   async #retire(member: AdminPeer): Promise<string | null> {
     const { predecessor, into } = this.#options;
-    const body: RetireOrder = { recovered: predecessor.clusterId, into };
+    const body: RetireRequest = { recovered: predecessor.clusterId, into };
     try {
       const access = await this.#access();
       const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(requestTimeoutMs)]);

@@ -23,7 +23,7 @@ interface Pending {
 export class CommitRounds {
   readonly #gate: SharedGate;
   readonly #onConfirmed: () => void;
-  /** In the order of the log. */
+  /** The entries are in log order. */
   readonly #pending: Pending[] = [];
 
   constructor(gate: SharedGate, onConfirmed: () => void) {

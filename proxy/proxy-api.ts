@@ -182,7 +182,7 @@ export interface AdmissionBackend {
 export interface ProxyHost {
   /** As `Raft.readIndex`: settles after a quorum round begun after the call. */
   readIndex(): Promise<LogIndex>;
-  /** As `Raft.leaseUntilMs`. */
+  /** Returns when the leader's lease ends; see `Raft.leaseUntilMs`. */
   leaseUntilMs(): number;
 }
 

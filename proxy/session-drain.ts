@@ -37,7 +37,10 @@ export class SessionDrain {
     );
   }
 
-  /** The sessions that have yet to leave after a switchover. This node's own share their queue. */
+  /**
+   * The number of sessions that have yet to leave after a switchover. This node's own sessions
+   * count too, because they wait in the same queue as the forwarded ones.
+   */
   get leaving(): number {
     const { gate } = this.#options;
     return gate.sessions('forwardReadWrite') + gate.moves.moving;

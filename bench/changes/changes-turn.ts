@@ -11,7 +11,7 @@ import { type Query, type SqlEndpoint, withSql } from '../sql.ts';
 import { prepareTables, runLoad } from '../sysbench.ts';
 import { startCluster } from '../systems/binraft.ts';
 import { PlainServer } from '../systems/plain-server.ts';
-import { Consumer, type ConsumerOrder, type ConsumerSource } from './consumer.ts';
+import { Consumer, type ConsumerSource, type ConsumerTask } from './consumer.ts';
 
 const database = 'sbtest';
 const rowsPerTransaction = 1000;
@@ -64,10 +64,10 @@ interface ChangesSetup {
 }
 
 /** A first consumer warms up the serving side, and a second one is measured. */
-async function measureReading(turn: Turn, order: ConsumerOrder, measure: string): Promise<void> {
+async function measureReading(turn: Turn, task: ConsumerTask, measure: string): Promise<void> {
   turn.doing('read the backlog');
   for (const isMeasured of [false, true]) {
-    await using consumer = new Consumer(order);
+    await using consumer = new Consumer(task);
     const { elapsedMs } = await consumer.untilRows(backlogRows, turn.signal);
     const decoders = [consumer.pid, ...descendantsOf(process.pid).filter(isGrpcService)];
     const metrics = {

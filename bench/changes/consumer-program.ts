@@ -1,11 +1,12 @@
 import { SystemClock } from '../../base/clock.ts';
 import { LatencyRecorder } from '../../base/latency-recorder.ts';
-import type { ConsumerOrder, ConsumerReport } from './consumer.ts';
+import type { ConsumerReport, ConsumerTask } from './consumer.ts';
 
-// A consumer of changes in a process of its own. Both kinds end with every row as an object. It is
-// sent a number of rows, and answers when it has seen that many.
+// A consumer of changes in a process of its own. It reads either binraft's gRPC stream or a binlog,
+// and decodes every row to an object. Its parent sends a number of rows, and gets a report when
+// that many have arrived.
 
-const order: ConsumerOrder = JSON.parse(process.argv[2] ?? '');
+const task: ConsumerTask = JSON.parse(process.argv[2] ?? '');
 const clock = new SystemClock();
 const delays = new LatencyRecorder();
 let begunMs = 0;
@@ -17,7 +18,7 @@ process.on('message', (count: number) => {
   awaitedRows = count;
   reportIfDue();
 });
-await (order.kind === 'binraft' ? followGrpc(order) : followBinlog(order));
+await (task.kind === 'binraft' ? followGrpc(task) : followBinlog(task));
 
 function take(row: object): void {
   const sentMs = 'sent_ms' in row ? row.sent_ms : null;
@@ -38,7 +39,7 @@ async function followGrpc({
   port,
   groupRows,
   after,
-}: Extract<ConsumerOrder, { readonly kind: 'binraft' }>): Promise<void> {
+}: Extract<ConsumerTask, { readonly kind: 'binraft' }>): Promise<void> {
   const { GrpcClient } = await import('../../test/changes/grpc-client.ts');
   const client = new GrpcClient(directory, port);
   // The node starts its service at the first call.
@@ -53,7 +54,7 @@ async function followGrpc({
 async function followBinlog({
   endpoint,
   after,
-}: Extract<ConsumerOrder, { readonly kind: 'zongji' }>): Promise<void> {
+}: Extract<ConsumerTask, { readonly kind: 'zongji' }>): Promise<void> {
   const { default: ZongJi } = await import('@vlasky/zongji');
   const client = new ZongJi({ ...endpoint, host: '127.0.0.1' });
   client.on('ready', () => {

@@ -16,7 +16,7 @@ export type ConsumerSource =
   | { readonly kind: 'zongji'; readonly endpoint: SqlEndpoint };
 
 /** `after` is a GTID set. */
-export type ConsumerOrder = ConsumerSource & { readonly after: string };
+export type ConsumerTask = ConsumerSource & { readonly after: string };
 
 export interface ConsumerReport {
   /** The time since the consumer requested the stream. */
@@ -32,8 +32,8 @@ export class Consumer implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #exited: Promise<unknown>;
 
-  constructor(order: ConsumerOrder) {
-    this.#child = fork(program, [JSON.stringify(order)]);
+  constructor(task: ConsumerTask) {
+    this.#child = fork(program, [JSON.stringify(task)]);
     this.#exited = once(this.#child, 'exit');
   }
 

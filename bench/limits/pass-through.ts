@@ -6,9 +6,9 @@ import { connect, createServer, type Socket } from 'node:net';
 async function main(): Promise<void> {
   const [port = 0, server = 0] = process.argv.slice(2).map(Number);
   const proxy = createServer({ noDelay: true }, (client) => {
-    const behind = connect({ host: '127.0.0.1', port: server, noDelay: true });
-    pass(client, behind);
-    pass(behind, client);
+    const upstream = connect({ host: '127.0.0.1', port: server, noDelay: true });
+    pass(client, upstream);
+    pass(upstream, client);
   });
   proxy.listen(port, '127.0.0.1');
   await once(proxy, 'listening');

@@ -2,7 +2,7 @@
 
 /** A record as Debezium would send it to Kafka. */
 export interface ChangeRecord {
-  /** As `schema.table`. */
+  /** The name has the form `schema.table`. */
   readonly table: string;
   /** JSON. Empty if the table has no primary key. */
   readonly key: string;

@@ -37,11 +37,11 @@ function raftLinkProblem(one: NodeStatus, other: NodeStatus): Problem[] {
     const text = `${from.node} cannot connect to ${to.node}; the other direction works`;
     return [linkCut(from, to, text)];
   }
-  if (hears(one, other) === hears(other, one)) {
+  if (receivesFrom(one, other) === receivesFrom(other, one)) {
     const text = `${one.node} and ${other.node} cannot connect to each other, in either direction`;
     return [linkCut(one, other, text)];
   }
-  const [from, to] = hears(one, other) ? [one, other] : [other, one];
+  const [from, to] = receivesFrom(one, other) ? [one, other] : [other, one];
   const text = `packets from ${from.node} do not reach ${to.node}; packets in the other direction arrive`;
   return [linkCut(from, to, text)];
 }
@@ -61,7 +61,7 @@ function isRefused(caller: NodeStatus, callee: NodeStatus): boolean {
   return caller.refusals?.some(({ by }) => by === callee.node) === true;
 }
 
-function hears(listener: NodeStatus, caller: NodeStatus): boolean {
+function receivesFrom(listener: NodeStatus, caller: NodeStatus): boolean {
   return listener.halfOpenFrom?.includes(caller.node) === true;
 }
 

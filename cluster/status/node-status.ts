@@ -35,7 +35,7 @@ export interface NodeStatus {
     readonly readOnlySessions: number;
     readonly refusedSessions: number;
     readonly heldResponses: number;
-    /** Since the node started. Absent up to version 0.2.0. */
+    /** The counts since the node started. Absent up to version 0.2.0. */
     readonly moves?: MoveCounts;
     /** Whether this node's primary may send responses to clients. */
     readonly isGateOpen: boolean;

@@ -32,7 +32,7 @@ export function majorityProblem(view: ClusterView): Problem[] {
   return [problemOf({ code: 'no-majority', nodes: ids, text }, commandContextOf(newest))];
 }
 
-/** The zones whose loss would stop writes; null if that cannot be told for lack of zones. */
+/** The zones whose loss would stop writes; null if nodes lack the zones to decide that. */
 export function criticalZones(view: ClusterView): readonly string[] | null {
   const voters = view.reached.filter(({ raft }) =>
     ['voter', 'witness'].includes(raft.memberKind ?? ''),

@@ -29,7 +29,7 @@ export interface SampleList {
 
 /** Polls are 5 s apart, and more frequent in an outage. */
 const intervalMsMin = 4000;
-/** At least an hour. */
+/** The samples cover at least an hour. */
 const samplesMax = 900;
 
 /** Keeps the last hour of samples in memory. It takes them from polls that happen anyway. */

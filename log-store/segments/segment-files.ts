@@ -26,7 +26,7 @@ export class SegmentFiles {
     await syncDirectory(dirname(this.#directory));
   }
 
-  /** In ascending order. */
+  /** Returns the numbers of the segment files, in ascending order. */
   async numbers(): Promise<number[]> {
     const names = await readdir(this.#directory).catch(refuseIfGone(this.#directory));
     return names

@@ -37,7 +37,7 @@ export interface TcpTransportOptions {
   /** Whether a committed configuration has left this node out, as far as is known here. */
   readonly hasLeft?: (id: NodeId) => boolean;
   readonly logger: Logger;
-  /** For the reconnection jitter. It must not be the state machine's random source. */
+  /** The source of the reconnection jitter. It must not be the state machine's random source. */
   readonly random: Random;
   readonly clock: Clock;
   readonly limits?: Partial<TransportLimits>;

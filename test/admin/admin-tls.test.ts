@@ -95,12 +95,12 @@ async function serve(
   return { adminPort, transfers };
 }
 
-const order = { path: '/transfer', body: { target: null }, signal: new AbortController().signal };
+const wanted = { path: '/transfer', body: { target: null }, signal: new AbortController().signal };
 
 test('a node authenticates to another with its certificate, and sends no password', async () => {
   const { adminPort, transfers } = await serve(await accessOf('n2'));
   const n1 = { ...(await accessOf('n1')), password: 'never sent' };
-  const answer = await requestPeer({ id: 'n2', host, adminPort }, order, n1);
+  const answer = await requestPeer({ id: 'n2', host, adminPort }, wanted, n1);
   expect(answer).toMatchObject({ isOk: true, body: { from: 'n2' } });
   expect(transfers).toEqual([null]);
 });
@@ -110,7 +110,7 @@ test('the certificate of a node stops counting when the node is removed', async 
   const access = await accessOf('n2', secret, (id) => removed.has(id));
   const { adminPort, transfers } = await serve(access);
   const n1 = { ...(await accessOf('n1')), password: 'never sent' };
-  const ask = (): Promise<unknown> => requestPeer({ id: 'n2', host, adminPort }, order, n1);
+  const ask = (): Promise<unknown> => requestPeer({ id: 'n2', host, adminPort }, wanted, n1);
   expect(await ask()).toMatchObject({ isOk: true });
   removed.add('n1');
   expect(await ask()).toMatchObject({ isOk: false, status: 401 });
@@ -120,10 +120,10 @@ test('the certificate of a node stops counting when the node is removed', async 
 test('no request is sent to a node with the wrong name, or from another cluster', async () => {
   const { adminPort, transfers } = await serve(await accessOf('n2'));
   const n1 = await accessOf('n1');
-  const asOther = requestPeer({ id: 'n3', host, adminPort }, order, n1);
+  const asOther = requestPeer({ id: 'n3', host, adminPort }, wanted, n1);
   await expect(asOther).rejects.toThrow('n3 was called and n2 answers');
   const foreign = await accessOf('n1', 'another secret');
-  await expect(requestPeer({ id: 'n2', host, adminPort }, order, foreign)).rejects.toThrow();
+  await expect(requestPeer({ id: 'n2', host, adminPort }, wanted, foreign)).rejects.toThrow();
   expect(transfers).toEqual([]);
 });
 
@@ -146,7 +146,7 @@ test('an urgent report reuses a connection, and opens a new one if that has just
   await once(server.listen(adminPort, host), 'listening');
   const n1 = await accessOf('n1');
   const ask = (path: string): Promise<unknown> =>
-    requestPeer({ id: 'n2', host, adminPort }, { ...order, path, isRepeatable: true }, n1);
+    requestPeer({ id: 'n2', host, adminPort }, { ...wanted, path, isRepeatable: true }, n1);
   for (const path of ['/one', '/two', '/three'])
     expect(await ask(path)).toMatchObject({ isOk: true });
   expect(seen).toEqual(['/one 1', '/two 1', '/three 1', '/three 2']);
@@ -158,9 +158,9 @@ test('a node without TLS is reached over plain HTTP only while plain links are a
   const n1 = await accessOf('n1');
   const { adminPort, transfers } = await serve({ ...n1, tls: null });
   const peer = { id: 'n2', host, adminPort };
-  expect(await requestPeer(peer, order, n1)).toMatchObject({ isOk: true });
+  expect(await requestPeer(peer, wanted, n1)).toMatchObject({ isOk: true });
   const tls = n1.tls && { ...n1.tls, arePlainLinksAllowed: () => false };
-  await expect(requestPeer(peer, order, { ...n1, tls })).rejects.toThrow();
+  await expect(requestPeer(peer, wanted, { ...n1, tls })).rejects.toThrow();
   expect(transfers).toEqual([null]);
 });
 

@@ -21,7 +21,10 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map((server) => server.close()));
 });
 
-/** Opens an admin port with this part in comparisons; null stands for an earlier version. */
+/**
+ * Opens an admin port with this handler of comparisons. Null stands for version 0.1.0a, which has
+ * none.
+ */
 async function serve(comparison: Partial<CheckHost> | null): Promise<number> {
   const port = await lowPort();
   const node: Partial<LocalMember> = { status: () => nodeStatus() };
@@ -114,10 +117,10 @@ test('comparison requests need the password', async () => {
 });
 
 test('a comparison is shown as a table, with what was asked for', async () => {
-  const orders: unknown[] = [];
+  const requests: unknown[] = [];
   const port = await serve({
     check: ({ wanted }) => {
-      orders.push(wanted);
+      requests.push(wanted);
       return Promise.resolve(equal);
     },
   });
@@ -130,7 +133,7 @@ test('a comparison is shown as a table, with what was asked for', async () => {
       'EQUAL: 1 table with 1,234 rows on n1, n2, up to log index 7',
     ].join('\n'),
   ]);
-  expect(orders).toEqual([
+  expect(requests).toEqual([
     [
       { schema: 'shop', name: null },
       { schema: 'shop', name: 'orders' },

@@ -64,10 +64,10 @@ async function feed(
   enough: (frames: readonly LogFrame[]) => boolean,
 ): Promise<readonly LogFrame[]> {
   const stop = new AbortController();
-  const order = { first: logIndex(1), isFollowed, clock: new SystemClock(), signal: stop.signal };
+  const request = { first: logIndex(1), isFollowed, clock: new SystemClock(), signal: stop.signal };
   const cutter = new FrameCutter();
   const frames: LogFrame[] = [];
-  for await (const bytes of feedLog(raft, order)) {
+  for await (const bytes of feedLog(raft, request)) {
     frames.push(...cutter.push(bytes));
     if (enough(frames)) break;
   }

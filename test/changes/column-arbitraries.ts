@@ -4,7 +4,7 @@ import fc from 'fast-check';
 // character set: the server stores what it can, and SELECT says what that is.
 
 export interface ColumnKind {
-  /** As in CREATE TABLE. */
+  /** The type, as CREATE TABLE spells it. */
   readonly type: string;
   readonly value: fc.Arbitrary<string>;
 }

@@ -64,13 +64,13 @@ test.each<[string, FormatStatus, FormatStatus[], number]>([
     3,
   ],
 ])('among releases with different formats, %s', async (_, status, others, wanted) => {
-  const heard: number[] = [];
+  const received: number[] = [];
   const markDirectory = async (): Promise<void> => undefined;
   const formats = new FormatSwitch({ status, markDirectory, logger: silentLogger });
-  for (const format of [2, 3]) formats.since(format).whenOn(() => heard.push(format));
+  for (const format of [2, 3]) formats.since(format).whenOn(() => received.push(format));
 
   await formats.follow(clusterOf([status, ...others]));
 
   expect(formats.status.current).toBe(wanted);
-  expect(heard).toEqual([2, 3].filter((format) => format <= wanted));
+  expect(received).toEqual([2, 3].filter((format) => format <= wanted));
 });

@@ -8,7 +8,10 @@ import { boxPaths, checkout, run, startDaemon } from './box.ts';
 // Builds deploy/Dockerfile, unchanged, in a box. A box reaches no registry, so the base images are
 // stand-ins made from Debian. They are kept between runs.
 
-/** Only Debian. Its command waits and reaps orphans, like the pause image of Kubernetes. */
+/**
+ * An image that has only Debian. Its command waits and reaps orphans, like the pause image of
+ * Kubernetes.
+ */
 export const pauseImage = 'localhost/pause:1';
 
 export interface StandIn {

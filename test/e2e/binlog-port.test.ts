@@ -127,17 +127,17 @@ test("an administrator's tool reaches both the tables and the binlog at one addr
     loginTimeoutMs: 60_000,
     clock: new SystemClock(),
   });
-  let heard = '';
+  let received = '';
   dump.start(GtidSet.parse(await gtidsOf(tool)).encode(), {
     onPieces: (pieces) => {
-      for (const { bytes } of pieces) heard += Buffer.from(bytes).toString('latin1');
+      for (const { bytes } of pieces) received += Buffer.from(bytes).toString('latin1');
     },
     onEnd: () => undefined,
   });
   await tool.query("DO GET_LOCK('cut-over', 0)");
   expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
   await runAsApp(cluster, ["REPLACE INTO tool.t VALUES (99, 'behind the transfer')"]);
-  await until(() => heard.includes('behind the transfer'), 'the dump goes on');
+  await until(() => received.includes('behind the transfer'), 'the dump goes on');
   // Its lock is gone with the old primary: it must not go on as if the lock were there.
   await expect(ask('SELECT 1')).rejects.toThrow();
   await dump.close();

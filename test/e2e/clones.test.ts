@@ -81,9 +81,11 @@ test('a dead machine is replaced by one command, though both ends of the clone a
   await seen('n4', 'answers', () => true);
 
   const host = `127.0.0.1:${nodes.ports('n4').raft}`;
-  const replacing = order(primary, 'replace', dead, 'n4', '--host', host);
+  const replacing = runAdminCommand(primary, 'replace', dead, 'n4', '--host', host);
   await seen('n4', 'clones', (now) => (now.snapshots?.fetching?.bytes ?? 0) > 2e6);
-  expect((await order(primary, 'status')).output).toContain(`n4 is cloning the data of ${donor}`);
+  expect((await runAdminCommand(primary, 'status')).output).toContain(
+    `n4 is cloning the data of ${donor}`,
+  );
   nodes.configure('n4', { snapshots: settings });
   for (const id of [donor, 'n4']) {
     await nodes.stop(id, 'SIGKILL');
@@ -114,20 +116,20 @@ test('a replica with a write of its own is rebuilt, and status lists the data th
   expect(existsSync(join(nodes.directoryOf(replica), 'mysql', 'data', 'shop', 'errant.ibd'))).toBe(
     false,
   );
-  expect((await order(primary, 'status')).output).toMatch(`${replica} set aside`);
+  expect((await runAdminCommand(primary, 'status')).output).toMatch(`${replica} set aside`);
 });
 
 test('a backup has a snapshot taken in the staging directory, which is freed afterwards', async () => {
   const [primary = ''] = await healthy();
   const target = join(nodes.directory, 'backup');
 
-  const { status, output } = await order(primary, 'backup', target);
+  const { status, output } = await runAdminCommand(primary, 'backup', target);
 
   expect(status, output).toBe(0);
   expect(output).toMatch(/n\d has a snapshot of log index/);
   expect(output).not.toContain(`${primary} has a snapshot`);
   await eventually(async () => (stagedCopies().length === 0 ? true : null), 'the staging is free');
-  const again = await order(primary, 'backup', target);
+  const again = await runAdminCommand(primary, 'backup', target);
   expect(again.status, again.output).toBe(0);
   expect(again.output).not.toContain('snapshot');
   const restored = await runCommand(['backup', 'verify', target]);
@@ -137,7 +139,7 @@ test('a backup has a snapshot taken in the staging directory, which is freed aft
 test('a snapshot that an operator asks for stays', async () => {
   const [primary = '', replica = ''] = await healthy();
 
-  const { status, output } = await order(primary, 'snapshot', replica);
+  const { status, output } = await runAdminCommand(primary, 'snapshot', replica);
 
   expect(status, output).toBe(0);
   expect(stagedCopies()).toEqual([expect.stringMatching(`-${replica}/\\d+/`)]);
@@ -148,7 +150,7 @@ test('the rebuilt nodes are equal, and a clone that leads has every acknowledged
   const [primary = ''] = await healthy();
   if (primary !== 'n4')
     await eventually(
-      async () => ((await order(primary, 'transfer', 'n4')).status === 0 ? true : null),
+      async () => ((await runAdminCommand(primary, 'transfer', 'n4')).status === 0 ? true : null),
       'n4 leads',
     );
 
@@ -157,7 +159,7 @@ test('the rebuilt nodes are equal, and a clone that leads has every acknowledged
   const { acked, violations } = verifyRows(new Set(rows.map(({ id }) => id)), [history]);
   expect(violations).toEqual([]);
   expect(acked).toBeGreaterThan(100);
-  expect(await order('n4', 'check')).toMatchObject({ status: 0 });
+  expect(await runAdminCommand('n4', 'check')).toMatchObject({ status: 0 });
 });
 
 test('a new cluster is recovered from the data of a killed primary, with every acknowledged write', async () => {
@@ -263,6 +265,6 @@ function seen(
   }, `${id} ${what}`);
 }
 
-function order(at: string, ...args: readonly string[]): Promise<Ended> {
+function runAdminCommand(at: string, ...args: readonly string[]): Promise<Ended> {
   return runCommand([...args, '--admin', nodes.adminAddress(at)]);
 }

@@ -114,7 +114,7 @@ test('an emptied follower cannot elect a node that lacks acknowledged writes', a
 test('a dead node can be removed and added again later, but a needed node cannot be removed', async () => {
   const leader = await settled();
   const [dead = '', needed = ''] = three.filter((id) => id !== leader);
-  const order = (...args: readonly string[]): Promise<Ended> =>
+  const runAdminCommand = (...args: readonly string[]): Promise<Ended> =>
     runCommand([...args, '--admin', nodes.adminAddress(leader)]);
   await nodes.stop(dead, 'SIGKILL');
   await eventually(async () => {
@@ -122,13 +122,13 @@ test('a dead node can be removed and added again later, but a needed node cannot
     return peers.some(({ id, isConnected }) => id === dead && !isConnected) ? true : null;
   }, 'its leader misses it');
 
-  const refused = await order('remove', needed);
-  const removed = await order('remove', dead);
+  const refused = await runAdminCommand('remove', needed);
+  const removed = await runAdminCommand('remove', dead);
   await insert(leader);
-  const early = await order('add', dead);
+  const early = await runAdminCommand('add', dead);
   nodes.start(dead);
   await settled();
-  const again = await order('add', dead);
+  const again = await runAdminCommand('add', dead);
 
   expect(refused).toMatchObject({ status: 1, output: expect.stringContaining('1 of 2 voting') });
   expect(removed).toEqual({

@@ -431,7 +431,7 @@ const rows: readonly Row[] = [
     refused: /bare name/,
   },
   {
-    name: 'a tablespace in the data folder',
+    name: 'a tablespace in the data directory',
     sql: [
       "CREATE TABLESPACE own ADD DATAFILE 'own.ibd'",
       'CREATE TABLE t (id INT PRIMARY KEY) TABLESPACE own',

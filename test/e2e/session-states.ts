@@ -167,7 +167,7 @@ export const sessionStateCases: readonly SessionStateCase[] = [
   },
   { name: 'a savepoint before any table is used', setUp: ['SET autocommit = 0', 'SAVEPOINT a'] },
   { name: 'profiles', setUp: ['SET profiling = 1'] },
-  { name: 'a transaction behind an error', setUp: ['CALL begins()'] },
+  { name: 'a transaction after an error', setUp: ['CALL begins()'] },
   {
     name: 'a prepared statement of another collation',
     setUp: [compare, "SET collation_connection = 'utf8mb4_bin'"],

@@ -78,7 +78,7 @@ function seen(
   }, `${id} ${what}`);
 }
 
-function order(at: string, ...args: readonly string[]): Promise<Ended> {
+function runAdminCommand(at: string, ...args: readonly string[]): Promise<Ended> {
   return runCommand([...args, '--admin', nodes.adminAddress(at)]);
 }
 
@@ -88,7 +88,9 @@ async function growAndSnapshot(mebibytes: number): Promise<number> {
   await using app = await nodes.connect(primary);
   await fillLog(app, mebibytes);
   const { commitIndex } = (await nodes.status(primary)).raft;
-  for (const ended of await Promise.all(replicas.map((id) => order(primary, 'snapshot', id))))
+  for (const ended of await Promise.all(
+    replicas.map((id) => runAdminCommand(primary, 'snapshot', id)),
+  ))
     expect(ended.status, ended.output).toBe(0);
   return commitIndex;
 }
@@ -99,7 +101,7 @@ test("every node compacts its log up to a snapshot, and the primary uses a repli
   for (const id of servers) await seen(id, 'compacts', ({ raft }) => raft.firstIndex > index);
 
   const [primary = ''] = await healthy();
-  const { output } = await order(primary, 'status');
+  const { output } = await runAdminCommand(primary, 'status');
   expect(output).toMatch(/The log of .* is (retained for|not due for compaction)/);
   const password = readFileSync(join(nodes.directory, 'binlog.password'), 'utf8').trim();
   const source = await createConnection({
@@ -141,8 +143,14 @@ test('a wrong address changes nothing', async () => {
   const [primary = ''] = await healthy();
   const { membershipIndex } = (await nodes.status(primary)).raft;
 
-  const nobody = await order(primary, 'add', 'n4', '--host', `127.0.0.1:${nodes.ports('n4').raft}`);
-  const another = await order(
+  const nobody = await runAdminCommand(
+    primary,
+    'add',
+    'n4',
+    '--host',
+    `127.0.0.1:${nodes.ports('n4').raft}`,
+  );
+  const another = await runAdminCommand(
     primary,
     'add',
     'n4',
@@ -163,7 +171,7 @@ test('a dead machine is replaced under a new name, in one attempt, though both e
   nodes.start('n4');
   await seen('n4', 'answers', () => true);
 
-  const replacing = order(
+  const replacing = runAdminCommand(
     primary,
     'replace',
     dead,
@@ -187,14 +195,14 @@ test('a dead machine is replaced under a new name, in one attempt, though both e
   expect(Number(newBytes)).toBeLessThan((begun.snapshots?.fetching?.totalBytes ?? 0) - 4e6);
   servers = [primary, donor, 'n4'];
   await healthy();
-  expect((await order(donor, 'status')).output).not.toContain(dead);
+  expect((await runAdminCommand(donor, 'status')).output).not.toContain(dead);
   await eventually(
-    async () => ((await order(donor, 'transfer', 'n4')).status === 0 ? true : null),
+    async () => ((await runAdminCommand(donor, 'transfer', 'n4')).status === 0 ? true : null),
     'n4 leads',
   );
   await using app = await nodes.connect(donor);
   await fillLog(app, 1);
-  expect(await order(donor, 'check')).toMatchObject({ status: 0 });
+  expect(await runAdminCommand(donor, 'check')).toMatchObject({ status: 0 });
 });
 
 test('a witness takes the place of a server, and one server with it takes writes', async () => {
@@ -205,7 +213,7 @@ test('a witness takes the place of a server, and one server with it takes writes
   nodes.start('n5');
   await seen('n5', 'answers', () => true);
 
-  const ended = await order(
+  const ended = await runAdminCommand(
     primary,
     'replace',
     leaving,
@@ -223,7 +231,7 @@ test('a witness takes the place of a server, and one server with it takes writes
   await using app = await nodes.connect('n5');
   await fillLog(app, 1);
   expect(existsSync(join(nodes.directoryOf('n5'), 'mysql'))).toBe(false);
-  expect((await order('n5', 'status')).output).toMatch(/n5 +follower .* witness +ok/);
+  expect((await runAdminCommand('n5', 'status')).output).toMatch(/n5 +follower .* witness +ok/);
 });
 
 test('the surviving nodes are recovered into a new cluster with every acknowledged write, and are retired', async () => {

@@ -27,7 +27,7 @@ test('the administrator can manage accounts and data, but cannot change replicat
   await admin.ensureAppAccount(account);
   expect(await admin.executedGtids()).toBe(executed);
 
-  // An administrator of an earlier release gets the new privileges once, and nothing else.
+  // An administrator of version 0.2.0 gets the new privileges once, and nothing else.
   const grantsAfter = async (sql: string): Promise<string> => {
     await root.query(sql);
     await admin.ensureAppAccount(account);

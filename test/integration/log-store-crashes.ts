@@ -16,7 +16,7 @@ interface Asked {
   readonly from: number;
   readonly last: number;
   readonly term: number;
-  readonly behind: { readonly term: number; readonly index: number } | null;
+  readonly compactedTo: { readonly term: number; readonly index: number } | null;
 }
 
 /**
@@ -122,7 +122,7 @@ function after(state: ExpectedLog, asked: Asked): ExpectedLog {
   const added = Array.from({ length: asked.last - asked.from + 1 }, () => asked.term);
   const { base } = state;
   const left = state.terms.slice(0, asked.from - 1 - base.index);
-  const behind = asked.behind ?? base;
-  const terms = [...left.slice(behind.index - base.index), ...added];
-  return { base: behind, terms, term: asked.term };
+  const compactedTo = asked.compactedTo ?? base;
+  const terms = [...left.slice(compactedTo.index - base.index), ...added];
+  return { base: compactedTo, terms, term: asked.term };
 }

@@ -49,8 +49,8 @@ async function writeForEver(directory: string, seed: number, segmentsAfter: numb
     for (const entry of entries) terms.set(entry.index, entry.term);
     const snapshot = drawSnapshot(random, { first, from, terms });
     if (snapshot !== null) first = snapshot.last.index + 1;
-    const behind = snapshot?.last ?? null;
-    const report = { from, last, term: current, truncates, behind };
+    const compactedTo = snapshot?.last ?? null;
+    const report = { from, last, term: current, truncates, compactedTo };
     waiting += 1;
     // Report each write before requesting it, so that the parent knows what the log may contain.
     writeSync(1, `asked ${JSON.stringify(report)}\n`);

@@ -410,7 +410,7 @@ test('SQL changes to the app account persist, and its password file applies only
   await admin.ensureAppAccount({ ...file, password: 'changed' });
   await expect(logIn('changed')).rejects.toThrow(/locked/);
 
-  // Recreate the account without binraft's marker, as an earlier version left it.
+  // Recreate the account without binraft's marker, as version 0.1.0a left it.
   const recreate = "DROP USER app@'%'; CREATE USER app@'%' IDENTIFIED BY 'made by SQL'";
   await root.query(recreate);
   await admin.ensureAppAccount(longAgo);

@@ -366,7 +366,7 @@ test('a server initialised with another secret is refused, with and without its 
     message: expect.stringContaining('/etc/cluster.secret'),
   };
   await expect(other.start()).rejects.toMatchObject(refusal);
-  // An earlier version did not write this file.
+  // Version 0.1.0a did not write this file.
   await rm(join(server.dataDirectory, 'binraft-account'));
   await expect(other.start()).rejects.toMatchObject(refusal);
   expect(other.state).toBe('stopped');

@@ -97,8 +97,8 @@ function newestTerm(member: Member): number {
   return Math.max(0, ...member.leadingTerms);
 }
 
-function command(member: Member, order: MemberCommand): void {
-  member.child.send(order);
+function command(member: Member, request: MemberCommand): void {
+  member.child.send(request);
 }
 
 /** A leader of a newer term than `newestSeen` that has committed some entries of its own. */

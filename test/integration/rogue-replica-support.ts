@@ -57,8 +57,8 @@ export async function rogueComesAndGoes(mysql: TestMySql, position: BinlogPositi
   });
   // MySQL may take a second to start reading a new replica's socket.
   const stop = clock.every(acksPeriodMs, () => rogue.sendAck(position));
-  const heard = until(() => Promise.resolve(linesNaming(mysql, position) > before));
-  await Promise.race([heard, ended.promise]);
+  const received = until(() => Promise.resolve(linesNaming(mysql, position) > before));
+  await Promise.race([received, ended.promise]);
   ended.promise.catch(() => undefined);
   stop();
   await rogue.close();

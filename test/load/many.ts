@@ -103,8 +103,8 @@ async function switchOver(): Promise<TransferReport> {
     host: '127.0.0.1',
     port: cluster.node((await cluster.leader()).node).adminPort,
   };
-  const order = { body: { target: null }, timeoutMs: patienceMs };
-  return (await answerOf(await askNode(address, '/transfer', order))) as TransferReport;
+  const request = { body: { target: null }, timeoutMs: patienceMs };
+  return (await answerOf(await askNode(address, '/transfer', request))) as TransferReport;
 }
 
 /** Runs `work` for each number below `count`, with `width` of them at a time. */

@@ -54,7 +54,7 @@ test.each([
     /log entry 9 .*newest entry is 8/,
   ],
   ['a record of another index', 4, copyRecord(5, 4), /log entry 4 .*entry 5 is in its place/],
-  ['a record behind the end', 9, copyRecord(9, 10), /log entry 9 .*newest entry is 10/],
+  ['a record after the end', 9, copyRecord(9, 10), /log entry 9 .*newest entry is 10/],
   ['an entry of another term', 4, replace(entry(4, 2, 'stale')), /log entry 4 .*term 2.*term 1/],
   ['an entry that was replaced', 5, replace(entry(4, 1, 'stale')), /log entry 5 .*another entry 4/],
   ['a replaced last entry', 9, replace(entry(9, 3, 'stale')), /log entry 9 .*written/],
@@ -172,7 +172,7 @@ test('an old copy of the LevelDB directory is refused (R12)', async () => {
 });
 
 test.each([
-  ['the engine folder', (path: string) => rm(join(path, 'level'), { recursive: true })],
+  ['the directory of LevelDB', (path: string) => rm(join(path, 'level'), { recursive: true })],
   ["the engine's list of tables", (path: string) => rm(join(path, 'level', 'CURRENT'))],
   ['the durable mark', (path: string) => rm(join(path, 'durable-mark'))],
   ['the content of the durable mark', (path: string) => truncate(join(path, 'durable-mark'), 0)],

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { RetireOrder } from '../../admin/retire-route.ts';
+import type { RetireRequest } from '../../admin/retire-route.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
 import type { LocalMember } from '../../cluster/local-member.ts';
@@ -56,7 +56,7 @@ function watchAt(
 async function serve(
   port: number,
   { clusterId = 'old', hasLeader = false, hasLeft = (_id: string): boolean => false } = {},
-): Promise<AsyncDisposable & { orders: RetireOrder[] }> {
+): Promise<AsyncDisposable & { retirements: RetireRequest[] }> {
   const members = ['n1', 'n3'].map((id) => usualMember(id, { host, port: port - 1 }));
   const credentials = await makeNodeCredentials({ secret, clusterId, node: 'n1' });
   const accounts = {
@@ -66,7 +66,7 @@ async function serve(
     binlog: null,
     others: [],
   };
-  const orders: RetireOrder[] = [];
+  const retirements: RetireRequest[] = [];
   const server = adminServer({
     listen: { host, port },
     self: 'n1',
@@ -83,10 +83,10 @@ async function serve(
         clusterId,
       }),
     } as LocalMember,
-    onRetire: async (order) => void orders.push(order),
+    onRetire: async (request) => void retirements.push(request),
   });
   await server.open();
-  return { orders, [Symbol.asyncDispose]: () => server.close() };
+  return { retirements, [Symbol.asyncDispose]: () => server.close() };
 }
 
 test('an old node that comes up later is retired', async () => {
@@ -97,7 +97,7 @@ test('an old node that comes up later is retired', async () => {
   await using node = await serve(port);
 
   expect(await warning()).toEqual({ event: 'old-node-retired', peer: 'n1' });
-  expect(node.orders[0]).toEqual({ recovered: 'old', into: 'new' });
+  expect(node.retirements[0]).toEqual({ recovered: 'old', into: 'new' });
 });
 
 test('an old cluster that has a leader is retired only with a confirmation', async () => {
@@ -109,7 +109,7 @@ test('an old cluster that has a leader is retired only with a confirmation', asy
   expect(await unconfirmed.warning()).toMatchObject({
     reason: expect.stringContaining('has a leader'),
   });
-  expect(node.orders).toEqual([]);
+  expect(node.retirements).toEqual([]);
 
   const confirmed = watchAt(port, { retiresServing: true });
   using _confirmed = confirmed.watch;
@@ -127,7 +127,7 @@ test.each([
   using _watching = watch;
 
   expect(await warning()).toMatchObject({ event: 'old-node-not-retired' });
-  expect(node.orders).toEqual([]);
+  expect(node.retirements).toEqual([]);
 });
 
 test('a web server at the address of a lost node is sent no request, and so no password', async () => {

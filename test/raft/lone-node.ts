@@ -24,7 +24,7 @@ export interface LoneNodeOptions {
   /** Instead of `voters`. */
   readonly members?: readonly Member[];
   /** The last compacted entry of the initial log; by default there is none. */
-  readonly behind?: EntryId;
+  readonly compactedTo?: EntryId;
   /** Membership entries in the initial log, after the entries of `terms`. */
   readonly memberships?: readonly Membership[];
   /** The terms of the entries in the initial log. */
@@ -46,15 +46,15 @@ export class LoneNode {
 
   constructor(options: LoneNodeOptions = {}) {
     const { voters = ['n1', 'n2', 'n3'], terms = [], seed = 1, votedFor } = options;
-    const { behind = null } = options;
-    const base = behind?.index ?? 0;
+    const { compactedTo = null } = options;
+    const base = compactedTo?.index ?? 0;
     this.#node = new SimulatedNode({
       disk: {
         hardState: {
-          term: term(options.term ?? terms.at(-1) ?? behind?.term ?? 0),
+          term: term(options.term ?? terms.at(-1) ?? compactedTo?.term ?? 0),
           votedFor: votedFor === undefined ? null : nodeId(votedFor),
         },
-        snapshot: behind === null ? null : { last: behind, membership: null },
+        snapshot: compactedTo === null ? null : { last: compactedTo, membership: null },
         entries: [
           ...entriesOf(terms, base + 1),
           ...(options.memberships ?? []).map((membership, position) =>

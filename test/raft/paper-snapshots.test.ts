@@ -15,7 +15,7 @@ function meta(last: EntryId): SnapshotMeta {
 function follower(options: LoneNodeOptions & { readonly commit?: number }): LoneNode {
   const node = new LoneNode({ term: 5, ...options });
   const { lastIndex } = node.status;
-  const last = options.terms?.at(-1) ?? options.behind?.term ?? 0;
+  const last = options.terms?.at(-1) ?? options.compactedTo?.term ?? 0;
   node.receiveAppend('n2', {
     term: 5,
     previous: id(last, lastIndex),
@@ -114,7 +114,7 @@ test('§5.1 where the members at an entry are forgotten, nothing is compacted up
 });
 
 test('§5.1 at startup the compacted entries count as committed and applied', () => {
-  const node = new LoneNode({ behind: id(3, 10), terms: [3, 4] });
+  const node = new LoneNode({ compactedTo: id(3, 10), terms: [3, 4] });
 
   expect(node.status).toMatchObject({
     firstIndex: 11,
@@ -126,7 +126,7 @@ test('§5.1 at startup the compacted entries count as committed and applied', ()
 });
 
 test('§5.1 the last compacted entry still serves for the consistency check', () => {
-  const node = follower({ behind: id(3, 10) });
+  const node = follower({ compactedTo: id(3, 10) });
 
   node.receiveAppend('n2', { term: 5, previous: id(3, 10), entries: entriesOf([5], 11) });
   node.persist();
@@ -137,7 +137,7 @@ test('§5.1 the last compacted entry still serves for the consistency check', ()
 });
 
 test('§5.1 an append that begins before the log is taken from where the log begins', () => {
-  const node = follower({ behind: id(3, 10), terms: [3] });
+  const node = follower({ compactedTo: id(3, 10), terms: [3] });
 
   node.receiveAppend('n2', { term: 5, previous: id(2, 8), entries: entriesOf([3, 3, 3, 5], 9) });
   node.persist();
@@ -151,7 +151,7 @@ test('§5.1 an append that begins before the log is taken from where the log beg
 });
 
 test('§5.1 a leader that contradicts what was compacted away is refused (I3)', () => {
-  const node = follower({ behind: id(3, 10), terms: [3], commit: 10 });
+  const node = follower({ compactedTo: id(3, 10), terms: [3], commit: 10 });
 
   node.receiveAppend('n2', { term: 5, previous: id(2, 8), entries: entriesOf([2, 4, 5], 9) });
   node.receiveAppend('n2', { term: 5, previous: id(2, 12), entries: [] });
@@ -161,7 +161,7 @@ test('§5.1 a leader that contradicts what was compacted away is refused (I3)', 
 });
 
 test('§5.2 a leader that no longer has what a follower needs offers a snapshot, and heartbeats go on', () => {
-  const node = new LoneNode({ behind: id(3, 10), terms: [3] });
+  const node = new LoneNode({ compactedTo: id(3, 10), terms: [3] });
   node.takeSnapshot();
   node.leadReady();
 
@@ -185,7 +185,7 @@ test('§5.2 a leader that no longer has what a follower needs offers a snapshot,
 });
 
 test('§5.2 an offer is repeated after an election timeout, and not before', () => {
-  const node = new LoneNode({ behind: id(3, 10), terms: [3] });
+  const node = new LoneNode({ compactedTo: id(3, 10), terms: [3] });
   node.leadReady();
   const conflict = {
     kind: 'append-response',
@@ -208,7 +208,7 @@ test('§5.2 an offer is repeated after an election timeout, and not before', () 
 });
 
 test('§5.2 replication continues as usual after a snapshot', () => {
-  const node = new LoneNode({ behind: id(3, 10), terms: [3] });
+  const node = new LoneNode({ compactedTo: id(3, 10), terms: [3] });
   node.leadReady();
   node.receive('n3', {
     kind: 'append-response',
@@ -322,7 +322,7 @@ test('§5.3 until a snapshot is durable, heartbeat responses acknowledge only du
 });
 
 test('§5.3 a stale snapshot changes nothing, however it comes (I6, I12)', () => {
-  const node = follower({ behind: id(3, 10), terms: [3, 3] });
+  const node = follower({ compactedTo: id(3, 10), terms: [3, 3] });
 
   offer(node, id(1, 4));
   offer(node, id(3, 10));

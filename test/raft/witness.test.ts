@@ -111,7 +111,7 @@ test('a witness drops nothing past its own log, however far the others are', () 
 test('a leader offers the start of its log only to members without a database', () => {
   const learner: Member = { ...voterMember(nodeId('n4')), kind: 'learner' };
   const node = new LoneNode({
-    behind: id(1, 9),
+    compactedTo: id(1, 9),
     members: [voterMember(n1), voterMember(n2), witness(n3), learner],
   });
   node.leadReady();

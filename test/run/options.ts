@@ -2,7 +2,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { isDeadlineScale } from '../../base/deadline.ts';
 
 export interface Shard {
-  /** From 1 to `count`. */
+  /** Shards are numbered from 1 to `count`. */
   readonly number: number;
   readonly count: number;
 }

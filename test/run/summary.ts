@@ -1,6 +1,6 @@
 export interface FileResult {
   readonly path: string;
-  /** From the start of its first test to the end of its last. */
+  /** The time from the start of its first test to the end of its last. */
   readonly wallMs: number;
 }
 

@@ -39,7 +39,7 @@ export interface ClusterChecksums {
 }
 
 export interface ChecksumFindings {
-  /** In the order of the log. */
+  /** The views are in log order. */
   readonly views: readonly ClusterChecksums[];
   /** The objects for which no checksum could be computed, each with the reason. */
   readonly skipped: readonly string[];

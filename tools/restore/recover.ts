@@ -54,11 +54,11 @@ export interface RecoverOptions {
   readonly directories: readonly string[];
   /** A `node.yaml` of their cluster; if null, one is searched for near the directories. */
   readonly configFile: string | null;
-  /** From `--mysql-option`. */
+  /** The values of `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
-  /** From `--replace` and `--skip`. */
+  /** The values of `--replace` and `--skip`. */
   readonly decisions: readonly ReplayDecision[];
-  /** From `--retire-serving`. */
+  /** Whether `--retire-serving` was given. */
   readonly retiresServing: boolean;
   /** Null asks for a dry run, which only prints the plan. */
   readonly apply: { readonly plan: string; readonly into: string; readonly port: number } | null;

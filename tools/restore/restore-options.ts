@@ -14,7 +14,7 @@ export interface OptionSources {
   readonly known: MySqlOptions | null;
   /** Where `known` was looked for, such as "the backup". */
   readonly origin: string;
-  /** From `--mysql-option`. These win. */
+  /** The values of `--mysql-option`. These win. */
   readonly given: MySqlOptions;
 }
 

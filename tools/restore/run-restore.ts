@@ -33,9 +33,9 @@ export interface RestoreOptions {
   readonly store: ObjectStore;
   readonly point: WantedRestorePoint;
   readonly use: RestoreUse;
-  /** From `--mysql-option`. */
+  /** The values of `--mysql-option`. */
   readonly mysqlOptions: MySqlOptions;
-  /** From `--replace` and `--skip`. */
+  /** The values of `--replace` and `--skip`. */
   readonly decisions: readonly ReplayDecision[];
   readonly port: number;
 }

@@ -91,7 +91,7 @@ class CheckRun {
   };
   readonly #options: CheckRunOptions;
   readonly #views: ComparedViews;
-  /** In the unit of `weightOf`. */
+  /** The progress, in the unit of `weightOf`. */
   readonly #work = { done: 0, total: 1 };
 
   constructor(options: CheckRunOptions, views: ComparedViews) {

@@ -142,6 +142,9 @@ interface CompareArguments {
   };
   readonly progress: Record<string, never>;
   readonly hold: Record<string, never>;
+  /**
+   * `behind` has the GTID sets that the followers were fed. The primary's view comes after them.
+   */
   readonly lead: { readonly behind: readonly string[] };
   readonly join: LogPoint & {
     /** The feed stays paused until this comparison ends or restarts. */

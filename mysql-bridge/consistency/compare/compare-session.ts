@@ -93,9 +93,9 @@ export class CompareSession {
     for (const connection of [this.#view, this.#facts]) {
       for (const sql of settings) await this.#ask(connection, sql);
       await connection.query(showGeneratedKeys, { timeoutMs }).catch((thrown: unknown) => {
-        const isOld =
+        const lacksVariable =
           thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownVariable;
-        if (!isOld) throw compareFaultOf(thrown);
+        if (!lacksVariable) throw compareFaultOf(thrown);
       });
     }
     if (!isPolling) await this.#ask(this.#view, `SET max_execution_time = ${unpolledMsMax}`);

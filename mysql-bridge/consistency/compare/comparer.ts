@@ -203,7 +203,7 @@ export class Comparer {
     let before = await session.executed();
     while (!(await session.waitForExecuted(gtids, applyMsMax))) {
       const executed = await session.executed();
-      if (executed.equals(before)) throw this.#behind();
+      if (executed.equals(before)) throw this.#lagError();
       before = executed;
       this.#catchUpSteps += 1;
     }
@@ -219,10 +219,10 @@ export class Comparer {
     return await session.withRewritten(objects, statementsAfter, this.#parts.ages);
   }
 
-  async #lead(session: CompareSession, behind: readonly string[]): Promise<LogPoint> {
+  async #lead(session: CompareSession, fedGtids: readonly string[]): Promise<LogPoint> {
     const { ledger, raft, clock } = this.#parts;
     const fed = new GtidSet();
-    for (const text of behind) fed.addAll(GtidSet.parse(text));
+    for (const text of fedGtids) fed.addAll(GtidSet.parse(text));
     await this.#apply(session, fed);
     for (let attempt = 0; attempt < ackAttempts; attempt += 1) {
       const gtids = await this.#openQuietly(session);
@@ -293,10 +293,10 @@ export class Comparer {
   }
 
   async #apply(session: CompareSession, gtids: GtidSet): Promise<void> {
-    if (!(await session.waitForExecuted(gtids, applyMsMax))) throw this.#behind();
+    if (!(await session.waitForExecuted(gtids, applyMsMax))) throw this.#lagError();
   }
 
-  #behind(): CompareError {
+  #lagError(): CompareError {
     const message = `${this.#parts.node} is behind: its server did not apply the log within ${applyMsMax / 1000} s`;
     return new CompareError('moment', message);
   }

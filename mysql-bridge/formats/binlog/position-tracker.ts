@@ -39,7 +39,7 @@ export class PositionTracker {
 
   /** Advances past an event. Inside a transaction, no gap may precede it. */
   advance(header: EventHeader, { mayJump }: { readonly mayJump: boolean }): void {
-    if (!standsInFile(header)) return;
+    if (!isInFile(header)) return;
     const known = this.#position;
     if (known === null) throw malformed('an event before the name of its file');
     const expected = known.offset + BigInt(header.eventSize);
@@ -53,7 +53,7 @@ export class PositionTracker {
   }
 }
 
-function standsInFile(header: EventHeader): boolean {
+function isInFile(header: EventHeader): boolean {
   if (header.type === EventType.heartbeat || header.type === EventType.heartbeatV2) return false;
   if (isArtificial(header)) return false;
   return header.type !== EventType.formatDescription || header.logPos !== 0;

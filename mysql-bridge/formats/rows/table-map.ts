@@ -38,7 +38,7 @@ const fixedBytes: ReadonlyMap<number, number> = new Map([
   [BinlogType.date, 3],
   [BinlogType.year, 1],
 ]);
-/** Without the fraction of a second. */
+/** The size of each temporal type, without the fraction of a second. */
 const temporalBytes: ReadonlyMap<number, number> = new Map([
   [BinlogType.timestamp, 4],
   [BinlogType.datetime, 5],

@@ -27,7 +27,7 @@ export function writeDatetime(out: JsonBytes, bytes: Buffer, at: number, digits:
   writeStoredFraction(out, bytes, at + 5, digits);
 }
 
-/** In UTC. */
+/** Writes the value in UTC. */
 export function writeTimestamp(out: JsonBytes, bytes: Buffer, at: number, digits: number): void {
   const seconds = bytes.readUInt32BE(at);
   const date = new Date(seconds * 1000);

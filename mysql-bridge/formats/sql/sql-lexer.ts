@@ -30,7 +30,9 @@ export interface SqlDialect {
   readonly serverVersion: number;
 }
 
-/** Its version is above MySQL 9, and below the six digits of MariaDB. */
+/**
+ * MySQL's default settings. The version is above MySQL 9, and below MariaDB's six-digit versions.
+ */
 export const usualDialect: SqlDialect = {
   hasEscapes: true,
   hasAnsiQuotes: false,
@@ -176,7 +178,7 @@ export class SqlLexer {
       case 'comment':
         return this.#comment(bytes, at);
       case 'line-comment':
-        return this.#goBehind(bytes, at, { mark: '\n', state: 'code' });
+        return this.#skipPast(bytes, at, { mark: '\n', state: 'code' });
       default:
         return this.#lookAhead(bytes[at] ?? 0, at);
     }
@@ -237,7 +239,7 @@ export class SqlLexer {
   }
 
   #comment(bytes: Uint8Array, from: number): number {
-    const to = this.#goBehind(bytes, from, { mark: '*', state: 'comment-star' });
+    const to = this.#skipPast(bytes, from, { mark: '*', state: 'comment-star' });
     if (this.#hint !== null && this.#hint.length < tokenBytesMax)
       this.#hint += fromLatin1(bytes.subarray(from, to));
     return to;
@@ -259,7 +261,7 @@ export class SqlLexer {
       case 'dashes':
         return this.#afterDashes(code, at);
       case 'star':
-        return this.#behindStar(code, at);
+        return this.#afterStar(code, at);
       case 'opened':
         this.#state = code === byte('!') ? 'version' : 'comment';
         this.#digits = '';
@@ -288,7 +290,7 @@ export class SqlLexer {
     return at;
   }
 
-  #behindStar(code: number, at: number): number {
+  #afterStar(code: number, at: number): number {
     const endsVersion = code === byte('/') && this.#isInVersion;
     this.#state = 'code';
     if (!endsVersion) {
@@ -320,7 +322,7 @@ export class SqlLexer {
     return at;
   }
 
-  #goBehind(
+  #skipPast(
     bytes: Uint8Array,
     from: number,
     then: { readonly mark: string; readonly state: State },

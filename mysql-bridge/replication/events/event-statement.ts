@@ -1,7 +1,7 @@
 import { utf8Collation } from '../replay/statements/logged-sql.ts';
 import { loggedTokens } from '../replay/statements/statement-text.ts';
 
-/** As `information_schema.EVENTS` names it in MySQL 8.2 and later. */
+/** An event's status, as `information_schema.EVENTS` names it in MySQL 8.2 and later. */
 export type EventStatus = 'ENABLED' | 'DISABLED' | 'REPLICA_SIDE_DISABLED';
 
 export interface EventName {

@@ -17,7 +17,7 @@ const transactionsMax = 1024;
  * no more acks, so the transactions stay in this list until a poll finds them.
  */
 export class UnackedTransactions {
-  /** In the order received. */
+  /** The transactions are in the order of their arrival. */
   #waiting: Unacked[] = [];
   /** Null before the first ack, and `unknown` if the acked transaction was not tracked. */
   #newestAcked: Gtid | 'unknown' | null = null;

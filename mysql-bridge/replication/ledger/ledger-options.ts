@@ -16,7 +16,7 @@ export interface TransactionLedgerOptions {
   readonly raft: ReadableLog;
   /** Null keeps no checkpoint: each start reads the whole log. */
   readonly checkpointPath: string | null;
-  /** For tests; the file system by default. */
+  /** Tests replace this. The default is the file system. */
   readonly checkpointFiles?: CheckpointFiles;
   /** The ledger's checkpoints in this node's snapshots, oldest first. */
   readonly snapshots?: { readonly held: readonly { readonly ledger: string }[] } | undefined;

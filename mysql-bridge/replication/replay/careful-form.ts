@@ -64,7 +64,7 @@ export function nextCarefulForm(
   return mayBeStale && !form.assumesStale ? { ...form, assumesStale: true } : null;
 }
 
-/** For the node's log. */
+/** Describes the form for the node's log. */
 export function carefulFormText({ missed, sql, assumesStale, zone }: CarefulForm): string {
   return [
     'rows in the order of the primary',

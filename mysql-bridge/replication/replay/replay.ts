@@ -41,7 +41,7 @@ const faultsMax = 3;
 /** Feeds one server from the log, and finds another form for a transaction that it refuses. */
 export class Replay {
   readonly #options: ReplayOptions;
-  /** By GTID. After a restart, the applier's refusals lead to the same forms again. */
+  /** The key is a GTID. After a restart, the applier's refusals lead to the same forms again. */
   readonly #careful = new Map<string, CarefulTry>();
   readonly #spatialNames = new Set<string>();
   readonly #hints = new ZoneHints();

@@ -51,7 +51,7 @@ export interface ServerAdmin {
   stopFollowing(): Promise<void>;
   /** Turning read-only waits for commits in progress. */
   setWritable(isWritable: boolean, options: { readonly timeoutMs: number }): Promise<void>;
-  /** For a row repair on a replica. `read_only` stays on. */
+  /** A row repair on a replica needs this. `read_only` stays on. */
   setSuperReadOnly(isOn: boolean): Promise<void>;
   setFlush(role: 'primary' | 'replica'): Promise<void>;
   setEventScheduler(isOn: boolean): Promise<void>;

@@ -21,7 +21,7 @@ export interface ServerFailure {
 /** A running server exited by itself, or stopped answering. */
 export interface ServerCrash {
   readonly reason: string;
-  /** On the wall clock. */
+  /** The time of the crash, on the wall clock. */
   readonly atMs: number;
   /** The number of crashes since the node started, including this one. */
   readonly count: number;

@@ -180,7 +180,10 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
   await run(`ALTER USER ${name} ${await attributeClauseOf(account)}`);
 }
 
-/** Only reads. It computes the slow digest that `ensureAppAccount` would need in a failover. */
+/**
+ * Computes in advance the slow digest that `ensureAppAccount` would need in a failover. It changes
+ * nothing on the server.
+ */
 export async function previewAppAccount(options: EnsureOptions): Promise<void> {
   const mark = (await findAccount(options))?.mark ?? null;
   if (mark !== null) await isMarkOf(mark, options);

@@ -37,7 +37,7 @@ export class DataDisk {
   constructor(options: {
     readonly directory: string;
     readonly clock: Clock;
-    /** For tests. */
+    /** Only tests set this. */
     readonly freeBytesMin?: number;
   }) {
     this.#directory = options.directory;

@@ -96,10 +96,13 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #facts: SqlConnection;
   readonly #control: SqlConnection;
   readonly #waits: SqlConnection;
-  /** For logins and the limits of accounts. Leadership does not depend on it, so it opens late. */
+  /**
+   * The connection for logins and the limits of accounts. Leadership does not depend on it, so it
+   * opens late.
+   */
   readonly #accounts: SqlConnection;
   #passwordKey: string | null = null;
-  /** For what the sessions of clients hold, and also opened on demand. */
+  /** The connection that reads what clients' sessions hold. It also opens on demand. */
   readonly #holdings: SqlConnection;
   /** For fresh reads, and also opened on demand. */
   readonly #readerWaits: SqlConnection;

@@ -8,7 +8,7 @@ export type CheckedRole = 'primary' | 'replica';
  * checks the running server.
  */
 export interface RequiredSetting {
-  /** As SHOW GLOBAL VARIABLES names it. */
+  /** The variable's name in SHOW GLOBAL VARIABLES. */
   readonly name: string;
   /** What the configuration file says; the server starts in the role of a replica. */
   readonly configured: string;
@@ -45,7 +45,7 @@ export const refusedEngines: readonly string[] = [
 
 /**
  * Seven weeks, the maximum of older MySQL versions. Newer ones accept the largest 64-bit number
- * (H9).
+ * (HAZARDS H9).
  */
 const semisyncTimeoutMsMin = 4_294_967_295n;
 

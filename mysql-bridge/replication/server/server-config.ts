@@ -96,7 +96,8 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
   return [
     ['plugin_load_add', 'semisync_source.so'],
     ...extrasOf(options).plugins.map((name) => ['plugin_load_add', `${name}.so`] as const),
-    // For snapshots. A server without this plugin still starts, but cannot be copied.
+    // Snapshots need the clone plugin. A server without this plugin still starts, but cannot be
+    // copied.
     ['plugin_load_add', 'mysql_clone.so'],
     ['log_bin_index', 'binlog.index'],
     ['relay_log', 'relay'],

@@ -4,7 +4,10 @@ import { variableNamesIn } from '../../formats/protocol/variable-names.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlRow } from './sql-session.ts';
 
-/** A session with a variable that only a further program names is ended instead of moved. */
+/**
+ * At most this many stored programs are read. If a session has a user variable that only an unread
+ * program names, a switchover ends the session instead of moving it.
+ */
 const programsMax = 2000;
 const namesMax = 1000;
 
@@ -43,7 +46,7 @@ export async function readEnvironment(
   return {
     defaults: new Map(defaults.map((row) => [textOf(row, 'name'), textOf(row, 'value')])),
     programVariables: variablesOf([...login, ...programs]),
-    backwardPrograms: await withCallers(programs.filter(looksBack), query),
+    backwardPrograms: await withCallers(programs.filter(readsPreviousRowCount), query),
     seedingPrograms: await withCallers(programs.filter(setsSeed), query),
   };
 }
@@ -74,7 +77,7 @@ function setsSeed(program: SqlRow): boolean {
 }
 
 /** The program calls ROW_COUNT() before it has finished a write of its own. */
-function looksBack(program: SqlRow): boolean {
+function readsPreviousRowCount(program: SqlRow): boolean {
   const body = textOf(program, 'body');
   const at = body.search(rowCount);
   return at >= 0 && !setsRowCount.test(body.slice(0, body.lastIndexOf(';', at) + 1));

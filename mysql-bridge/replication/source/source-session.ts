@@ -76,7 +76,7 @@ export interface RelayLogin extends SessionChoices {
 export type SourceEffect =
   | { readonly kind: 'send'; readonly payloads: readonly Uint8Array[]; readonly sequence: number }
   | { readonly kind: 'send-key'; readonly sequence: number }
-  /** To be answered with `passwordChecked`. */
+  /** The caller reports the result with `passwordChecked`. */
   | { readonly kind: 'check-password'; readonly password: SentPassword; readonly sequence: number }
   | { readonly kind: 'logged-in'; readonly user: string }
   /** A command for the primary, whose answer goes to the client as it is. */

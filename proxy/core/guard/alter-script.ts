@@ -44,7 +44,7 @@ interface Candidate extends PlacedStatement {
 }
 
 interface LargeTable {
-  /** As the client wrote it. */
+  /** The table's name, as the client wrote it. */
   readonly name: string;
   readonly bytes: number;
 }

@@ -21,7 +21,7 @@ const beforeColumn = /^(?:add|change|column|drop|modify)$/;
 
 export interface EngineConversion {
   readonly rewrites: readonly Rewrite[];
-  /** At most 128 characters. */
+  /** The text has at most 128 characters. */
   readonly warning: string;
 }
 

@@ -10,7 +10,7 @@ import { isInterrupted, type ScriptSteps, withoutAnsiMode } from './script-steps
 
 /** The parts of the statement as the client wrote them. */
 export interface LikeStatement {
-  /** From CREATE to the name of the new table. */
+  /** The statement's text from CREATE to the name of the new table. */
   readonly head: string;
   /** The schema of the new table; null for the session's schema. */
   readonly schema: string | null;

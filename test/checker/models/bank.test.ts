@@ -20,7 +20,7 @@ const transfer = (from: number, to: number, amount: number): Omit<Sketch, 'at'> 
 });
 
 /**
- * Transfers and reads of a bank that does everything at once, each some time after it was asked.
+ * A valid history: the transfers and reads of a bank that runs each operation atomically.
  */
 function honestBank(seed: number): Operation[] {
   const random = new SeededRandom(seed);

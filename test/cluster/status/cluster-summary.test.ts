@@ -120,7 +120,7 @@ test.each<{
     problems: ['unreachable n2', 'unreachable n3'],
   },
   {
-    what: 'two nodes answer, and take no part for want of room',
+    what: 'two nodes answer, and take no part because their disks are full',
     members: [
       node('n1', { raft: { leaderId: null } }),
       ...['n2', 'n3'].map((id) =>
@@ -198,7 +198,7 @@ test.each<{
     problems: ['other-secret n3'],
   },
   {
-    what: 'one node has not heard yet that the secret is changed',
+    what: 'one node does not have the changed secret yet',
     members: [
       leader('n1', ['n2', 'n3'], { secretCheck: 'b', oldSecretCheck: 'a' }),
       node('n2', { secretCheck: 'b', oldSecretCheck: 'a' }),

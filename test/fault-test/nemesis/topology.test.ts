@@ -72,7 +72,7 @@ test('in a ring of five, each node reaches its two neighbours, and sees a differ
   const ids = idsOf(5);
   for (const links of cuts('ring', 5)) {
     const reached = ids.map((id) => [...reach(links, ids, id)].sort().join(' '));
-    expect(reached.every((heard) => heard.split(' ').length === 3)).toBe(true);
+    expect(reached.every((received) => received.split(' ').length === 3)).toBe(true);
     expect(new Set(reached).size).toBe(5);
   }
 });
@@ -81,9 +81,9 @@ test('in a ring of three, each node receives from one other, in one direction on
   const ids = idsOf(3);
   for (const links of cuts('ring', 3)) {
     for (const id of ids) {
-      const heard = ids.filter((other) => other !== id && !isCut(links, other, id));
-      expect(heard.length).toBe(1);
-      expect(isCut(links, id, heard[0] ?? '')).toBe(true);
+      const received = ids.filter((other) => other !== id && !isCut(links, other, id));
+      expect(received.length).toBe(1);
+      expect(isCut(links, id, received[0] ?? '')).toBe(true);
     }
   }
 });

@@ -29,7 +29,10 @@ interface ComparedColumn {
   readonly isBinary: boolean;
 }
 
-/** By `schema.table`. Columns that the load adds and drops change without row events. */
+/**
+ * The compared columns of each `schema.table`. Columns that the load adds and drops change without
+ * row events.
+ */
 type ComparedTables = ReadonlyMap<string, readonly ComparedColumn[]>;
 
 export class ChangesTrial implements Disposable {

@@ -36,7 +36,7 @@ export const replace: Nemesis<FaultSite> = {
       isHard ? { mebibytesPerSecond: seededMiBPerSecond } : {},
     );
     const replaced = Promise.all([
-      order(site, old, newcomer),
+      runAdminCommand(site, old, newcomer),
       isHard ? hinder(site, newcomer) : '',
     ]);
     const outcome = replaced.then(
@@ -66,7 +66,7 @@ async function compactLog(site: FaultSite): Promise<void> {
   await eventually(isCompacted, 'the log is compacted');
 }
 
-async function order(site: FaultSite, old: string, newcomer: FaultNode): Promise<void> {
+async function runAdminCommand(site: FaultSite, old: string, newcomer: FaultNode): Promise<void> {
   await eventually(() => site.status(newcomer.id), `${newcomer.id} answers`);
   const { id } = await servingLeader(site);
   const host = ['--host', newcomer.raftAddress];

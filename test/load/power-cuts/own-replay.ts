@@ -47,7 +47,7 @@ try {
 async function writeAndCut() {
   const primary = await settled(hosts);
   await untilUnsynced(primary);
-  // Earlier versions refuse the row on the primary.
+  // MySQL 8 refuses the row on the primary.
   const takesOrphan = Number.parseInt((await primary.status()).mysql.version, 10) >= 9;
   await write(primary, [insert(takesOrphan ? '0' : 'NULL'), insert('NULL')]);
   await primary.freeze();

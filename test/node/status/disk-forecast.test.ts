@@ -23,8 +23,8 @@ test('only the last day counts', () => {
 
 test.each([
   ['nothing is taken', [100, 100, 100]],
-  ['room was made', [100, 50, 120]],
-  ['it was looked at once', [100]],
+  ['space was freed', [100, 50, 120]],
+  ['it was measured once', [100]],
 ])('there is no forecast while %s', (_, samples) => {
   expect(after(...samples)).toBeNull();
 });

@@ -27,11 +27,11 @@ test.each([
   ['a full disk, once', { diskFault: full, complaints: [full] }, [`disk-full ${full}`]],
   ['a disk that hangs', { diskFault: 'slow', complaints: ['slow'] }, ['disk-fault slow']],
   [
-    'a start without room',
+    'a start without free space',
     { failure: failure('DISK_FULL'), diskFault: full, complaints: [full] },
     ['disk-full why'],
   ],
-  ['a disk that has room for weeks', { disk: { ...disk, fullInHours: 600 } }, []],
+  ['a disk that has space for weeks', { disk: { ...disk, fullInHours: 600 } }, []],
   [
     'a disk with little space, whatever its trend',
     { disk: { ...disk, freeBytes: 33 * 1024 * 1024, fullInHours: null } },
@@ -58,7 +58,7 @@ test.each([
   ],
   ['an applier that waits', { complaints: ['applier: 1205'] }, ['applier-waits applier: 1205']],
   [
-    'one that stands still',
+    'one whose replication has stopped',
     {
       complaints: ['applier: 1146'],
       replicationStop: { ...replicationStop, kind: 'data' as const },

@@ -30,7 +30,7 @@ const amongOthers: readonly Way[] = [
   direct((sql) => ({ sql: `${sql}; SELECT ROW_COUNT(), LAST_INSERT_ID()` })),
 ];
 
-const behindComments: readonly Way[] = [
+const afterComments: readonly Way[] = [
   direct((sql) => ({ sql: `/* app; it's */ ${sql}` })),
   direct((sql) => ({ sql: `-- shutdown;\n${sql} # it's` })),
   direct((sql) => ({ sql: sql.includes('*/') ? sql : `/*!80000 ${sql} */` })),
@@ -52,7 +52,7 @@ const way: fc.Arbitrary<Way> = weighted(
   [10, fc.constant(text)],
   [3, fc.constant(prepared)],
   [2, fc.constantFrom(...amongOthers)],
-  [2, fc.constantFrom(...behindComments)],
+  [2, fc.constantFrom(...afterComments)],
   [2, fc.constantFrom(...onTheServer)],
 );
 

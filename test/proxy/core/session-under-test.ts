@@ -73,12 +73,12 @@ export class SessionUnderTest {
   }
 
   get kinds(): string[] {
-    return this.controlEffects.map((order) => order.kind);
+    return this.controlEffects.map(({ kind }) => kind);
   }
 
   /** The error that the client got, with its sequence number. */
   get error(): { readonly code: string; readonly sequence: number } | undefined {
-    const error = this.controlEffects.find((order) => order.kind === 'error');
+    const error = this.controlEffects.find(({ kind }) => kind === 'error');
     return error?.kind === 'error' ? { code: error.code, sequence: error.sequence } : undefined;
   }
 

@@ -102,7 +102,7 @@ const on = query('SET @binraft_confirm_once = 1');
 test.each([
   ['switches it on', false, [on], false],
   ['switches it off', true, [query(' set @BINRAFT_confirm_once=0')], true],
-  ['does so behind a comment', true, [query('/* orm */ SET @binraft_confirm_once = 0')], true],
+  ['does so after a comment', true, [query('/* orm */ SET @binraft_confirm_once = 0')], true],
   ['sets something else later', false, [on, query('SET NAMES utf8mb4')], false],
   ['computes the value', false, [on, query('SET @a = 1, @binraft_confirm_once = 1 - @a')], true],
   ['only quotes it', false, [query(`SET @a = 'SET @binraft_confirm_once = 1'`)], true],

@@ -202,7 +202,11 @@ test('a leader that lags no more than the others keeps the lead', () => {
 });
 
 test('leadership does not go in circles when MySQL reports an index before the start of the log', () => {
-  const leader = new LoneNode({ behind: id(1, 60), terms: [1], config: { applyLagMax: lagMax } });
+  const leader = new LoneNode({
+    compactedTo: id(1, 60),
+    terms: [1],
+    config: { applyLagMax: lagMax },
+  });
   leader.lead();
   leader.persist();
   leader.propose(...Array.from({ length: 30 }, (_, position) => `p${position}`));
@@ -330,7 +334,7 @@ test('a successor with all committed entries is preferred to one that has applie
   const leader = node(100);
   leader.lead(['n2']);
   leader.persist();
-  const hear = (from: string, matchIndex: number, applied: number): void =>
+  const report = (from: string, matchIndex: number, applied: number): void =>
     leader.receive(from, {
       kind: 'append-response',
       term: leader.status.term,
@@ -338,8 +342,8 @@ test('a successor with all committed entries is preferred to one that has applie
       appliedIndex: logIndex(applied),
       result: { kind: 'matched', matchIndex: logIndex(matchIndex) },
     });
-  hear('n3', 90, 90);
-  hear('n2', leader.status.lastIndex, 40);
+  report('n3', 90, 90);
+  report('n2', leader.status.lastIndex, 40);
   leader.takeSent();
 
   leader.step({ kind: 'transfer-leadership', transferId: 1, target: null });

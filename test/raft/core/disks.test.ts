@@ -238,8 +238,8 @@ function goOn(leader: LoneNode, ticks: number, others = ['n2', 'n3', 'n4']): voi
 }
 
 test.each([
-  ['an empty folder', '7'],
-  ['an old copy of its folder', '2'],
+  ['an empty data directory', '7'],
+  ['an old copy of its data directory', '2'],
 ])('a member with %s has forgotten later terms, and confirms no leadership', (_, digit) => {
   const n1 = node({ memberships: [bootstrapped] });
   n1.leadReady(['n2']);

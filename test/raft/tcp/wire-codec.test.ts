@@ -126,13 +126,13 @@ const append = (previous: readonly [number, number], entries: readonly unknown[]
 
 test.each([
   ['an unknown tag', [99, 1]],
-  ['a term that is no number', [8, 'x']],
+  ['a term that is not a number', [8, 'x']],
   ['a negative term', [8, -1]],
-  ['a term that is no whole number', [8, 1.5]],
+  ['a term that is not a whole number', [8, 1.5]],
   ['a term past what a double holds', [8, 2 ** 60]],
   ['a field too many', [8, 1, 1]],
   ['a field too few', [2, 1]],
-  ['a vote that is no boolean', [4, 1, 1]],
+  ['a vote that is not a boolean', [4, 1, 1]],
   ['a log newer than the term of the request', [3, 1, 2, 5, false]],
   ['an entry of term 0 that is not the one before the first', [3, 1, 0, 5, false]],
   ['entries whose terms go down', append([2, 7], [1, 1, new Uint8Array(1)])],
@@ -141,8 +141,8 @@ test.each([
   ['a payload that is text', append([2, 7], [2, 1, 'text'])],
   ['an entry cut short', append([2, 7], [2, 1])],
   ['an index past the last one', append([2, Number.MAX_SAFE_INTEGER], [2, 1, new Uint8Array(1)])],
-  ['a conflict behind the entry asked for', [7, 3, 0, 0, 5, 2, 6]],
-  ['a message that is no array', 'hello'],
+  ['a conflict after the entry asked for', [7, 3, 0, 0, 5, 2, 6]],
+  ['a message that is not an array', 'hello'],
 ])('refuses %s', (_what, tuple) => {
   expect(decodeFrame(pack([tuple]))).toMatchObject({ kind: 'malformed' });
 });

@@ -5,7 +5,7 @@ import { ElectionSafety } from './election-safety.ts';
 import type { RaftView } from './raft-checker.ts';
 import { membershipOf, recordingSink } from './support.ts';
 
-/** Only what the checker looks at. */
+/** A member with only the fields that the checker reads. */
 function member(id: string, role: 'leader' | 'follower', ownVoteIn: number): RaftView {
   const status = { role, term: term(2), membership: membershipOf('n1', 'n2', 'n3') };
   const hardState = { term: term(ownVoteIn), votedFor: nodeId(id) };

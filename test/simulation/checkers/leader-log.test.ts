@@ -10,7 +10,7 @@ function entry(index: number, inTerm: number): Entry {
   return { index: logIndex(index), term: term(inTerm), kind: EntryKind.data, payload };
 }
 
-/** Only what the checker looks at. */
+/** A member with only the fields that the checker reads. */
 function member(role: 'leader' | 'follower', inTerm: number, entries: readonly Entry[]): RaftView {
   const status = { role, term: term(inTerm), commitIndex: 0 };
   const log = {

@@ -17,7 +17,7 @@ export interface ViolationSink {
 export interface RaftView {
   readonly id: NodeId;
   readonly disk: SimLogDisk;
-  /** After the latest step. */
+  /** The status after the latest step. */
   readonly status: MachineStatus;
   /** The log with what is not durable yet. */
   readonly log: LogView;

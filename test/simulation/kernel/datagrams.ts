@@ -24,7 +24,7 @@ interface Parcel<Message> extends Datagram<Message> {
   /** The number of `forget` calls for either side when the datagram was sent. */
   readonly era: number;
   /** The message that was being repeated on the link when this one was sent. */
-  readonly behind: Message | undefined;
+  readonly repeatedBefore: Message | undefined;
 }
 
 /** The limit on datagrams in flight between two processes. Further ones are lost. */
@@ -78,8 +78,8 @@ export class Datagrams<Message> {
     const text = this.#options.describe(message);
     const era = this.#eraOf(from.name, to);
     const isRepeated = this.#options.isRepeated?.(message) === true;
-    const behind = isRepeated ? message : this.#repeated.get(link)?.message;
-    const parcel = { from: from.name, to, message, link, text, sender: from, era, behind };
+    const repeatedBefore = isRepeated ? message : this.#repeated.get(link)?.message;
+    const parcel = { from: from.name, to, message, link, text, sender: from, era, repeatedBefore };
     if (isRepeated) this.#repeated.set(link, parcel);
     if (network.isLinkBlocked(link)) {
       this.#log('cut', parcel);
@@ -139,7 +139,7 @@ export class Datagrams<Message> {
   /** A repeated message is the head of a stream, so no later one of its sender overtakes it. */
   #arrivingWith(parcel: Parcel<Message>): readonly Parcel<Message>[] {
     const head = this.#repeated.get(parcel.link);
-    if (head === undefined || head.message !== parcel.behind) return [parcel];
+    if (head === undefined || head.message !== parcel.repeatedBefore) return [parcel];
     this.#repeated.delete(parcel.link);
     const isSameStream = head.sender === parcel.sender && head.era === parcel.era;
     return isSameStream && head.message !== parcel.message ? [head, parcel] : [parcel];

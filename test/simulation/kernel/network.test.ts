@@ -242,17 +242,17 @@ test('a connection without a listener is refused, and a paused listener accepts 
 test('each shape of partition blocks what it says, and a ring leaves everybody a majority (N1)', () => {
   const hosts = ['n1', 'n2', 'n3', 'n4', 'n5'];
   const random = new SeededRandom(3);
-  const hears = (shape: PartitionShape): number[] => {
+  const receivesFrom = (shape: PartitionShape): number[] => {
     const blocked = partition({ shape, hosts, focus: 'n3', random });
     return hosts.map((host) => hosts.length - blocked.filter(({ to }) => to === host).length);
   };
 
-  expect(hears('isolate')).toEqual([4, 4, 1, 4, 4]);
-  expect(hears('bridge')).toEqual([3, 3, 5, 3, 3]);
-  expect(hears('ring')).toEqual([3, 3, 3, 3, 3]);
-  expect(hears('deaf')).toEqual([5, 5, 1, 5, 5]);
-  expect(hears('mute')).toEqual([4, 4, 5, 4, 4]);
-  expect(hears('one-way').toSorted()).toEqual([4, 5, 5, 5, 5]);
+  expect(receivesFrom('isolate')).toEqual([4, 4, 1, 4, 4]);
+  expect(receivesFrom('bridge')).toEqual([3, 3, 5, 3, 3]);
+  expect(receivesFrom('ring')).toEqual([3, 3, 3, 3, 3]);
+  expect(receivesFrom('deaf')).toEqual([5, 5, 1, 5, 5]);
+  expect(receivesFrom('mute')).toEqual([4, 4, 5, 4, 4]);
+  expect(receivesFrom('one-way').toSorted()).toEqual([4, 5, 5, 5, 5]);
 });
 
 test('no message from before a disk was replaced arrives afterwards', async () => {

@@ -30,7 +30,7 @@ export interface RunPlan {
   readonly faultyMs: number;
   /** The intensity of each kind of fault, by name. Zero or a missing name turns it off. */
   readonly knobs: Readonly<Record<string, number>>;
-  /** In order of time. */
+  /** The faults are sorted by time. */
   readonly faults: readonly FaultEvent[];
 }
 

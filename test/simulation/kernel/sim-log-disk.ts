@@ -12,7 +12,7 @@ export interface DiskConditions {
   readonly syncUsMin: number;
   readonly syncUsMax: number;
   readonly readUsMax: number;
-  /** So many writes of a thousand take up to `slowUsMax`. */
+  /** This many writes in a thousand take up to `slowUsMax`. */
   readonly slowPermille: number;
   /** The share of slow reads, as of old entries or during a compaction. */
   readonly slowReadPermille: number;
@@ -168,7 +168,7 @@ export class SimLogDisk {
     this.#conditions = goodDisk;
   }
 
-  // For the store.
+  // `SimLogStore` calls the methods below.
 
   /** A write begins: all of the batch, or nothing of it, will be durable. */
   begin(batch: LogBatch): void {

@@ -23,7 +23,7 @@ export type SimWork =
   | 'apply'
   /** One second of a long statement in an applier. */
   | 'statement-second'
-  /** From the signal to the exit. */
+  /** The time from the signal to the exit. */
   | 'shut-down';
 
 export type SimTimer =

@@ -158,7 +158,7 @@ export class SimDriver implements MysqlUnderTest {
   shutDown(): Promise<void> {
     this.#step({ kind: 'shutdown' });
     this.#runOutTimers();
-    assert(this.#mysqld.state === 'stopped', 'a polite shutdown ends');
+    assert(this.#mysqld.state === 'stopped', 'a graceful shutdown ends');
     return Promise.resolve();
   }
 

@@ -35,7 +35,7 @@ const waitingInputsMax = 1_000_000;
 /**
  * A mysqld of the simulation: a stated model of what MySQL 9.7 does where this project depends on
  * it (`DESIGN.md` beside this file), held to a real server by the cases in `cases/`. Pure and
- * deterministic: `step` takes what happens and answers what the server does; what takes time is
+ * deterministic: `step` takes what happens and returns what the server does; what takes time is
  * `work` or a `timer`, ended by the input `done` when the caller says so. It is the same object
  * over crashes and restarts; `disk` is what survives them.
  *

@@ -57,7 +57,7 @@ export interface GlobalSettings {
   readonly syncBinlog: 0 | 1;
 }
 
-/** As SET GLOBAL and SHOW GLOBAL VARIABLES name them. */
+/** The names of the settings in SET GLOBAL and SHOW GLOBAL VARIABLES. */
 export const settingNames: Readonly<Record<keyof GlobalSettings, string>> = {
   readOnly: 'read_only',
   superReadOnly: 'super_read_only',

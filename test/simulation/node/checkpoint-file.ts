@@ -35,7 +35,7 @@ export class CheckpointFile {
     else if (this.#text !== null) this.#refused += 1;
   }
 
-  /** As the file system shows it to a process. */
+  /** Returns the checkpoint as the file system shows it to a process. */
   filesOf(process: SimProcess): CheckpointFiles {
     const taking = (): Promise<void> =>
       new Promise((resolve) => {

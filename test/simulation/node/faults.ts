@@ -32,6 +32,7 @@ type Fault = (faults: ClusterFaults, context: FaultContext) => void;
 
 /** Each fault by its name, as a plan lists it. The machine is the leader's in half of the cases. */
 const faultsByKind: Readonly<Record<string, Fault>> = {
+  // Saved plans have these names. `sidecar` is the node process, and `polite` means graceful.
   'crash-sidecar': (_, { machine }) => machine.node?.process.kill('SIGKILL'),
   'crash-mysqld': (_, { machine }) => machine.mysqld.process?.kill('SIGKILL'),
   'crash-both': (_, { machine }) => {

@@ -21,7 +21,7 @@ import { MarkFile } from './mark-file.ts';
 export interface ServerSessionEvents {
   /** Whether the connection came through the client port. */
   readonly isClient?: boolean;
-  /** With the connection id. May come before `openSession` returns. */
+  /** Receives the connection id. The call may come before `openSession` returns. */
   connected(session: number): void;
   answer(answer: SimAnswer): void;
   closed(reason: string): void;

@@ -21,7 +21,7 @@ interface ComparedServer extends Pick<AdminServerOptions, 'comparison' | 'local'
   readonly mysqld: MysqldHost;
 }
 
-const orders: readonly string[] = ['flush', 'rebuild', 'record', 'repair', 'reseed', 'verified'];
+const requests: readonly string[] = ['flush', 'rebuild', 'record', 'repair', 'reseed', 'verified'];
 const notNow: CompareReply = { fault: { kind: 'moment', message: 'its server is not ready' } };
 
 /**
@@ -33,7 +33,7 @@ export async function compareReply(
   server: ComparedServer,
 ): Promise<CompareReply> {
   const { comparison, local, mysqld, process } = server;
-  if (orders.includes(request.name)) return (await comparison?.compare(request)) ?? notNow;
+  if (requests.includes(request.name)) return (await comparison?.compare(request)) ?? notNow;
   // Meanwhile a replica catches up, and further statements may arrive.
   if (request.name === 'join') await process.clock.delay(100);
   const { role, appliedIndex } = local.status().mysql;

@@ -9,7 +9,7 @@ import type { SimSnapshotStorageOptions } from './sim-snapshot-storage.ts';
 
 const tableBytes = 2 ** 30;
 
-/** In place of `ServerDirectory`. A simulated rebuild sets nothing aside. */
+/** Stands in for `ServerDirectory`. A simulated rebuild sets nothing aside. */
 export class SimServerFiles implements ServerFiles {
   readonly setAside = null;
   readonly #options: SimSnapshotStorageOptions;
@@ -40,9 +40,9 @@ export class SimServerFiles implements ServerFiles {
     return Promise.resolve();
   }
 
-  async receive(order: CopyTask): Promise<void> {
+  async receive(task: CopyTask): Promise<void> {
     const { disk, observer, process } = this.#options;
-    const { manifest: found, clone } = await copyServer(order, this.#options);
+    const { manifest: found, clone } = await copyServer(task, this.#options);
     await writeDurably(process, () => {
       disk.incoming = found;
     });

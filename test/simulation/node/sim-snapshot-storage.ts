@@ -93,8 +93,8 @@ export class SimSnapshotStorage implements SnapshotStorage {
     return Promise.resolve();
   }
 
-  async copyServer(order: CopyTask): Promise<void> {
-    const { manifest: found, clone } = await copyServer(order, this.#options);
+  async copyServer(task: CopyTask): Promise<void> {
+    const { manifest: found, clone } = await copyServer(task, this.#options);
     await this.#write(() => this.#add(found));
     this.#options.observer.taken(found, clone);
   }

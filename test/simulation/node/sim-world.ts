@@ -203,8 +203,8 @@ function openLogStore(
   const store = new SimLogStore(process, disk);
   if (isFileWrong) checkMembers(store.opened, config);
   const bytesAfter = (index: number): Promise<number> => {
-    const behind = disk.content.entries.filter((entry) => entry.index > index);
-    return Promise.resolve(behind.reduce((sum, { payload }) => sum + payload.length, 0));
+    const later = disk.content.entries.filter((entry) => entry.index > index);
+    return Promise.resolve(later.reduce((sum, { payload }) => sum + payload.length, 0));
   };
   return Object.assign(store, { disk: disk.identity, bytesAfter });
 }

@@ -101,24 +101,26 @@ export class StatusPort implements NodeAdmin {
     await this.#options.local.formats?.switchOn();
   }
 
-  /** As `POST /snapshot` from an operator. */
+  /** Simulates `POST /snapshot` from an operator. */
   async takeSnapshot(): Promise<void> {
     await this.#options.operations.takeSnapshot(null);
   }
 
-  /** As `POST /repair` from an operator. */
+  /** Simulates `POST /repair` from an operator. */
   async keep(primary: string): Promise<void> {
     const { signal } = new AbortController();
     await this.#options.comparison?.keep({ primary, signal, onProgress: () => undefined });
   }
 
-  /** As `POST /check` from an operator. */
+  /** Simulates `POST /check` from an operator. */
   async check(): Promise<void> {
     const { signal } = new AbortController();
     await this.#options.comparison?.check({ wanted: [], signal, onProgress: () => undefined });
   }
 
-  /** As `POST /transfer` from an operator. `receipt` is null unless the node forwarded it. */
+  /**
+   * Simulates `POST /transfer` from an operator. `receipt` is null unless the node forwarded it.
+   */
   async transfer(
     target: string | null,
   ): Promise<{ readonly report: TransferReport; readonly receipt: Receipt | null }> {
@@ -128,7 +130,9 @@ export class StatusPort implements NodeAdmin {
     return { report: await reported, receipt };
   }
 
-  /** As `binraft transfer --zone` on this node's host. Null if it was interrupted. */
+  /**
+   * Simulates `binraft transfer --zone` on this node's host. Returns null if it was interrupted.
+   */
   transferToZone(
     zone: string,
     isInterrupted: (steps: number) => boolean,

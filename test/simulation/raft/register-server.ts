@@ -59,7 +59,7 @@ export interface RegisterServerOptions {
 /** A register service on Raft. It proposes writes, applies commits, and reads at a read index. */
 export class RegisterServer {
   readonly #options: RegisterServerOptions;
-  /** By log index. */
+  /** The writes that wait for their commit, by log index. */
   readonly #writes = new Map<number, WaitingWrite>();
   #reads: { readonly index: number; readonly run: () => void }[] = [];
   #isApplying = false;

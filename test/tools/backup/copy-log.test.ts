@@ -59,9 +59,9 @@ const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
 
 async function copy(port: number): Promise<number | undefined> {
   const admin = { host, port, authorization: 'Bearer right' };
-  const order = { store: directoryStore(directory), admin, isFollowed: false };
+  const request = { store: directoryStore(directory), admin, isFollowed: false };
   const { signal } = new AbortController();
-  const written = await new LogCopy(order, { terminal, clock: new SystemClock() }).run(signal);
+  const written = await new LogCopy(request, { terminal, clock: new SystemClock() }).run(signal);
   return written?.ledger.index;
 }
 

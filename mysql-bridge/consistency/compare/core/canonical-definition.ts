@@ -78,7 +78,10 @@ function withoutQuotes(token: string): string {
 
 /** The tokens in and around a pair of parentheses. */
 interface Group {
-  /** From the enclosing parenthesis on. A rewrite may remove the name of a function here. */
+  /**
+   * The tokens between the enclosing parenthesis and this group. A rewrite may remove the name of a
+   * function here.
+   */
   readonly before: string[];
   readonly inside: readonly string[];
   readonly next: string | undefined;

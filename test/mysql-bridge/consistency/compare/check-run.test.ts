@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
 import { runCheck } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
-import { type FakeNode, HastyClock, threeNodes as three } from './fake-nodes.ts';
+import { type FakeNode, InstantClock, threeNodes as three } from './fake-nodes.ts';
 
 function check(nodes: readonly FakeNode[], change = {}): Promise<CheckReport> {
   return runCheck({
     nodes,
-    clock: new HastyClock(),
+    clock: new InstantClock(),
     wanted: [],
     isBackground: false,
     signal: new AbortController().signal,
@@ -112,7 +112,7 @@ test.for([
 
 test('a node that computes checksums in an older way is not compared, and not rebuilt', async () => {
   const nodes = three();
-  nodes[2].isOld = true;
+  nodes[2].lacksMethod = true;
   nodes[2].definition = 'another digest of the same table';
   expect(await check(nodes)).toMatchObject({
     outcome: 'not-compared',

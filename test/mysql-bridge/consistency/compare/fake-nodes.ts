@@ -36,9 +36,10 @@ export class FakeNode implements ComparedNode {
   /** The answer to `progress`. */
   work = 0;
   index = 7;
-  isOld = false;
-  /** As a node of release 0.2.0, which cannot repair rows. */
-  isReleased = true;
+  /** Makes it a node of version 0.1.0, which names no method of comparison. */
+  lacksMethod = false;
+  /** Makes it a node of version 0.2.0, which cannot repair rows. */
+  lacksRevision = true;
   /** The rows as an open repair has changed them. */
   #repairing: Map<number, string> | null = null;
 
@@ -64,8 +65,8 @@ export class FakeNode implements ComparedNode {
       case 'begin':
         return {
           role: this.role,
-          ...(!this.isOld && { method: compareMethod }),
-          ...(!this.isReleased && { revision: compareRevision }),
+          ...(!this.lacksMethod && { method: compareMethod }),
+          ...(!this.lacksRevision && { revision: compareRevision }),
         };
       case 'hold':
         return { gtids: '' };
@@ -130,7 +131,7 @@ export class FakeNode implements ComparedNode {
  * A clock that skips delays. Responses take no time on it, because their duration decides the size
  * of ranges.
  */
-export class HastyClock extends SystemClock {
+export class InstantClock extends SystemClock {
   override monotonicMs(): number {
     return 0;
   }

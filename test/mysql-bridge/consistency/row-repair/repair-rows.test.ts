@@ -2,18 +2,18 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
 import { runCheck } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
-import { type FakeNode, HastyClock, threeNodes } from '../compare/fake-nodes.ts';
+import { type FakeNode, InstantClock, threeNodes } from '../compare/fake-nodes.ts';
 
 function three(rowCount = 200): ReturnType<typeof threeNodes> {
   const nodes = threeNodes(rowCount);
-  for (const node of nodes) node.isReleased = false;
+  for (const node of nodes) node.lacksRevision = false;
   return nodes;
 }
 
 function check(nodes: readonly FakeNode[]): Promise<CheckReport> {
   return runCheck({
     nodes,
-    clock: new HastyClock(),
+    clock: new InstantClock(),
     wanted: [],
     isBackground: false,
     signal: new AbortController().signal,

@@ -54,7 +54,7 @@ const attributes: fc.Arbitrary<readonly Attribute[]> = fc.array(
   { maxLength: 20 },
 );
 
-/** As a client writes them in front of the text of a query. */
+/** Encodes attributes as a client writes them before the text of a query. */
 function written(list: readonly Attribute[]): ByteWriter {
   const writer = new ByteWriter().lengthEncodedInteger(list.length).lengthEncodedInteger(1);
   if (list.length === 0) return writer;

@@ -120,7 +120,7 @@ describe('answers that a single statement never has are refused', () => {
   const table = writeTextResultSet({ columns, rows: [] }, classic);
 
   test.each<[string, number, Uint8Array[]]>([
-    ['a second result behind an OK', modern, [writeOk({ ...plainOk, status: more }, modern)]],
+    ['a second result after an OK', modern, [writeOk({ ...plainOk, status: more }, modern)]],
     [
       'a second result behind rows',
       classic,
@@ -129,7 +129,7 @@ describe('answers that a single statement never has are refused', () => {
     ['a request for a local file', modern, [Uint8Array.of(0xfb, 0x61)]],
     ['more columns than a server has', modern, [Uint8Array.of(0xfc, 0x01, 0x10)]],
     ['a column too many', classic, [...table.slice(0, 2), ...table.slice(1, 2)]],
-    ['a packet behind the answer', modern, [writeOk(plainOk, modern), writeOk(plainOk, modern)]],
+    ['a packet after the answer', modern, [writeOk(plainOk, modern), writeOk(plainOk, modern)]],
     ['an empty packet', modern, [new Uint8Array()]],
   ])('%s', (_, capabilities, payloads) => {
     expect(() => read(payloads, capabilities)).toThrow(malformed);

@@ -46,7 +46,7 @@ const payloadOf: PayloadMaker = (gtid, { fragment, fragments }) => {
 test.each([
   ['nothing is executed', '', '', null],
   ['only the end is missing', `${a}:1-2`, '', null],
-  ['statements before the newest transaction, and none behind it', `${a}:2:4`, `${a}:1:3`, null],
+  ['statements before the newest transaction, and none after it', `${a}:2:4`, `${a}:1:3`, null],
   ['a statement before transactions of a later primary', `${a}:1-4,${b}:1`, `${a}:5`, null],
   ['rows', `${a}:1-3:5`, '', `${a}:4`],
   ['a statement of another server', `${a}:1-5,${b}:2`, '', `${b}:1`],

@@ -418,12 +418,12 @@ test('an isolated commit is read at once, and the following ones in a batch', as
   const inThePause = [...advances];
   clock.advance(1);
   await settle();
-  const behindIt = [...advances];
+  const afterIt = [...advances];
   clock.advance(10);
   raft.commit(4);
   await settle();
 
-  expect([atOnce, inThePause, behindIt]).toEqual([[1], [1], [1, 3]]);
+  expect([atOnce, inThePause, afterIt]).toEqual([[1], [1], [1, 3]]);
   expect(advances).toEqual([1, 3, 4]);
   await ledger.close();
 });

@@ -38,12 +38,12 @@ test('a rebuild blocks other rebuilds, and counts as a replay, until the server 
   repairs.stuck(null);
   const again = repairs.current.stage;
   await repairs.executed(GtidSet.parse(`${uuid}:1-6`));
-  const nextLife = await opened(world);
+  const restarted = await opened(world);
 
   expect([...during, almost]).toEqual(['under-way', true, false, 'under-way']);
   expect([stuck, again]).toEqual(['none', 'under-way']);
   expect([repairs.current.stage, repairs.isReplayed(`${uuid}:5`)]).toEqual(['none', false]);
-  expect([nextLife.current.stage, nextLife.isReplayed(`${uuid}:5`)]).toEqual(['none', false]);
+  expect([restarted.current.stage, restarted.isReplayed(`${uuid}:5`)]).toEqual(['none', false]);
 });
 
 test('a server marked for rebuild waits at most a minute for an unreachable node', async () => {

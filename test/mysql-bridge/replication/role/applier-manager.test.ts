@@ -10,7 +10,7 @@ import { replica, type TestNode } from './test-bridge.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 const gtid = `${uuid}:5`;
-/** A primary of a release that cannot reseed replicas. */
+/** A primary of version 0.1.0, which cannot reseed replicas. */
 const healthy = { ...healthyPrimary, verifiedIndex: null };
 
 /** The applier of this node meets an error at the same transaction, whatever is tried. */
@@ -75,16 +75,16 @@ test('differing data is rebuilt once, in its turn, and never again, even after a
   await node.pass(300_000);
   const again = world.calls.taken();
   await node.bridge.close();
-  const nextLife = new Bridge(world.parts, fakeOptions);
-  await nextLife.open();
+  const restarted = new Bridge(world.parts, fakeOptions);
+  await restarted.open();
   await settle();
   stop(node, 1062);
   for (let passed = 0; passed < 60_000; passed += 100) {
     world.clock.advance(100);
     await settle();
   }
-  const { replicationStop, complaints } = nextLife.status;
-  await nextLife.close();
+  const { replicationStop, complaints } = restarted.status;
+  await restarted.close();
 
   expect(waiting.rebuild).toBe('wanted');
   expect(waiting.complaints.join()).toMatch(/waits: too few other copies .* n3/);

@@ -21,7 +21,7 @@ test.each(['follow', 'lead'] as const)(
 
     await bridge.close();
 
-    const stops = world.calls.taken().filter((call) => /close-events|polite-stop/.test(call));
+    const stops = world.calls.taken().filter((call) => /close-events|graceful-stop/.test(call));
     expect(stops.slice(0, 2)).toEqual(['close-events', 'graceful-stop']);
   },
 );

@@ -104,13 +104,13 @@ test('settings are checked every ten polls, and an unsafe one is reported (H10)'
 });
 
 test('a semisync fault that disappears between two readings counts as a bypass (G2, H10, H11)', async () => {
-  for (const [bypassedBehind, again] of [
+  for (const [bypassedAfter, again] of [
     [['clients is 2'], ['clients is 2']],
     [[], []],
   ] as const) {
     await using watch = new Watch();
     watch.admin.semisync.push(['clients is 2'], again);
-    const answers: (readonly string[])[] = [[], bypassedBehind];
+    const answers: (readonly string[])[] = [[], bypassedAfter];
     watch.admin.bypasses = () => Promise.resolve({ semisync: answers.shift() ?? [], traces: [] });
 
     await watch.polls(1);

@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { madeSnapshot } from './made-snapshot.ts';
 
 const clock = new SystemClock();
-const order = { signal: new AbortController().signal, onChunk: () => undefined };
+const request = { signal: new AbortController().signal, onChunk: () => undefined };
 const contents = { ibdata1: 'abc', 'mysql.ibd': 'defgh' };
 
 function manifestOf(index: number): SnapshotManifest {
@@ -19,7 +19,7 @@ function manifestOf(index: number): SnapshotManifest {
 }
 
 function take(directory: SnapshotDirectory, index: number): Promise<void> {
-  return directory.fetch(madeSnapshot(contents, { index }), order);
+  return directory.fetch(madeSnapshot(contents, { index }), request);
 }
 
 async function reopened(directory: string): Promise<SnapshotDirectory> {
@@ -44,7 +44,7 @@ async function interrupted(directory: string): Promise<SnapshotDirectory> {
     if (left === 0) throw new Error('cut');
   };
   await expect(
-    (await reopened(directory)).fetch(madeSnapshot(contents), { ...order, onChunk }),
+    (await reopened(directory)).fetch(madeSnapshot(contents), { ...request, onChunk }),
   ).rejects.toThrow('cut');
   return await reopened(directory);
 }
@@ -55,7 +55,7 @@ test('a fetch resumes after a restart at the byte where it stopped', async () =>
   expect(directory).toMatchObject({ held: [], partial: manifestOf(7) });
   const copy = madeSnapshot(contents);
 
-  await directory.fetch(copy, order);
+  await directory.fetch(copy, request);
 
   expect(copy.reads).toEqual([[1, 2]]);
   expect(readFileSync(join(temporary.path, '7', 'data', 'mysql.ibd'), 'utf8')).toBe('defgh');
@@ -68,7 +68,7 @@ test('a file that a loss of power has spoilt is fetched again, and nothing else'
   writeFileSync(join(temporary.path, 'fetching', 'data', 'ibdata1'), '\0\0\0');
   const copy = madeSnapshot(contents);
 
-  await directory.fetch(copy, order);
+  await directory.fetch(copy, request);
 
   expect(copy.reads).toEqual([
     [0, 0],
@@ -81,7 +81,7 @@ test('a snapshot of another node at the same index is fetched from its start', a
   const directory = await interrupted(temporary.path);
   const copy = madeSnapshot(contents, { takenBy: 'n3' });
 
-  await directory.fetch(copy, order);
+  await directory.fetch(copy, request);
 
   expect(copy.reads).toEqual([
     [0, 0],

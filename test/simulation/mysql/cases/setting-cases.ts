@@ -208,7 +208,7 @@ export const settingCases: readonly ModelCase[] = [
     },
   },
   {
-    name: 'RESET BINARY LOGS AND GTIDS waits for what waits; then GTIDs are gone, rows are not, and numbers begin anew',
+    name: 'RESET BINARY LOGS AND GTIDS waits for what waits; then GTIDs are gone, rows are not, and numbers start again',
     expected: ['writer: ok 1', 'reset: ok 0', 'executed: ', 'seen: rows a=1', 'next: ok 1'],
     async run(mysql, record) {
       await prepareTable(mysql, 't');
@@ -289,7 +289,7 @@ export const settingCases: readonly ModelCase[] = [
     },
   },
   {
-    name: 'behind RESET and FLUSH, a GTID that a dump was told to leave out is not sent; the ack of a later one commits it',
+    name: 'after RESET and FLUSH, a GTID that a dump was told to leave out is not sent; the ack of a later one commits it',
     beginsEmpty: true,
     expected: ['received: own+2 source:2', 'again: ok 1', 'later: ok 1'],
     async run(mysql, record) {

@@ -15,7 +15,12 @@ const mayHelp = { isCurable: true };
 
 test.each([
   ['a gap, three polls long', [gap, gap, gap], replica, [null, null, gap]],
-  ['it is told once, and counted anew', [gap, gap, gap, gap], replica, [null, null, gap, null]],
+  [
+    'it is reported once, and the count starts again',
+    [gap, gap, gap, gap],
+    replica,
+    [null, null, gap, null],
+  ],
   ['a gap that closed, and another', [gap, gap, otherGap, gap], replica, [null, null, null, null]],
   ['a gap that came back', [gap, gap, null, gap, gap], replica, [null, null, null, null, null]],
   ['what a replica lacks at the end is to come', [end, end, end], replica, [null, null, null]],

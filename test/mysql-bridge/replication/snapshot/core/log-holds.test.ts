@@ -105,10 +105,10 @@ test('the byte limit applies to an absent member that had kept up under load, or
   const keptUp = new MemberHolds();
   keptUp.observe([reportingPeer('n2', 39)], log);
   keptUp.observe([reportingPeer('n2', 89)], { ...log, commitIndex: 90 });
-  const stoodStill = new MemberHolds();
-  for (let poll = 0; poll < 14; poll += 1) stoodStill.observe([reportingPeer('n2', 20)], log);
+  const stalled = new MemberHolds();
+  for (let poll = 0; poll < 14; poll += 1) stalled.observe([reportingPeer('n2', 20)], log);
 
-  for (const holds of [keptUp, stoodStill])
+  for (const holds of [keptUp, stalled])
     expect(holds.observe(away, log)).toMatchObject([{ isUnlimited: false }]);
 });
 
