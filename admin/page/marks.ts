@@ -13,7 +13,7 @@ export interface ChartMark extends Pick<TimelineEvent, 'level' | 'text'> {
 export const marksMax = 30;
 const linesMax = 4;
 const ranks = { error: 0, warn: 1, info: 2 } as const;
-/** Other events accompany one of these. */
+/** Only these kinds get a mark. Events of other kinds occur together with one of these. */
 const markedKinds: readonly string[] = [
   'election',
   'members',
@@ -24,7 +24,10 @@ const markedKinds: readonly string[] = [
   'writes',
 ];
 
-/** The worst of close events stands for all of them. Only the worst levels get lines, if few do. */
+/**
+ * Events that are close in time share the mark of the most severe one. The most severe levels also
+ * get vertical lines, as long as that gives at most `linesMax` lines.
+ */
 export function marksOf(
   events: readonly Pick<TimelineEvent, 'at' | 'kind' | 'level' | 'text'>[],
   { fromMs, toMs }: { readonly fromMs: number; readonly toMs: number },

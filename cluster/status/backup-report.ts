@@ -16,6 +16,7 @@ export interface BackupReport {
   readonly index: number;
   /** The backup has everything that was acknowledged before this time. */
   readonly completeUntil: string | null;
+  /** When the last proof passed: a trial restore whose data was compared with the cluster. */
   readonly provenAt: string | null;
   /** Why the last proof failed; null if it passed, or there was none. */
   readonly proofFailure: string | null;
@@ -37,6 +38,6 @@ export interface WatchedBackup {
    * 0.2.0.
    */
   readonly ageMs?: number;
-  /** The same time; null unless the backup should run continuously. */
+  /** Equals `ageMs`, but is null unless the backup should run continuously. */
   readonly lagMs: number | null;
 }

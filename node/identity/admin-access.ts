@@ -27,7 +27,7 @@ export interface AdminCredentials {
   readonly credentials: NodeCredentials | null;
 }
 
-export interface AroundAdmin {
+export interface AdminContext {
   readonly administrator: AdminAccess['account'];
   readonly isLocked?: AdminAccess['isLocked'];
   /** Whether a node was removed from the cluster. Omitted where that is not known. */
@@ -37,17 +37,17 @@ export interface AroundAdmin {
 /** The access rules of this node's admin port. */
 export function adminAccess(
   config: Pick<NodeConfig, 'accounts' | 'admin' | 'dataDirectory' | 'members'>,
-  shown: AdminCredentials,
-  around: AroundAdmin,
+  own: AdminCredentials,
+  context: AdminContext,
 ): AdminAccess {
   return {
-    ...peerAccess(config, shown, around.hasLeft),
+    ...peerAccess(config, own, context.hasLeft),
     passwords: () =>
-      [shown.secret, shown.oldSecret ?? null]
+      [own.secret, own.oldSecret ?? null]
         .filter((secret) => secret !== null)
         .map((secret) => derivePassword(secret, 'admin')),
-    account: around.administrator,
-    isLocked: around.isLocked,
+    account: context.administrator,
+    isLocked: context.isLocked,
     openReads: config.admin.openReads,
     areTransfersGuarded: () => areTransfersGuarded(config),
   };
@@ -56,15 +56,15 @@ export function adminAccess(
 /** How this node authenticates at the admin ports of other nodes. */
 export function peerAccess(
   { members, dataDirectory }: Pick<NodeConfig, 'dataDirectory' | 'members'>,
-  shown: AdminCredentials,
-  hasLeft: AroundAdmin['hasLeft'] = () => false,
+  own: AdminCredentials,
+  hasLeft: AdminContext['hasLeft'] = () => false,
 ): PeerAccess {
-  const current = currentCredentials(shown);
+  const current = currentCredentials(own);
   const isMember = (id: string): boolean =>
     members.some((member) => member.id === id) && !hasLeft(id);
   const tls: AdminTls | null = current && {
     get identity() {
-      return shown.identity;
+      return own.identity;
     },
     get authorities() {
       return current().authorities;
@@ -75,7 +75,7 @@ export function peerAccess(
     // Asked when another node turns out to speak no TLS.
     arePlainLinksAllowed: () => arePlainLinksAllowed(dataDirectory),
   };
-  return { password: derivePassword(shown.secret, 'admin'), tls };
+  return { password: derivePassword(own.secret, 'admin'), tls };
 }
 
 /**

@@ -71,8 +71,8 @@ test('a power of two ends a bucket, so that counts below it are exact', () => {
 
 test.each([
   ['an empty one has no quantile', [], null],
-  ['a negative duration counts as none', [-5], 1],
-  ['a value that is not a number is not counted', [Number.NaN], 1],
+  ['a negative duration counts as zero', [-5], 1],
+  ['a value that is not a number counts as zero', [Number.NaN], 1],
   ['more than the maximum counts as the maximum', [Infinity], 2 ** 32],
 ])('%s', (_, durationsMs, expected) => {
   const histogram = new LatencyHistogram();

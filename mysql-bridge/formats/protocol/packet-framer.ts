@@ -4,7 +4,7 @@ import { MalformedPacketError, PacketTooLargeError } from './errors.ts';
 import type { PacketPiece } from './packet-piece.ts';
 
 /**
- * Bytes as a socket delivers them → pieces of packets. Holds at most a cut header, never a payload,
+ * Splits the bytes of a socket into pieces of packets. It buffers at most a partial header,
  * so memory does not depend on the size of a packet. `MySQL: Client/Server Protocol, Packets`:
  *
  * ```text
@@ -36,8 +36,8 @@ export class PacketFramer {
   }
 
   /**
-   * The pieces in `chunk`, as views on it. Each wire packet gives at least one piece, an empty one
-   * too. Throws MalformedPacketError, PacketTooLargeError; the framer must not be used afterwards.
+   * The pieces in `chunk`, as views on it. Even an empty wire packet gives a piece. Throws
+   * MalformedPacketError or PacketTooLargeError; the framer must not be used afterwards.
    */
   push(chunk: Uint8Array): PacketPiece[] {
     const pieces: PacketPiece[] = [];

@@ -12,11 +12,11 @@ import { type RowSettings, valueModes } from './row-settings.ts';
 const numberColumn = '`binraft sample`';
 const isBeforeColumn = '`binraft is before`';
 /** A date with a zero part, or one that its month may not have. */
-const oddDate = /'(?:0000-|\d{4}-(?:00|\d\d-00|02-(?:29|3)|(?:04|06|09|11)-31))/;
+const invalidDate = /'(?:0000-|\d{4}-(?:00|\d\d-00|02-(?:29|3)|(?:04|06|09|11)-31))/;
 const fewSamples = 200;
 const fraction = /:\d\d\.0*[1-9]/;
 
-/** The values of a row's images as SQL lists. Null for an image that any settings will do for. */
+/** The values of a row's images as SQL lists. An image is null if no setting can affect it. */
 export interface RowSamples {
   readonly before: string | null;
   readonly after: string | null;
@@ -36,7 +36,7 @@ export function samplesOf(
       return column === undefined ? 'NULL' : rowLiteral(column, values[at] ?? null);
     });
     const sample = [Number(isBefore), ...literals].join();
-    const usesMode = oddDate.test(sample) || (usesFractions && fraction.test(sample));
+    const usesMode = invalidDate.test(sample) || (usesFractions && fraction.test(sample));
     return usesZone || usesLocale || usesMode ? sample : null;
   };
   const before = type === EventType.writeRows || searched.length === 0 ? null : sampleOf(0, true);
@@ -62,7 +62,8 @@ export class SettingsProbe {
       `${numberColumn} INT PRIMARY KEY, ${isBeforeColumn} BOOL`,
       ...this.#computed.columns.map((at) => `${columns[at]?.name} ${columns[at]?.type} NULL`),
       ...this.#computed.generated.map(
-        (at) => `${twinOf(at)} ${columns[at]?.type} AS ${columns[at]?.generated?.expression} NULL`,
+        (at) =>
+          `${virtualColumnOf(at)} ${columns[at]?.type} AS ${columns[at]?.generated?.expression} NULL`,
       ),
     ];
     return `CREATE TEMPORARY TABLE ${this.#name} (${parts.join(', ')}) ${charset}`;
@@ -72,7 +73,7 @@ export class SettingsProbe {
     return `DROP TEMPORARY TABLE IF EXISTS ${this.#name}`;
   }
 
-  /** Numbers the samples from 0. Many rows go faster into an empty table. */
+  /** Numbers the samples from 0. A large load recreates the table, because that is faster. */
   loadSql(samples: readonly string[]): readonly string[] {
     const names = this.#computed.columns.map((at) => this.#table.columns[at]?.name);
     const rows = samples.map((sample, number) => `(${number},${sample})`);
@@ -88,7 +89,7 @@ export class SettingsProbe {
   ): readonly string[] {
     const { generated, searched, checks, usesLocale } = this.#computed;
     const isEqual = (at: number): string =>
-      `CAST(${this.#table.columns[at]?.name} AS BINARY) <=> CAST(${twinOf(at)} AS BINARY)`;
+      `CAST(${this.#table.columns[at]?.name} AS BINARY) <=> CAST(${virtualColumnOf(at)} AS BINARY)`;
     const all = (conditions: readonly string[]): string => conditions.join(' AND ') || 'TRUE';
     const fits = all([...generated.map(isEqual), ...checks.map((one) => `${one} IS NOT FALSE`)]);
     const hints = `SET_VAR(time_zone = '${zone}') SET_VAR(sql_mode = ${sqlMode & valueModes})`;
@@ -99,6 +100,6 @@ export class SettingsProbe {
   }
 }
 
-function twinOf(position: number): string {
+function virtualColumnOf(position: number): string {
   return `\`binraft computed ${position}\``;
 }
