@@ -50,10 +50,10 @@ export class BackupRecordFile {
   readonly #logger: Logger;
   #saving: Promise<void> = Promise.resolve();
 
-  constructor(file: StateFile, around: { readonly clock: Clock; readonly logger: Logger }) {
+  constructor(file: StateFile, context: { readonly clock: Clock; readonly logger: Logger }) {
     this.#file = file;
-    this.#clock = around.clock;
-    this.#logger = around.logger;
+    this.#clock = context.clock;
+    this.#logger = context.logger;
   }
 
   async load(): Promise<readonly BackupRecord[]> {

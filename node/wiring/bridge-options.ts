@@ -9,7 +9,7 @@ import { replicaUser } from './proxy-options.ts';
 /** The settings of the bridge, from `node.yaml`. */
 export function bridgeOptions(
   config: NodeConfig,
-  around: TimeZonesOptions & {
+  context: TimeZonesOptions & {
     readonly accounts: NamedAccounts;
     readonly replicaPassword: string;
     readonly logger: Logger;
@@ -20,11 +20,11 @@ export function bridgeOptions(
       host: ownAddress(config.listen.host),
       port: config.listen.binlogPort,
       user: replicaUser,
-      password: around.replicaPassword,
+      password: context.replicaPassword,
     },
-    appAccount: around.accounts.app,
-    administrator: around.accounts.administrator,
-    ...(config.mysql.timeZones && { prepare: () => ensureTimeZones(around) }),
+    appAccount: context.accounts.app,
+    administrator: context.accounts.administrator,
+    ...(config.mysql.timeZones && { prepare: () => ensureTimeZones(context) }),
     probeTimeoutMs: config.mysql.probeTimeoutMs,
     diskTimeoutMs: config.mysql.diskTimeoutMs,
     transferDeadlineMs: config.transferDeadlineMs,

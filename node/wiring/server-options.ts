@@ -15,7 +15,7 @@ const startTimeoutMs = 10 * 60 * 1000;
 /** The options of the node's mysqld, from `node.yaml`. */
 export function serverOptions(
   config: NodeConfig,
-  around: {
+  context: {
     readonly installation: MySqlInstallation;
     readonly secrets: ClusterSecrets;
     /** See `MysqldOptions.identity`. */
@@ -27,7 +27,7 @@ export function serverOptions(
   const {
     secrets: { secret, oldSecret },
     ...others
-  } = around;
+  } = context;
   const { redoLogMiB } = config.mysql;
   return {
     ...others,

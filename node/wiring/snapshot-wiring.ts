@@ -172,11 +172,11 @@ export class NodeSnapshots {
 
 export function storageOptions(
   { clusterId, node, dataDirectory, snapshots }: NodeConfig,
-  around: Pick<SnapshotDirectoryOptions, 'clock' | 'logger'>,
+  context: Pick<SnapshotDirectoryOptions, 'clock' | 'logger'>,
 ): SnapshotDirectoryOptions {
   const { directory, mebibytesPerSecond } = snapshots;
   return {
-    ...around,
+    ...context,
     ...snapshotPaths(dataDirectory),
     // Several nodes may be given the same directory.
     otherDirectory: directory === null ? undefined : join(directory, `${clusterId}-${node}`),

@@ -226,6 +226,7 @@ async function send(
     throw new CompareError('unreachable', `${id}: ${messageOf(cause)}`, { cause });
   };
   const response = await askNode(address, '/backup/checksums', { body, signal }).catch(unreachable);
+  // Version 0.1.0 has no such route, and version 0.2.0 rejects the requests that it lacks.
   if (response.status === 404 || response.status === 400) {
     await response.body?.cancel();
     throw new CompareError('never', `${id} runs a version that computes no checksums: upgrade it`);

@@ -148,14 +148,14 @@ export function newestSnapshotNode(nodes: readonly LogNode[]): LogNode | undefin
 export function openNodeCopy(
   { address }: LogNode,
   snapshot: SnapshotLabel,
-  around: Parameters<typeof openRemoteCopy>[2],
+  context: Parameters<typeof openRemoteCopy>[2],
 ): Promise<SnapshotCopy> {
   const get = async (path: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> => {
     const response = await askNode(address, path, { signal });
     if (!response.ok || response.body === null) throw await refusalOf(response);
     return response.body;
   };
-  return openRemoteCopy(snapshot, get, around);
+  return openRemoteCopy(snapshot, get, context);
 }
 
 /** Asks the cluster to retain what the backup needs next. Never rejects, because it is repeated. */

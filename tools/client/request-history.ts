@@ -9,6 +9,7 @@ const timeoutMs = scaledDeadline(5000);
 export async function requestHistory(admin: AdminAddress, cursor = ''): Promise<ClusterTimeline> {
   const path = `/cluster/history?after=${encodeURIComponent(cursor)}`;
   const response = await askNode(admin, path, { timeoutMs });
+  // Version 0.1.0 has no such route.
   if (response.status !== 404) return (await answerOf(response)) as ClusterTimeline;
   await response.body?.cancel();
   const message =

@@ -23,10 +23,10 @@ export interface MemberSelfReport {
   /** Null if the member has no server yet. */
   readonly mysqlVersion: string | null;
   /**
-   * The results of connecting from the member to this host; null if its version cannot test that.
+   * The results of connecting from the member to this host; null for version 0.1.0a.
    */
   readonly here: readonly PortAnswer[] | null;
-  /** How far its wall clock is ahead of this host's; null if its version does not report it. */
+  /** How far its wall clock is ahead of this host's; null for version 0.1.0. */
   readonly clockAheadMs: number | null;
 }
 

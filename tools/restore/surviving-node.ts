@@ -41,9 +41,9 @@ export async function readSurvivingNode(directory: string, clock: Clock): Promis
   const mirror = await mkdtemp(join(tmpdir(), 'binraft-recover-'));
   closers.defer(() => rm(mirror, { recursive: true, force: true }));
   await mirrorLog(dataPath(directory, 'log'), mirror);
-  const around = { clock, logger: silentLogger };
+  const context = { clock, logger: silentLogger };
   const store = await openLevelLogStore({
-    ...around,
+    ...context,
     ...identity,
     directory: mirror,
     nodeId: nodeId(identity.node),
@@ -54,7 +54,7 @@ export async function readSurvivingNode(directory: string, clock: Clock): Promis
   });
   closers.use(store);
   const snapshots = await SnapshotDirectory.open({
-    ...around,
+    ...context,
     ...snapshotPaths(directory),
     mebibytesPerSecond: 0,
   });

@@ -169,6 +169,7 @@ export class Comparer {
     id: string,
     { isBackground, method, isPolling = false }: CompareRequest<'begin'>['with'],
   ): Promise<CompareAnswers['begin']> {
+    // Version 0.1.0 names no method.
     if (method !== compareMethod) {
       throw new CompareError('never', `${this.#parts.node} runs another version of binraft`);
     }

@@ -9,9 +9,9 @@ import { wireHeaderBytes, wirePayloadBytesMax } from './constants.ts';
 const joinedBytesMax = 16 * 1024;
 
 /**
- * Payloads → wire packets with running sequence numbers, split at 16 MiB. `MySQL: Client/Server
- * Protocol, Sending More Than 16Mb`: a payload whose length is a multiple of 0xffffff is ended by
- * an empty wire packet.
+ * Turns payloads into wire packets with consecutive sequence numbers, split at 16 MiB. `MySQL:
+ * Client/Server Protocol, Sending More Than 16Mb`: a payload whose length is a multiple of 0xffffff
+ * is ended by an empty wire packet.
  */
 export class PacketWriter {
   #sequence: number;

@@ -49,14 +49,14 @@ export function forOtherServers(payload: EntryPayload, internalUser: string): En
 /** `version` is that of the server that logged the statement: 80030 for 8.0.30. */
 export function adaptStatement(
   statement: string,
-  around: { readonly internalUser: string; readonly version: number },
+  context: { readonly internalUser: string; readonly version: number },
 ): string {
   if (/^grant\s/i.test(statement)) {
-    const clause = statement.lastIndexOf(` AS '${around.internalUser}'@'`);
+    const clause = statement.lastIndexOf(` AS '${context.internalUser}'@'`);
     const isClause = clause > 0 && /^ AS '[^']*'@'[^']*' WITH ROLE /.test(statement.slice(clause));
     return isClause ? statement.slice(0, clause) : statement;
   }
-  return around.version < ifExistsSince
+  return context.version < ifExistsSince
     ? statement
     : statement.replace(plainRevoke, '$1 IF EXISTS ');
 }

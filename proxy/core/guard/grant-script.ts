@@ -19,7 +19,10 @@ export function globalPrivileges(statement: Statement): readonly string[] | null
   return words.every((word) => /^(?:[A-Z_]+|,)$/.test(word)) ? words.join(' ').split(' , ') : null;
 }
 
-/** RELOAD without RESET and without FLUSH LOGS, which `flush-script.ts` makes up for. */
+/**
+ * The privileges that are granted instead of RELOAD. They allow neither RESET nor FLUSH LOGS;
+ * `flush-script.ts` handles the latter.
+ */
 export const reloadSubstitutes: readonly string[] = [
   'FLUSH_OPTIMIZER_COSTS',
   'FLUSH_STATUS',

@@ -51,17 +51,17 @@ export function addressAtServer(
  */
 export function sourceHostsFor(
   client: string,
-  around: Surroundings,
+  context: Surroundings,
 ): readonly [string, ...string[]] {
   const addresses = [
-    addressAtServer(client, around),
-    ...around.ownAddresses,
+    addressAtServer(client, context),
+    ...context.ownAddresses,
     strangerAddress,
   ] as const;
   if (!isLocalhost(client)) return addresses;
   const needsAddress = (host: string): boolean =>
     matchesHost(host, client) && !matchesHost(host, localhost);
-  const { accountHosts } = around;
+  const { accountHosts } = context;
   const prefersSocket = accountHosts.includes(localhost) && !accountHosts.some(needsAddress);
   return prefersSocket ? [localhost, ...addresses] : [...addresses, localhost];
 }

@@ -3,7 +3,10 @@ import type { Machine } from '../node/machine.ts';
 import type { MysqldHost } from '../node/mysqld-host.ts';
 
 const pollUs = 100_000;
-/** Probes, statements and log writes may each have to be given up first; 200 ms are usual. */
+/**
+ * The time in which a node must detect such a write. It usually takes 200 ms, but probes,
+ * statements and log writes may each have to time out first.
+ */
 const findUsMax = 30_000_000;
 
 /** A server whose data holds what was written without its binlog. */

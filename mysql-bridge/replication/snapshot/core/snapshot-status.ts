@@ -93,7 +93,7 @@ export interface SnapshotStatus {
 /** Another member, as far as snapshots and compaction depend on it. */
 export interface SnapshotPeer {
   readonly id: string;
-  /** Null if the member does not answer, or its version has no snapshots. */
+  /** Null if the member does not answer, or runs version 0.1.0a, which has no snapshots. */
   readonly reported: {
     readonly isLeader: boolean;
     readonly isPrimary: boolean;
