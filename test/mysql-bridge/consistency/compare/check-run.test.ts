@@ -30,11 +30,7 @@ test('nodes with the same rows are equal, and every row is counted', async () =>
 });
 
 test.for([
-  [
-    'changed',
-    (rows: Map<number, string>) => rows.set(3333, 'other'),
-    'id > 3332 and id <= 3333',
-  ],
+  ['changed', (rows: Map<number, string>) => rows.set(3333, 'other'), 'id > 3332 and id <= 3333'],
   ['missing', (rows: Map<number, string>) => rows.delete(3333), 'id > 3332 and id <= 3333'],
   ['one too many', (rows: Map<number, string>) => rows.set(9999, 'more'), 'id > 5000'],
 ] as const)(
