@@ -3,7 +3,7 @@ import { localPorts } from '../tools/local/local-cluster.ts';
 /** The ports of a benchmark. All are on loopback, and below the ephemeral range. */
 export interface BenchPorts {
   /**
-   * As `binraft up --base-port` takes it: node i is at this plus i times 100. Up to seven nodes.
+   * The value of `binraft up --base-port`. Node i, of up to seven, is at this plus i times 100.
    */
   readonly binraftBase: number;
   /** The client, admin and group ports of a peer's server 1, 2 or 3. */

@@ -12,7 +12,8 @@ import type { ReadableLog } from './log-reader.ts';
 import { readLog } from './log-reader.ts';
 import { TransactionScan } from './transaction-scan.ts';
 
-// Where a ledger begins to read, and what it knows of entries that the log no longer has.
+// Where a ledger begins to read, and what it knows of entries that the log no longer has. A mark is
+// a log index with the set of GTIDs that were committed up to it.
 
 /**
  * Returns the checkpoint, or else a snapshot's record, or else an empty record. Rejects with

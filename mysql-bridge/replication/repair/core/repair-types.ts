@@ -24,7 +24,7 @@ export type RepairCause =
   | { readonly kind: 'condemned' }
   /** The primary's data is right, and the log may not reproduce it. */
   | ({ readonly kind: 'overruled' } & PendingReseed)
-  /** A transaction keeps failing, also in its careful forms. */
+  /** A transaction keeps failing, also when it is sent in a rewritten ("careful") form. */
   | {
       readonly kind: 'stuck';
       readonly replicationStop: ReplicationStop;
@@ -73,7 +73,7 @@ export interface PeerServer extends NonNullable<OtherServer['server']> {
   readonly isVoter: boolean;
   /** It is an electable replica that has caught up. */
   readonly canTakeOver: boolean;
-  /** Null on releases that neither verify statements nor reseed replicas. */
+  /** Null for version 0.1.0, which neither verifies statements nor reseeds replicas. */
   readonly verifiedIndex: number | null;
   /** It has found that this node's data differs from its own, and nobody knows which is right. */
   readonly isDisputing: boolean;

@@ -44,7 +44,7 @@ export const crashCases: readonly ModelCase[] = [
     },
   },
   {
-    name: 'kill -9 and a cut in front of what waited: rows, tables and accounts after it are rolled back, their numbers free again',
+    name: 'kill -9 and a binlog cut before the unacked commits: their rows, tables and accounts are rolled back, and their GTIDs are reused',
     expected: ['seen: rows acked=1', 'schema: rows table t=', 'executed: own+1-2', 'next: own+3'],
     async run(mysql, record) {
       await prepareTable(mysql, 't');
@@ -91,7 +91,7 @@ export const crashCases: readonly ModelCase[] = [
     },
   },
   {
-    name: 'the commit in the engine is in no file before the next flush: killed right after it, a cut takes even that back',
+    name: 'an engine commit is not durable before the next flush, so a kill and a binlog cut roll it back',
     expected: ['seen: rows', 'executed: own+1', 'next: own+2'],
     ifFlushedFirst: ['seen: rows a=1', 'executed: own+1-2', 'next: own+3'],
     async run(mysql, record) {
