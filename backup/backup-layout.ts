@@ -85,7 +85,7 @@ function gap(around: {
   const from = (before?.last ?? around.start - 1) + 1;
   const span = { after: endOf(before), until: after?.earliestCommit ?? null };
   if (after !== null && after.first < from) {
-    const what = `${segmentName(after.first)} begins before the piece in front of it ends`;
+    const what = `${segmentName(after.first)} begins before the previous segment ends`;
     return { ...span, from: after.first, to: from - 1, what };
   }
   const to = after === null ? null : after.first - 1;

@@ -89,7 +89,7 @@ export function segmentAt(segments: readonly SegmentManifest[], index: number): 
   }
   const segment = segments[low];
   if (segment !== undefined && segment.first <= index) return segment;
-  throw new BackupError('BACKUP_DAMAGED', `no piece has log index ${index}`);
+  throw new BackupError('BACKUP_DAMAGED', `no segment has log index ${index}`);
 }
 
 /** Computes the ledger's state at `last` from the segment that contains that index. */

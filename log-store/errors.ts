@@ -24,7 +24,7 @@ export function logStoreCorrupt(fault: {
   const subject = fault.index === null ? 'the log store' : `log entry ${fault.index}`;
   return new FatalError(
     'LOG_STORE_CORRUPT',
-    `${subject} is damaged: ${fault.reason}; keep this folder for inspection and rebuild the node from the others`,
+    `${subject} is damaged: ${fault.reason}; keep this directory for inspection and rebuild the node from the others`,
     { cause: fault.cause },
   );
 }
@@ -43,7 +43,7 @@ export function writeFailure(cause: unknown): OperationalError {
   if (/permission denied|read-only file system|EACCES|EPERM|EROFS/i.test(reason)) {
     return new FatalError(
       'DATA_NOT_WRITABLE',
-      `the log cannot be written (${reason}); give this user write access to the data folder`,
+      `the log cannot be written (${reason}); give this user write access to the data directory`,
       { cause },
     );
   }

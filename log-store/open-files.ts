@@ -197,7 +197,7 @@ async function readIdentity(engine: Engine, options: OpenFilesOptions): Promise<
   if (identity.clusterId !== clusterId || identity.nodeId !== nodeId) {
     throw new FatalError(
       'DATA_FOREIGN',
-      `${directory} holds the log of node ${identity.nodeId} of cluster ${identity.clusterId}, not of node ${nodeId} of cluster ${clusterId}; give this node its own data folder`,
+      `${directory} holds the log of node ${identity.nodeId} of cluster ${identity.clusterId}, not of node ${nodeId} of cluster ${clusterId}; give this node its own data directory`,
     );
   }
   return identity;

@@ -418,6 +418,6 @@ function checkSame(entry: Entry, { ledger }: BackupWriter, location: string): vo
   const { index, term, payloadCrc32 } = ledger.settled;
   if (entry.index !== index) return;
   if (entry.term === term && crc32(entry.payload) === payloadCrc32) return;
-  const message = `log index ${index} of this cluster is not the one in ${location}: it was made anew, so give another place`;
+  const message = `log index ${index} of this cluster is not the one in ${location}: the cluster was created again, so give another location`;
   throw new BackupError('BACKUP_FOREIGN', message);
 }

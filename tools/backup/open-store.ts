@@ -14,7 +14,10 @@ export async function openStore(target: string, { keyFile }: StoreArguments): Pr
   const secret = keyFile === undefined ? null : readExactPassword(resolve(keyFile));
   if (!isUrl(target)) return await withEncryption(directoryStore(resolve(target)), secret);
   if (!/^s3:\/\/[^/]/.test(target))
-    throw new BackupError('BACKUP_FOREIGN', `${target} is neither a folder nor s3://BUCKET/PREFIX`);
+    throw new BackupError(
+      'BACKUP_FOREIGN',
+      `${target} is neither a directory nor s3://BUCKET/PREFIX`,
+    );
   // The S3 library is loaded on demand, so that other commands do not pay for it.
   const { s3Store } = await import('../../backup/store/s3-store.ts');
   return await withEncryption(await s3Store(target), secret);

@@ -24,7 +24,7 @@ export async function runVerify(
     );
   const { pieces, bytes, spans, faults, damagedSnapshots } = report;
   const isWhole = faults.length + damagedSnapshots.length + report.rebuilt.length === 0;
-  const size = `${counted(backup.identity.snapshots.length, 'snapshot')}, ${counted(pieces, 'piece')} of the log, ${(bytes / 1e6).toFixed(1)} MB`;
+  const size = `${counted(backup.identity.snapshots.length, 'snapshot')}, ${counted(pieces, 'segment')} of the log, ${(bytes / 1e6).toFixed(1)} MB`;
   terminal.line(`${isWhole ? 'The backup is whole' : 'THE BACKUP IS DAMAGED'}: ${size}.`);
   if (spans.length === 0) terminal.line('No time is covered by intact data.');
   for (const { since, end } of spans) {

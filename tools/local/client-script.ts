@@ -21,7 +21,7 @@ export function writeClientScript(
   const quoted = command.map(quoteForShell).join(' ');
   writeFileSync(
     path,
-    `#!/bin/sh\n# The ${name} client that belongs to the server of this folder.\nexec ${quoted} "$@"\n`,
+    `#!/bin/sh\n# The ${name} client that belongs to the server of this directory.\nexec ${quoted} "$@"\n`,
     { mode: 0o700 },
   );
   return shortPath(path);

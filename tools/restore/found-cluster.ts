@@ -244,6 +244,6 @@ async function moveToIncoming(
 function taken(reason: string): BackupError {
   return new BackupError(
     'RESTORE_FOLDER_TAKEN',
-    `${reason}: give a new folder, or one that \`binraft init\` has just made`,
+    `${reason}: give a new directory, or one that \`binraft init\` has just made`,
   );
 }

@@ -125,6 +125,6 @@ function notWritten(directory: string, thrown: unknown): unknown {
 export function holdsLaterData(directory: string): BackupError {
   return new BackupError(
     'RESTORE_INCOMPLETE',
-    `${directory} holds transactions that came later: give a new folder`,
+    `${directory} holds transactions that came later: give a new directory`,
   );
 }

@@ -87,7 +87,7 @@ export async function runRecover(
       one.directory.localeCompare(other.directory),
   );
   const [newest, ...others] = nodes;
-  assert(newest !== undefined, 'a folder is named');
+  assert(newest !== undefined, 'a directory is named');
   if (nodes.some(({ identity }) => identity.clusterId !== newest.identity.clusterId))
     throw refused('these directories belong to different clusters');
   const known = findServerOptions([newest, ...others], configFile);

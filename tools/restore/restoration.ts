@@ -129,7 +129,7 @@ export async function restore(
   await using closers = new AsyncDisposableStack();
   const mysqlOptions = mergedOptions(source.options);
   const { password } = claimRestoreDirectory(directory, { clusterId, mysqlOptions });
-  const inUse = `another \`binraft restore\` uses ${directory}; stop it, or give another folder`;
+  const inUse = `another \`binraft restore\` uses ${directory}; stop it, or give another directory`;
   closers.adopt(
     await acquireDirectoryLock(directory, 'restore', inUse),
     (lock) => void lock.close(),

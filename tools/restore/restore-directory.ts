@@ -28,7 +28,7 @@ export function claimRestoreDirectory(
   { clusterId, mysqlOptions }: { readonly clusterId: string; readonly mysqlOptions: MySqlOptions },
 ): Pick<z.infer<typeof manifestSchema>, 'password'> {
   for (let at = directory; at !== dirname(at); at = dirname(at))
-    if (isClaimed(at)) throw taken(`${at} is the folder of a node`);
+    if (isClaimed(at)) throw taken(`${at} is the directory of a node`);
   const path = join(directory, manifestName);
   if (existsSync(path)) {
     const manifest = manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
@@ -46,5 +46,5 @@ export function claimRestoreDirectory(
 }
 
 function taken(reason: string): BackupError {
-  return new BackupError('RESTORE_FOLDER_TAKEN', `${reason}: give a new folder`);
+  return new BackupError('RESTORE_FOLDER_TAKEN', `${reason}: give a new directory`);
 }

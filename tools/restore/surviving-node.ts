@@ -35,7 +35,7 @@ export async function readSurvivingNode(directory: string, clock: Clock): Promis
   if (identity === null || !existsSync(dataPath(directory, 'logDatabase')))
     throw new FatalError(
       'DATA_FOREIGN',
-      `${directory} is no data folder of a node: that has node.json and log/`,
+      `${directory} is not the data directory of a node, which has node.json and log/`,
     );
   await using closers = new AsyncDisposableStack();
   const mirror = await mkdtemp(join(tmpdir(), 'binraft-recover-'));

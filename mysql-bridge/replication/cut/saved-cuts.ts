@@ -37,7 +37,7 @@ export async function saveCutBytes(cut: {
   readonly to: bigint;
 }): Promise<SavedCut> {
   const { directory, from, to } = cut;
-  if (directory === null) return { kind: 'not-saved', reason: 'no folder is set for it' };
+  if (directory === null) return { kind: 'not-saved', reason: 'no directory is set for it' };
   if (from === to) return { kind: 'not-saved', reason: 'the log has all of it' };
   if (to - from > savedBytesMax) {
     return { kind: 'not-saved', reason: `${to - from} bytes are more than ${savedBytesMax}` };

@@ -14,7 +14,7 @@ export class RebuildMarkError extends OperationalError {
   override readonly name = 'RebuildMarkError';
 
   constructor(finding: RebuildCause, cause: unknown) {
-    const message = `the mark of a condemned server could not be written: ${messageOf(cause)}; free or mend the disk, and before the next start move its data folder away, because ${finding.reason}`;
+    const message = `the server could not be marked for rebuild: ${messageOf(cause)}; free or repair the disk, and before the next start move its data directory away, because ${finding.reason}`;
     super('MYSQL_CONDEMN_FAILED', message, { retryable: true, cause });
   }
 }

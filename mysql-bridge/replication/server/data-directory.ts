@@ -142,7 +142,7 @@ export async function rebuildFaultOf(
   const needed = Math.max(emptyServerBytes, await bytesOf(dataDirectoryOf(directory)));
   const free = await freeBytesOf(directory);
   if (free >= needed) return null;
-  return `${directory} has ${mebibytes(free)} MiB free, and building its server anew takes ${mebibytes(needed)} MiB beside the old data`;
+  return `${directory} has ${mebibytes(free)} MiB free, and rebuilding its server takes ${mebibytes(needed)} MiB beside the old data`;
 }
 
 /** A directory that does not exist yet has the free space of its parent. */

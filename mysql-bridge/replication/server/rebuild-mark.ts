@@ -67,7 +67,7 @@ export function markedForRebuildError({ reason, gtids, atMs }: RebuildMark): MyS
   const about = gtids === '' ? '' : ` (${gtids})`;
   return new MySqlServerError(
     'MYSQL_SERVER_CONDEMNED',
-    `the server was condemned at ${timeText(atMs)}: ${reason}${about}; it must be rebuilt`,
+    `the server was marked for rebuild at ${timeText(atMs)}: ${reason}${about}; it must be rebuilt`,
   );
 }
 

@@ -38,7 +38,7 @@ function remedyText(stop: ReplicationStop, { state, waitsFor }: Repair): string 
         ? `The disk is full: free some room, and it goes on by itself`
         : `It waits for ${errorKind.lacks}, and goes on by itself`;
     case 'relay-log':
-      return 'Its relay log is damaged: it is restarted, and receives anew';
+      return 'Its relay log is damaged: it is restarted, and receives the log again';
     case 'server':
       return `${keeps}. The primary has a plug-in, component or setting that this server lacks: give it the same, and it goes on within a minute`;
     case 'data':

@@ -101,6 +101,6 @@ test('a new mark replaces a half-written one', async () => {
 
 test('a refused start says since when, why, and what must happen', () => {
   expect(markedForRebuildError(mark).message).toBe(
-    `the server was condemned at 2023-11-14T22:13:20.123Z: ${mark.reason} (${mark.gtids}); it must be rebuilt`,
+    `the server was marked for rebuild at 2023-11-14T22:13:20.123Z: ${mark.reason} (${mark.gtids}); it must be rebuilt`,
   );
 });
