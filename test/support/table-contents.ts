@@ -8,7 +8,10 @@ export async function tableContents(
   connection: Connection,
   schemas: readonly string[],
 ): Promise<Readonly<Record<string, readonly string[]>>> {
-  await connection.query("SET time_zone = '+00:00'");
+  // A cluster hides generated primary keys by default.
+  await connection.query(
+    "SET time_zone = '+00:00' /*!80030 , show_gipk_in_create_table_and_information_schema = ON */",
+  );
   const [columns] = await connection.query<RowDataPacket[]>(
     `SELECT table_schema AS owner, table_name AS name, column_name AS field, data_type AS type
      FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
