@@ -183,6 +183,14 @@ INSERT INTO \`${name}\` VALUES (1,1);INSERT INTO \`${name}\` VALUES (2,2);`;
   expect(sql[0]).toMatch(/PRIMARY KEY \(`a`\)\n\) ENGINE=InnoDB$/);
 });
 
+test('the keys of a table are not added later if that would round the default of a FLOAT', () => {
+  const count = (fallback: string): number =>
+    planned(`USE s; CREATE TABLE t (f float DEFAULT '${fallback}', KEY k (f));`, {
+      large: ['table s.t'],
+    }).sql.length;
+  expect([count('0.5'), count('3.1415927')]).toEqual([2, 1]);
+});
+
 test('FLOAT values that a dump rounds are named', () => {
   const table = (name: string, type: string): string =>
     `CREATE TABLE \`${name}\` (\n  \`f\` ${type} DEFAULT NULL\n) ENGINE=InnoDB;`;
@@ -193,6 +201,15 @@ test('FLOAT values that a dump rounds are named', () => {
     },
   );
   expect(notes).toEqual([expect.stringMatching(/^table s\.a: .*six digits/)]);
+});
+
+test('tables whose characters the character set of a dump lacks are named', () => {
+  const tables = `/*!40101 SET character_set_client = utf8 */;
+    CREATE TABLE a (v TEXT) CHARSET=utf8mb4; CREATE TABLE b (v TEXT) CHARSET=latin1;`;
+  const notesOf = (names: string): readonly string[] =>
+    planned(`-- MySQL dump 10.13\nSET NAMES ${names};${tables}`, { only: ['s'] }).notes;
+  expect(notesOf('utf8')).toEqual([expect.stringMatching(/^table s\.a: the dump is in utf8,/)]);
+  expect(notesOf('utf8mb4')).toEqual([]);
 });
 
 test.each([

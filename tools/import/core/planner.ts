@@ -271,15 +271,25 @@ export class ImportPlanner {
     if (!definition.isSelfContained || sql.word(1) === 'temporary') this.#ruleOutParallel(location);
     this.#surveyTable(statement, table, definition);
     if (this.#isCopy(sql) && this.#options.sourceVersion === undefined)
-      this.#noteLimitsOfFile(table, definition);
+      this.#noteLimitsOfFile(table, definition, statement.settings);
     const keys = this.#options.large?.has(what) ? definition.deferKeys() : null;
     const step = this.#step('definition', statement, what);
     if (keys !== null) this.#deferredKeys = { ...step, sql: keys };
     return definition.isSelfContained ? { ...step, table: definition } : step;
   }
 
-  #noteLimitsOfFile({ schema, name }: InputTable, definition: TableDefinition): void {
+  #noteLimitsOfFile(
+    { schema, name }: InputTable,
+    definition: TableDefinition,
+    settings: DumpSettings,
+  ): void {
     const what = objectLabel('table', schema, name);
+    const written = settings.get('character_set_results') ?? 'utf8mb4';
+    if (definition.hasUtf8mb4 && !/utf8mb4|binary|gb18030/i.test(written))
+      this.findings.note(
+        what,
+        `the dump is in ${written}, so it has ? for characters such as emoji; dump with --default-character-set=utf8mb4`,
+      );
     if (definition.hasRoundedFloats)
       this.findings.note(what, 'a dump has only six digits of each FLOAT value');
     if (definition.hasJson)

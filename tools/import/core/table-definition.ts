@@ -89,6 +89,13 @@ export class TableDefinition {
     );
   }
 
+  get hasUtf8mb4(): boolean {
+    const sql = this.#sql;
+    return [...this.columns, this.options].some((range) =>
+      sql.topLevel(range).some((at) => sql.word(at).startsWith('utf8mb4')),
+    );
+  }
+
   get hasJson(): boolean {
     return this.columns.some(({ from }) => this.#sql.word(from + 1) === 'json');
   }
@@ -136,7 +143,7 @@ export class TableDefinition {
    */
   deferKeys(): string | null {
     const sql = this.#sql;
-    if (this.#foreignKeys.length > 0) return null;
+    if (this.#foreignKeys.length > 0 || this.#hasLongFloatDefault) return null;
     const column = this.#autoIncrementColumn;
     const keys = this.elements.filter(
       (key) => sql.word(key.from) === 'key' && !(column && this.#beginsWith(key, column)),
@@ -166,6 +173,15 @@ export class TableDefinition {
 
   get #foreignKeys(): readonly TokenRange[] {
     return this.elements.filter((element) => this.#isKey(element, 'foreign'));
+  }
+
+  /** ALTER TABLE rounds the default of a FLOAT to six digits. */
+  get #hasLongFloatDefault(): boolean {
+    return this.columns.some((column) =>
+      /^float\b.* DEFAULT '?-?(?:\d\.?){7}/is.test(
+        this.#sql.text({ ...column, from: column.from + 1 }),
+      ),
+    );
   }
 
   get #autoIncrementColumn(): TokenRange | undefined {
