@@ -23,8 +23,10 @@ const otherValues = 'has other values';
 const changes = [
   ['UPDATE numbers SET f = 1234570 WHERE id = 0', otherValues],
   ['UPDATE numbers SET d = -1.7976931348623155e308 WHERE id = 0', otherValues],
+  // An UPDATE would change nothing, because the two documents compare as equal.
   [
-    "UPDATE j SET v = JSON_INSERT(JSON_REMOVE(v, '$.price'), '$.price', 1.5e0) WHERE id = 1",
+    `REPLACE INTO j (id, v, b, bits, fixed, at)
+       SELECT id, JSON_SET(v, '$.price', 1.5e0), b, bits, fixed, at FROM j AS old WHERE id = 1`,
     otherValues,
   ],
   ["UPDATE names SET v = 'bob' WHERE v = 'bob'", otherValues],
@@ -202,6 +204,20 @@ describe.each([
     expect(findings.all).toMatchObject([
       { what: 'schema odd', why: expect.stringContaining('grant it TRIGGER on') },
     ]);
+  });
+
+  test('a view is no difference if the account may not run its functions', async () => {
+    await run(
+      `CREATE USER viewer IDENTIFIED BY '${sourcePassword}'`,
+      'GRANT SELECT, SHOW VIEW, TRIGGER, EVENT ON *.* TO viewer',
+      'CREATE DATABASE seen',
+      'CREATE FUNCTION seen.f() RETURNS INT DETERMINISTIC RETURN 1',
+      'CREATE VIEW seen.v AS SELECT seen.f() AS n',
+    );
+    using viewer = await OldServer.open(addressOf(mysql, 'viewer'));
+    using source = await openPlainSnapshot(viewer, ['seen']);
+    using cluster = await openPlainSnapshot(server, ['seen']);
+    expect((await compareSnapshots({ source, cluster })).differences).toEqual([]);
   });
 
   test('a binlog that may expire during the copy is reported with a setting that is enough', async () => {

@@ -48,6 +48,10 @@ export function definitionDifference(
   const names = new Set([...theirs.keys(), ...added]);
   for (const { name, isDefaultUnknown } of [...source.columns, ...copy.columns])
     if (isDefaultUnknown) names.delete(`column ${name}`);
+  // A server lists no columns for a view whose functions the account may not run.
+  if (source.kind === 'view' && source.columns.length === 0) names.delete('list of columns');
+  // The cluster has another name for the time zone of the source's host.
+  if (theirs.get('time_zone') === 'system') names.delete('time_zone');
   return factDifference([...names], theirs, ours);
 }
 
@@ -76,7 +80,8 @@ export function currentName(name: string): string {
 /** The facts that `information_schema` has. No edit of the import has touched them. */
 export function catalogFacts({ kind, properties, columns }: DetailedDefinition): readonly Fact[] {
   const facts = Object.entries(properties).flatMap(([name, value]): Fact[] => {
-    if (name === 'engine') return [];
+    // Enabling an event gives it the current collation of its schema, and so does a failover.
+    if (name === 'engine' || (kind === 'event' && name === 'database collation')) return [];
     if (name !== 'sql_mode') return [[name, currentName(value)]];
     return [[name, comparableModes(value)]];
   });
