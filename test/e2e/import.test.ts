@@ -5,12 +5,18 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  type Connection,
+  createConnection,
+  escape as quote,
+  type RowDataPacket,
+} from 'mysql2/promise';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { awkwardSchema } from '../support/awkward-schema.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { runAt } from '../support/followed-source.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
@@ -350,6 +356,58 @@ test.each(sourceSeries)('definitions and values of MySQL %s arrive unchanged', a
   await copy.query('DROP DATABASE odd');
   copy.destroy();
   root.destroy();
+});
+
+test("generated columns and events keep the time zone of the source's host", async () => {
+  vi.stubEnv('TZ', 'IST-5:30');
+  await using server = await startSource({ series: '8.0' }).finally(() => vi.unstubAllEnvs());
+  await runAt(
+    server,
+    `ALTER USER managed IDENTIFIED BY ${quote(password)}`,
+    'CREATE DATABASE zoned',
+    'CREATE TABLE zoned.t (at TIMESTAMP(3) NULL, hour INT AS (HOUR(at)) STORED)',
+    "INSERT IGNORE INTO zoned.t (at) VALUES ('2021-07-01 01:00:00.5'), (0), (NULL)",
+    "CREATE EVENT zoned.e ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01 03:00:00' DO DO 0",
+  );
+  const { status, output } = await importFrom(`managed@127.0.0.1:${server.port}`, 'zoned');
+  expect(status, output).toBe(0);
+  const copy = await connectAs('administrator', administratorPassword());
+  const [rows] = await copy.query(
+    `SELECT (SELECT MAX(hour) FROM zoned.t) AS hour, CAST(starts AS CHAR) AS at, time_zone AS zone
+     FROM information_schema.events WHERE event_schema = 'zoned'`,
+  );
+  expect(rows).toEqual([{ hour: 1, at: '2037-01-01 03:00:00', zone: '+05:30' }]);
+  copy.destroy();
+});
+
+test('views find their definers, and an import that starts over brings changed passwords', async () => {
+  await using server = await startSource({ series: '8.0' });
+  await runAt(
+    server,
+    `ALTER USER managed IDENTIFIED BY ${quote(password)}`,
+    'CREATE DATABASE layers',
+    'USE layers',
+    "CREATE USER owner IDENTIFIED BY 'old'",
+    'CREATE DEFINER = owner FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1',
+    'GRANT EXECUTE ON FUNCTION f TO owner',
+    ...['f() AS n', 'n FROM v0', 'n FROM v1'].flatMap((query, at) => [
+      `CREATE DEFINER = owner VIEW v${at} AS SELECT ${query}`,
+      `GRANT SELECT ON v${at} TO owner`,
+    ]),
+    'CREATE TABLE gone (n INT)',
+    'CREATE VIEW broken AS SELECT n FROM gone',
+    'DROP TABLE gone',
+  );
+  const from = `managed@127.0.0.1:${server.port}`;
+  expect((await importFrom(from)).output).toMatch(
+    /Not imported:\n {2}view layers.broken: .*\n(?! )/,
+  );
+  await runAt(server, 'DROP VIEW layers.broken', "ALTER USER owner IDENTIFIED BY 'new'");
+  const { status, output } = await importFrom(from);
+  expect(status, output).toBe(0);
+  const owner = await connectAs('owner', 'new');
+  expect((await owner.query('SELECT n FROM layers.v2'))[0]).toEqual([{ n: 1 }]);
+  owner.destroy();
 });
 
 test('a dump of MySQL 5.7 keeps the collation that it leaves unsaid', async () => {

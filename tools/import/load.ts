@@ -4,12 +4,13 @@ import { quoteName } from '../../base/quote-name.ts';
 import { serverError } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { ClusterSession } from './cluster-session.ts';
-import { quotedAccount } from './core/accounts.ts';
-import type { FindingList } from './core/findings.ts';
+import { type AccountStep, quotedAccount } from './core/accounts.ts';
+import { FindingList } from './core/findings.ts';
 import { ImportPlanner } from './core/planner.ts';
 import { isAsRecorded, Resumption } from './core/resumption.ts';
 import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';
+import { findZones } from './follow/system-zone.ts';
 import { type ImportContext, type ImportPlan, parallelSessions } from './import-plan.ts';
 import type { PartBatch } from './input/read-statements.ts';
 import { ParallelLoad } from './parallel-load.ts';
@@ -101,9 +102,8 @@ async function startOver(
       `Removing what an unfinished import has left in ${counted(used.length, 'schema')}`,
     );
   for (const { name, before } of used) await new ClusterSchemas(session).reset(name, before);
-  // The statements that copy a server's accounts can be repeated, but those of a script cannot.
-  for (const name of plan.isParallel ? [] : accounts)
-    await session.run(`DROP USER IF EXISTS ${quotedAccount(name)}`);
+  // An account that is kept would keep a password and privileges that the source has changed since.
+  for (const name of accounts) await session.run(`DROP USER IF EXISTS ${quotedAccount(name)}`);
   await createAssumedSchemas(plan, session);
 }
 
@@ -129,15 +129,16 @@ async function loadAndVerify(
   }
   const { server } = source.live;
   const schemas = plan.schemas.map(({ name }) => name);
+  const zones = await findZones(server, context.session);
   if (choices.isFollowing) {
     using snapshot = await openSourceSnapshot(server, { schemas: choices.schemas, clock });
     checkPlanned(snapshot.schemas, schemas);
-    const loaded = await load(dumpSnapshot(snapshot, 'everything'));
+    const loaded = await load(dumpSnapshot(snapshot, 'everything', zones));
     return loaded && { ...loaded, from: snapshot.place, evidence: [] };
   }
   const began = await server.now();
   using snapshot = await openPlainSnapshot(server, schemas);
-  const loaded = await load(dumpSnapshot(snapshot, 'everything'));
+  const loaded = await load(dumpSnapshot(snapshot, 'everything', zones));
   if (loaded === null) return null;
   const { findings } = loaded.planner;
   const writtenTables = (): Promise<readonly string[]> => server.writtenTables(schemas, began);
@@ -166,6 +167,7 @@ async function loadPieces(
   try {
     await Promise.all(sessions.map((session) => session.setUp(loadSetup)));
     const onProgress = progressOf(context);
+    let accountSteps = plan.accountSteps;
     const load = new ParallelLoad({
       batches,
       planner,
@@ -174,10 +176,13 @@ async function loadPieces(
       resumption,
       onProgress,
       isCompared: source.live !== null,
+      createDefiners: async () => {
+        accountSteps = await createAccounts(accountSteps, context.session, new FindingList());
+      },
     });
     const rows = await load.run();
     if (rows === null) return null;
-    await createAccounts(plan, context.session, planner.findings);
+    await createAccounts(accountSteps, context.session, planner.findings);
     return { planner, rows };
   } finally {
     for (const session of sessions) session.close();
@@ -198,19 +203,23 @@ function checkUnchanged({ survey }: ImportPlan, planner: ImportPlanner): void {
   planner.findings.refuse('the input', 'it has changed during the import');
 }
 
+/** Returns the steps that the cluster has refused, such as a grant on a view that it lacks. */
 async function createAccounts(
-  { accountSteps }: ImportPlan,
+  steps: readonly AccountStep[],
   session: ClusterSession,
   findings: FindingList,
-): Promise<void> {
-  for (const { what, sql } of accountSteps) {
+): Promise<readonly AccountStep[]> {
+  const refused: AccountStep[] = [];
+  for (const step of steps) {
     try {
-      await session.run(sql);
+      await session.run(step.sql);
     } catch (thrown) {
       if (thrown instanceof ImportError) throw thrown;
-      findings.refuse(what, serverError(thrown));
+      findings.refuse(step.what, serverError(thrown));
+      refused.push(step);
     }
   }
+  return refused;
 }
 
 function progressOf({ terminal, clock, source }: ImportContext): ProgressListener {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { serverError } from './cluster-connection.ts';
+import { errorNumber, serverError } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import type { ImportPlanner, ImportStep } from './core/planner.ts';
 import type { CopyPiece, PieceAction, Resumption } from './core/resumption.ts';
@@ -19,6 +19,8 @@ const pieceBytesMax = 4 * 1024 * 1024;
 const lossWarnings: ReadonlySet<number> = new Set([1048, 1062, 1264, 1265, 1366, 1406]);
 /** "Data truncated" is also the warning for the empty value that an ENUM can legally have. */
 const truncated = 1265;
+/** A view that uses a function or another view needs their definers, with their privileges. */
+const definerErrors: ReadonlySet<number> = new Set([1045, 1142, 1143, 1356, 1370, 1449]);
 
 export interface ParallelLoadOptions {
   readonly batches: AsyncIterable<PartBatch>;
@@ -30,6 +32,8 @@ export interface ParallelLoadOptions {
   readonly onProgress: ProgressListener;
   /** True if all values are compared later. A warning does not prove that a value has changed. */
   readonly isCompared: boolean;
+  /** Creates the accounts, with the privileges that can be granted so far. */
+  readonly createDefiners: () => Promise<void>;
 }
 
 /**
@@ -96,9 +100,15 @@ export class ParallelLoad {
     if (step.table?.hasEnum) this.#enumTables.add(step.what);
     const { piece, action } = this.#number(step, [step]);
     if (action !== 'send' && action !== 'repeat') return;
-    await this.#options.record.noteDefinition(piece);
+    const { record, sessions, createDefiners } = this.#options;
+    await record.noteDefinition(piece);
+    const define = (): Promise<void> | undefined => sessions[0]?.define(step, action === 'repeat');
     try {
-      await this.#options.sessions[0]?.define(step, action === 'repeat');
+      await define()?.catch(async (thrown: unknown) => {
+        if (!definerErrors.has(errorNumber(thrown))) throw thrown;
+        await createDefiners();
+        await define();
+      });
     } catch (thrown) {
       await this.#refused(step, thrown);
     }

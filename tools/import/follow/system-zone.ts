@@ -1,7 +1,8 @@
+import { escape as quote } from 'mysql2';
 import { queryOf, withZone } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/row-settings.ts';
+import type { ClusterSession } from '../cluster-session.ts';
 import type { OldServer } from '../old-server.ts';
-import type { AttemptSession } from './attempt-session.ts';
 
 // The binlog calls the time zone of the source's host SYSTEM, and in a cluster that name means UTC.
 // MySQL tells only an abbreviation of that zone, so it is recognized by its offsets.
@@ -10,20 +11,35 @@ import type { AttemptSession } from './attempt-session.ts';
 const weeks = 3540;
 const digits = `(${Array.from({ length: 60 }, (_, n) => `SELECT ${n} AS n`).join(' UNION ALL ')})`;
 
+type Cluster = Pick<ClusterSession, 'run'>;
+
+/** The names or offsets by which the cluster knows two zones of the source; null if it has none. */
+export interface SourceZones {
+  readonly system: string | null;
+  /** The default zone of its sessions. */
+  readonly usual: string | null;
+}
+
+export async function findZones(server: OldServer, cluster: Cluster): Promise<SourceZones> {
+  const system = await findSystemZone(server, cluster);
+  const [row] = await server.query('SELECT @@GLOBAL.time_zone AS zone');
+  const zone = String(row?.['zone']);
+  if (zone === 'SYSTEM') return { system, usual: system };
+  const [known] = await cluster.run(`SELECT ${offsetSql('NOW()', quote(zone))} AS shift`);
+  return { system, usual: known?.['shift'] === null ? null : zone };
+}
+
 /** The name or offset by which the cluster knows the source's zone SYSTEM; null if it has none. */
-export async function findSystemZone(
-  server: OldServer,
-  cluster: AttemptSession,
-): Promise<string | null> {
-  const rows = await server.query(`SELECT utc, ${offsetSql('utc', "'SYSTEM'")} AS offset FROM
+export async function findSystemZone(server: OldServer, cluster: Cluster): Promise<string | null> {
+  const rows = await server.query(`SELECT utc, ${offsetSql('utc', "'SYSTEM'")} AS shift FROM
     (SELECT TIMESTAMP '1970-01-08 00:00:00' + INTERVAL a.n * 60 + b.n WEEK AS utc
      FROM ${digits} a, ${digits} b ORDER BY utc LIMIT ${weeks}) moments ORDER BY utc DESC`);
-  const offsets = rows.map(({ offset }) => String(offset));
+  const offsets = rows.map(({ shift }) => String(shift));
   const [last = ''] = offsets;
   if (offsets.every((offset) => offset === last)) return last.replace(/^\d/, '+$&').slice(0, 6);
   const conditions = rows
     .filter((_, at) => offsets[at] !== offsets[at - 1] || offsets[at] !== offsets[at + 1])
-    .map(({ utc, offset }) => `${offsetSql(`'${utc}'`, 'Name')} = TIME '${offset}'`);
+    .map(({ utc, shift }) => `${offsetSql(`'${utc}'`, 'Name')} = TIME '${shift}'`);
   const [found] = await cluster.run(
     `SELECT Name AS name FROM mysql.time_zone_name WHERE ${conditions.join(' AND ')} LIMIT 1`,
   );

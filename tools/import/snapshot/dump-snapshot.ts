@@ -1,7 +1,9 @@
 import { creationScript } from '../core/creation-script.ts';
 import { SettingsTracker } from '../core/dump-settings.ts';
 import { ParsedSql } from '../core/parsed-sql.ts';
+import type { DetailedDefinition } from '../core/stored-definition.ts';
 import { storesRows } from '../core/table-definition.ts';
+import type { SourceZones } from '../follow/system-zone.ts';
 import type { PartBatch } from '../input/read-statements.ts';
 import type { Snapshot } from './open-snapshot.ts';
 import { tableInserts } from './table-inserts.ts';
@@ -10,6 +12,7 @@ import { tableInserts } from './table-inserts.ts';
 export async function* dumpSnapshot(
   { session, definitions }: Snapshot,
   part: 'definitions' | 'everything',
+  zones: SourceZones = { system: null, usual: null },
 ): AsyncGenerator<PartBatch> {
   const tracker = new SettingsTracker();
   const batchOf = (text: string): PartBatch => {
@@ -21,11 +24,21 @@ export async function* dumpSnapshot(
       parts: [{ kind: 'statement', sql, settings, location: 'at the source' }],
     };
   };
-  for (const { definition, statements } of creationScript(definitions)) {
+  const moved = definitions.map((one) => inZone(one, zones.system));
+  for (const { definition, statements } of creationScript(moved)) {
     yield* statements.map(batchOf);
     const hasRows =
       definition.kind === 'table' && storesRows(definition.properties['engine'] ?? '');
     if (part === 'everything' && hasRows)
-      for await (const insert of tableInserts(session, definition)) yield batchOf(insert);
+      for await (const insert of tableInserts(session, definition, zones.usual))
+        yield batchOf(insert);
   }
+}
+
+/** The schedule of an event is in its own time zone, and in a cluster SYSTEM means UTC. */
+function inZone(definition: DetailedDefinition, system: string | null): DetailedDefinition {
+  const { properties } = definition;
+  if (properties['time_zone'] !== 'SYSTEM' || system === null || system === '+00:00')
+    return definition;
+  return { ...definition, properties: { ...properties, time_zone: system } };
 }

@@ -19,12 +19,18 @@ const statementBytes = 1024 * 1024;
 /** A statement is sent as one string, and V8 has none of 512 MiB. */
 const rowBytesMax = 500 * 1024 * 1024;
 
-/** INSERT statements with the exact values of a table, and one character for each byte. */
+/**
+ * INSERT statements with the exact values of a table, and one character for each byte. The cluster
+ * computes generated columns itself, so a table that has some is loaded in the time zone `zone`.
+ */
 export async function* tableInserts(
   session: SnapshotSession,
   table: DetailedDefinition,
+  zone: string | null,
 ): AsyncGenerator<string> {
   const columns = table.columns.filter(({ isGenerated }) => !isGenerated);
+  const isZoned = zone !== null && zone !== '+00:00' && columns.length < table.columns.length;
+  if (isZoned) yield `SET time_zone = '${zone}'`;
   const names = columns.map(({ name }) => quoteName(name)).join(',');
   const head = wireText(Buffer.from(`INSERT INTO ${tableSql(table)} (${names}) VALUES `));
   let rows: string[] = [];
@@ -32,7 +38,8 @@ export async function* tableInserts(
   for await (const range of tableRanges(session, table)) {
     const from = orderedSql(rangePlan(table), range);
     const readers: ColumnReader[] = [];
-    for (const column of columns) readers.push(await readerOf(session, table, column, from));
+    for (const column of columns)
+      readers.push(await readerOf(session, table, column, { from, isZoned }));
     const selected = readers.flatMap((reader) => reader.selected).join(', ') || '1';
     for await (const values of session.stream(`SELECT ${selected} FROM ${from}`)) {
       checkSize(table, values);
@@ -51,10 +58,11 @@ async function readerOf(
   session: SnapshotSession,
   table: DetailedDefinition,
   column: StoredColumn,
-  from: string,
+  { from, isZoned }: { readonly from: string; readonly isZoned: boolean },
 ): Promise<ColumnReader> {
   const selected = selectSql(column, tableSql(table));
   if (/char|text|binary|blob/.test(column.type)) return { selected, take: takeBytes };
+  if (isZoned && column.type === 'timestamp') return { selected, take: takeUtcTime };
   if (column.type !== 'json' || !session.isMySql5)
     return { selected, take: (values) => takeValue(column, values) };
   const { paths, typesSql } = await findJsonPaths(session, column.name, from);
@@ -72,6 +80,12 @@ async function readerOf(
 function takeBytes(values: (Buffer | null)[]): string {
   const value = values.shift();
   return value ? `_binary'${value.toString('latin1').replaceAll(/['\\]/g, '\\$&')}'` : 'NULL';
+}
+
+/** The offset keeps apart the two moments that have the same local time in autumn. */
+function takeUtcTime(values: (Buffer | null)[]): string {
+  const value = values.shift();
+  return value ? `'${value}${value.includes('0000-') ? '' : '+00:00'}'` : 'NULL';
 }
 
 function checkSize(table: DetailedDefinition, values: readonly (Buffer | null)[]): void {
