@@ -1,4 +1,10 @@
-import { tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
+import { quoteName } from '../../../base/quote-name.ts';
+import {
+  isTableSql,
+  type TableName,
+  tableSql,
+} from '../../../mysql-bridge/formats/sql/table-sql.ts';
+import { exactDefault } from '../snapshot/read-definitions.ts';
 import { forClusterOnly, literal, type RunSql } from './sql.ts';
 
 /**
@@ -13,15 +19,30 @@ export async function raiseCounters(
     readCounters(source, schemas),
     readCounters(cluster, schemas),
   ]);
-  for (const [table, next] of wanted)
-    if (next > (found.get(table) ?? next))
-      await cluster(forClusterOnly(`ALTER TABLE ${table} AUTO_INCREMENT = ${next}`));
+  for (const [name, { table, next }] of wanted) {
+    if (next <= (found.get(name)?.next ?? next)) continue;
+    const clauses = [`AUTO_INCREMENT = ${next}`, ...(await floatDefaults(cluster, table))];
+    await cluster(forClusterOnly(`ALTER TABLE ${name} ${clauses.join(', ')}`));
+  }
+}
+
+/** ALTER TABLE rounds the default of each FLOAT to six digits, unless it is stated again. */
+async function floatDefaults(run: RunSql, table: TableName): Promise<readonly string[]> {
+  const columns = await run(
+    `SELECT column_name AS name FROM information_schema.columns WHERE ${isTableSql(table)}
+     AND data_type = 'float' AND column_default IS NOT NULL AND extra NOT LIKE '%GENERATED%'`,
+  );
+  return await Array.fromAsync(columns, async (column) => {
+    const name = String(column['name']);
+    const exact = await exactDefault(run, table, { name, type: 'float' });
+    return `ALTER ${quoteName(name)} SET DEFAULT ${exact}`;
+  });
 }
 
 async function readCounters(
   run: RunSql,
   schemas: readonly string[],
-): Promise<ReadonlyMap<string, bigint>> {
+): Promise<ReadonlyMap<string, { readonly table: TableName; readonly next: bigint }>> {
   await run('SET autocommit = 1 /*!80003 , information_schema_stats_expiry = 0 */');
   const rows = await run(
     `SELECT table_schema AS owner, table_name AS name, CAST(IFNULL(auto_increment, 1) AS CHAR) AS next
@@ -29,9 +50,9 @@ async function readCounters(
      WHERE table_type = 'BASE TABLE' AND table_schema IN (${['', ...schemas].map(literal).join(', ')})`,
   );
   return new Map(
-    rows.map(({ owner, name, next }) => [
-      tableSql({ schema: String(owner), name: String(name) }),
-      BigInt(String(next)),
-    ]),
+    rows.map(({ owner, name, next }) => {
+      const table = { schema: String(owner), name: String(name) };
+      return [tableSql(table), { table, next: BigInt(String(next)) }];
+    }),
   );
 }

@@ -1,6 +1,7 @@
 import { escape as quote } from 'mysql2/promise';
 import { quoteName } from '../../../base/quote-name.ts';
-import { tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
+import { type TableName, tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
 import { wireText } from '../cluster-connection.ts';
 import { isSystemSchema, targetOf } from '../core/statement-target.ts';
 import {
@@ -145,7 +146,7 @@ async function withTableDetails(
       column.type === 'float' || (/char|binary/.test(column.type) && sql.written(at).includes('?'));
     const exact =
       sql.isString(at) && mayBeInexact
-        ? await exactDefault(session, table, column)
+        ? await exactDefault((query) => session.askUnless(droppedErrors, query), table, column)
         : sql.written(at);
     if (exact !== null) sql.replace(at, exact);
     columns.push({ ...column, isDefaultUnknown: exact === null });
@@ -154,10 +155,10 @@ async function withTableDetails(
 }
 
 /** Returns a literal. MySQL 5.7 cannot give it for a NOT NULL column of an empty table. */
-async function exactDefault(
-  session: SnapshotSession,
-  table: StoredDefinition,
-  { name, type }: StoredColumn,
+export async function exactDefault(
+  ask: (sql: string) => Promise<readonly SqlRow[] | null>,
+  table: TableName,
+  { name, type }: Pick<StoredColumn, 'name' | 'type'>,
 ): Promise<string | null> {
   const value = `DEFAULT(t.${quoteName(name)})`;
   const literal = type === 'float' ? `${value} * 1e0` : `HEX(${value})`;
@@ -168,8 +169,8 @@ async function exactDefault(
     `SELECT (SELECT ${literal}) AS exact, COUNT(*) FROM ${from}`,
   ];
   for (const query of queries) {
-    const exact = (await session.askUnless(droppedErrors, query))?.[0]?.['exact'];
-    if (exact !== undefined) return type === 'float' ? `'${Number(exact)}'` : `0x${exact}`;
+    const exact = (await ask(query))?.[0]?.['exact'] ?? null;
+    if (exact !== null) return type === 'float' ? `'${Number(exact)}'` : `0x${exact}`;
   }
   return null;
 }
