@@ -11,10 +11,13 @@ import { formatGtid, type Gtid } from '../../../mysql-bridge/formats/binlog/gtid
 import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { MovedSchemas } from '../../../mysql-bridge/replication/consumers/way-back.ts';
 import { queryOf, typeOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
+import { wireText } from '../cluster-connection.ts';
 import { recordSchema } from '../import-record.ts';
 
 const importRecord: MovedSchemas = { kind: 'only', names: [recordSchema], isLowerCase: false };
 const pollMs = 10;
+/** A new primary restates the status of each event. */
+const eventStaysDisabled = /^ALTER DEFINER ?= ?\S+ EVENT \S+ DISABLE$/;
 
 /**
  * Reads the cluster's log from a comparison on, and finds writes to the imported schemas that are
@@ -87,7 +90,8 @@ export class OtherWriters implements Disposable {
     if (endsTransaction(event, transaction.session === null)) this.#seen.add(gtid);
     if (type === EventType.query)
       transaction.session ??= `${gtid.serverUuid} ${queryOf(event).threadId}`;
-    if (transaction.session === this.#importSession) return;
+    if (transaction.session === this.#importSession || eventStaysDisabled.test(textOf(event)))
+      return;
     if (changedSchema(event, importRecord) !== null) this.#importSession = transaction.session;
     const schema = changedSchema(event, this.#schemas());
     if (schema !== null)
@@ -97,6 +101,10 @@ export class OtherWriters implements Disposable {
 
 function endsTransaction(event: Buffer, isFirst: boolean): boolean {
   if (typeOf(event) !== EventType.query) return typeOf(event) === EventType.xid;
-  const text = Buffer.from(queryOf(event).statement).toString('latin1');
+  const text = textOf(event);
   return isFirst ? text !== 'BEGIN' : text === 'COMMIT' || text === 'ROLLBACK';
+}
+
+function textOf(event: Buffer): string {
+  return typeOf(event) === EventType.query ? wireText(queryOf(event).statement) : '';
 }
