@@ -5,7 +5,7 @@ import type { ImportTarget } from '../cluster-connection.ts';
 import { ClusterSession } from '../cluster-session.ts';
 import { quotedAccount } from '../core/accounts.ts';
 import { endWayBack, isAtRest, settle } from '../core/cutover-steps.ts';
-import { cutoverRefused } from '../errors.ts';
+import { cutoverRefused, ImportError } from '../errors.ts';
 import { OldServer, type OldServerAddress } from '../old-server.ts';
 import { accountLockSql, readOnlySql } from './cluster-fence.ts';
 import {
@@ -135,7 +135,12 @@ class CutoverCommand {
     if (this.#options.isForced) await dropWayBackAccount(this.#cluster);
     else if (phase === 'switched' && details.wayBack !== null) {
       await this.#logIn(move);
-      await runSteps(endWayBack(), this.#steps);
+      const ended = await runSteps(endWayBack(), this.#steps);
+      if (ended.phase !== 'finished')
+        throw new ImportError(
+          'CUTOVER_UNDONE',
+          `${ended.failure}. The move has not ended; run the same command again`,
+        );
     }
     await handOver(this.#cluster, details);
     await forgetMove(this.#cluster);
@@ -167,9 +172,13 @@ class CutoverCommand {
 function leftovers({ phase, details }: MoveRecord): readonly string[] {
   const { clusterFence, sourceFence, imported, wayBack } = details;
   if (['switched', 'finishing', 'finished'].includes(phase)) {
-    const account =
-      wayBack === null ? '' : ` If you use it again, drop its account '${monitorUser}'.`;
-    return sourceFence === null ? [] : [`The source stays read-only.${account}`];
+    if (sourceFence === null) return [];
+    return [
+      'The source stays read-only. To use it for something else, run there:',
+      ...(sourceFence.isPersisted ? ['  RESET PERSIST IF EXISTS super_read_only;'] : []),
+      '  SET GLOBAL read_only = OFF;',
+      ...(wayBack === null ? [] : [`  DROP USER IF EXISTS '${monitorUser}';`]),
+    ];
   }
   const accounts = imported.accounts.map(quotedAccount).join(', ');
   return [
