@@ -42,12 +42,13 @@ beforeAll(async () => {
     'source',
     'CREATE DATABASE shop',
     'CREATE TABLE shop.orders (id INT AUTO_INCREMENT PRIMARY KEY)',
-    'CREATE TABLE shop.parent (id INT AUTO_INCREMENT PRIMARY KEY, note LONGTEXT)',
+    'CREATE TABLE shop.parent (id INT AUTO_INCREMENT PRIMARY KEY, note LONGTEXT, f FLOAT NOT NULL DEFAULT 1234567)',
     'CREATE TABLE shop.child (id INT PRIMARY KEY, parent INT, FOREIGN KEY (parent) REFERENCES shop.parent (id) ON DELETE CASCADE ON UPDATE CASCADE)',
     'INSERT INTO shop.parent (id) VALUES (1), (2), (3)',
     'INSERT INTO shop.child VALUES (1, 1), (2, 2), (3, 3)',
     `CREATE USER clerk IDENTIFIED BY '${sourcePassword}'`,
     'GRANT ALL ON shop.* TO clerk',
+    'SET NAMES latin1',
     'CREATE DEFINER = clerk EVENT shop.tidy ON SCHEDULE EVERY 1 DAY DO DO 0',
   );
 });
@@ -148,10 +149,10 @@ async function untilSaid(run: typeof following, text: string): Promise<void> {
   }, `the command prints "${text}"`);
 }
 
-async function follow(fatalStep?: string): Promise<void> {
+async function follow(fatalStep?: string, ...flags: readonly string[]): Promise<void> {
   following?.child.kill('SIGKILL');
   await following?.ended;
-  following = start(importArgs(), fatalStep);
+  following = start([...importArgs(), ...flags], fatalStep);
   await untilSaid(following, 'follows within seconds');
 }
 
@@ -191,10 +192,24 @@ test('the check says whether the fence and the way back will work', async () => 
   expect((await cutover()).output).toContain('CUTOVER_REFUSED: no move is in progress');
 });
 
+test('an object that cannot be imported refuses the cutover, unless the import has --force', async () => {
+  await follow();
+  await ask('source', 'CREATE TABLE shop.sink (n INT) ENGINE = BLACKHOLE');
+  await untilSaid(following, 'Warning: table shop.sink is not imported');
+  expect((await cutover('--no-way-back')).output).toMatch(/shop.sink.*CUTOVER_REFUSED.*--force/s);
+  await follow(undefined, '--force');
+  expect(await cutover('--no-way-back', '--dry-run')).toMatchObject({ status: 0 });
+  following.child.kill('SIGKILL');
+  await following.ended;
+  await ask('source', 'DROP TABLE shop.sink');
+  await ask('cluster', 'DELETE FROM binraft_import.followed');
+});
+
 test('a dry run changes nothing, and names the accounts that have changed since the copy', async () => {
   await follow();
-  await ask('source', 'CREATE USER latecomer');
+  await ask('source', 'CREATE USER latecomer', 'ALTER USER managed ACCOUNT LOCK');
   const { status, output } = await cutover('--dry-run');
+  expect(output).toMatch(/managed@%: locked at the source since the copy, so it stays locked/);
   expect(output).toMatch(/3 of 3 tables.*latecomer@%: created.*The cutover can begin/s);
   expect(status).toBe(0);
   expect(await writableSides()).toEqual(['source']);
@@ -211,6 +226,17 @@ test('a difference refuses the cutover, also if it arises after the last compari
     /table shop.child.*CUTOVER_REFUSED/s,
   );
   await ask('cluster', 'DELETE FROM shop.child WHERE id = 9');
+});
+
+test("a failover of the cluster does not count as another session's write", async () => {
+  expect(await cutover('--dry-run')).toMatchObject({ status: 0 });
+  await cluster.transfer(null);
+  await cluster.settled();
+  // Only a new comparison would find this row.
+  await ask('source', 'SET sql_log_bin = 0', 'INSERT INTO shop.child VALUES (8, NULL)');
+  const { status, output } = await cutover('--dry-run', '--reuse-comparison');
+  await ask('source', 'SET sql_log_bin = 0', 'DELETE FROM shop.child WHERE id = 8');
+  expect(status, output).toBe(0);
 });
 
 test('a cutover whose fence waits for a lock is undone after its timeout', async () => {
@@ -269,9 +295,16 @@ test('a cutover that is killed after its decision is completed, with counters an
   expect(await runCommand(withLogins(importArgs()))).toMatchObject({ status: 0 });
   expect(await cutover()).toMatchObject({ status: 0 });
   expect(
-    await ask('cluster', 'INSERT INTO shop.parent () VALUES ()', 'SELECT LAST_INSERT_ID() AS id'),
-  ).toEqual([{ id: 71 }]);
+    await ask(
+      'cluster',
+      'INSERT INTO shop.parent () VALUES ()',
+      'SELECT id, f * 1e0 AS f FROM shop.parent WHERE id = LAST_INSERT_ID()',
+    ),
+  ).toEqual([{ id: 71, f: 1234567 }]);
   expect(await ask('cluster', eventsSql)).toEqual([{ account: 'clerk@%', state: 'ENABLED' }]);
+  expect(
+    await ask('cluster', 'SELECT collation_connection AS name FROM information_schema.events'),
+  ).toEqual([{ name: 'latin1_swedish_ci' }]);
 });
 
 test('the way back carries only the moved schemas, also after a restart of the source', async () => {
@@ -286,7 +319,7 @@ test('the way back carries only the moved schemas, also after a restart of the s
     "UPDATE parent, other.log SET parent.note = REPEAT('p', 3e6), log.note = REPEAT('l', 3e6) WHERE parent.id = 3",
     'UPDATE other.log STRAIGHT_JOIN child SET n = 1, parent = NULL WHERE child.id = 3',
     'UPDATE parent SET id = 20 WHERE id = 2',
-    "REPLACE INTO parent VALUES (1, 'replaced')",
+    "REPLACE INTO parent (id, note) VALUES (1, 'replaced')",
     'ALTER TABLE child ADD more INT DEFAULT 4',
     'CREATE DATABASE `später`',
     'CREATE TABLE `später`.selected SELECT id FROM parent',

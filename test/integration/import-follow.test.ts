@@ -1,7 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { SystemClock } from '../../base/clock.ts';
 import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
+import { checkLoggedFully } from '../../tools/import/follow/check-source.ts';
 import type { Follower } from '../../tools/import/follow/follower.ts';
+import { cutoverActions } from '../../tools/import/move/cutover-actions.ts';
+import { printSettingDifferences } from '../../tools/import/move/setting-differences.ts';
+import { readSourceState } from '../../tools/import/move/source-state.ts';
+import { OldServer } from '../../tools/import/old-server.ts';
 import { database } from '../oracle/statement.ts';
 import { eventually } from '../support/eventually.ts';
 import {
@@ -341,14 +347,54 @@ describe.each(['5.7', '8.0'] as const)('replicas of MySQL %s', (series) => {
     expect(await wouldResume(replica, target)).toBe(true);
     relay.serverPort = replica.port;
     source = replica;
+    const { unverified } = follower;
     expect(await follower.lag()).toBeNull();
     await follow();
     await expectEqual();
+    expect(follower.unverified, 'an earlier comparison no longer counts').toBeGreaterThan(
+      unverified,
+    );
 
     await primary.kill();
     await restartImport();
     await follow('SET GLOBAL read_only = OFF', 'UPDATE t SET n = n + 1');
     await expectEqual();
+  });
+
+  test('a source without a fence counts as stopped only if the imported schemas are', async () => {
+    await using primary = await startSource({ series });
+    await using replica = await startSource({ series });
+    const replicated = async (...statements: readonly string[]): Promise<void> => {
+      const [row] = await runAt(primary, ...statements, 'SELECT @@GLOBAL.gtid_executed AS gtids');
+      await runAt(replica, `DO WAIT_FOR_EXECUTED_GTID_SET('${row?.['gtids']}')`);
+    };
+    source = primary;
+    await beginWithTable();
+    await replicate(replica, primary);
+    await replicated();
+    source = replica;
+    await restartImport();
+    await follow();
+    using server = await OldServer.open(addressOf(replica, 'managed'));
+    const run = (sql: string) => server.query(sql);
+    const actions = cutoverActions({
+      ...{ server, follower, sourceFence: null, wayBack: null, clock: new SystemClock() },
+      outlook: { source: await readSourceState(run), binlogPorts: [] },
+      writers: { check: () => Promise.resolve() },
+      applyUntil: async (end) => void expect(await follower.applyUntil(end)).toBe(true),
+    });
+    const confirmAfter = async (meanwhile: () => Promise<unknown>): Promise<void> => {
+      const step = [{ source: run, cluster: run }, new AbortController().signal] as const;
+      await actions['catch-up']?.(...step);
+      await meanwhile();
+      await actions['confirm-fence']?.(...step);
+    };
+    await confirmAfter(() => replicated('INSERT INTO outside.t VALUES (1, 1)'));
+    for (const sql of [`UPDATE ${table} SET n = 0`, `TRUNCATE ${table}`])
+      await expect(confirmAfter(() => replicated(sql))).rejects.toThrow('still takes writes');
+    await expect(confirmAfter(() => runAt(replica, 'STOP SLAVE SQL_THREAD'))).rejects.toThrow(
+      'its replication is stopped or behind',
+    );
   });
 });
 
@@ -358,4 +404,37 @@ test('a source that becomes a replica without logging its updates is refused', a
   await beginWithTable();
   await runAt(silent, `CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = ${plain.port}`);
   await expect(follower.lag()).rejects.toThrow('turn log_slave_updates on');
+});
+
+test.each(['--binlog-do-db=logged', '--binlog-ignore-db=quiet'])(
+  'a schema that can change without a row event is refused: %s',
+  async (filter) => {
+    await using filtered = await startSource({ series: '5.7', options: [filter] });
+    await runAt(filtered, 'CREATE DATABASE logged', 'CREATE DATABASE quiet');
+    using server = await OldServer.open(addressOf(filtered, 'managed'));
+    await expect(checkLoggedFully(server, ['logged', 'quiet'])).rejects.toThrow(
+      'its binlog lacks the schema quiet',
+    );
+    const child = (name: string, rule: string): string =>
+      `CREATE TABLE logged.${name} (p INT, FOREIGN KEY (p) REFERENCES quiet.p (id) ${rule})`;
+    await runAt(filtered, 'CREATE TABLE quiet.p (id INT PRIMARY KEY)', child('a', ''));
+    await checkLoggedFully(server, ['logged']);
+    await runAt(filtered, child('b', 'ON DELETE SET NULL'));
+    await expect(checkLoggedFully(server, ['logged'])).rejects.toThrow(
+      'logged.b cascades from the schema quiet',
+    );
+  },
+);
+
+test('the settings that give statements another meaning in the cluster are listed', async () => {
+  await using old = await startSource({ series: '5.7', options: ['--default-time-zone=-03:30'] });
+  using server = await OldServer.open(addressOf(old, 'managed'));
+  const lines: string[] = [];
+  const report = { field: (_: string, ...values: readonly string[]) => void lines.push(...values) };
+  await printSettingDifferences(server, (sql) => runAt(plain, sql), report);
+  expect(lines).toEqual([
+    expect.stringMatching(/^collation_server /),
+    'explicit_defaults_for_timestamp is "OFF" at the source, and "ON" in the cluster',
+    expect.stringMatching(/^time_zone is "-03:30" at the source/),
+  ]);
 });

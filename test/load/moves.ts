@@ -122,6 +122,7 @@ function startImport(from: string) {
     });
   return {
     ended,
+    hasSaid: (text: string): boolean => output.includes(text),
     async says(text: string): Promise<void> {
       await until(() => output.includes(text) || child.stdout.closed, `the import says "${text}"`);
       assert(output.includes(text), `the import ended without saying "${text}"`);
@@ -190,6 +191,15 @@ async function cutOverForGood(atSource: Application, isStoppedByHand: boolean): 
   await cutover(flags);
 }
 
+/** There is no way back to a table of another engine. InnoDB refuses the key of `grouped`. */
+async function leaveOnlyInnoDb(source: Connection, schemas: readonly string[]): Promise<void> {
+  await cutover(['--dry-run'], 1);
+  for (const schema of schemas) {
+    await source.query(`ALTER TABLE ${schema}.hashed ENGINE = InnoDB`);
+    await source.query(`DROP TABLE ${schema}.grouped`);
+  }
+}
+
 async function cutOverAndBack(atSource: Application, inCluster: Application): Promise<void> {
   await cutover(['--dry-run']);
   assert.equal(inCluster.acknowledged.length, 0, 'the cluster took a write before the cutover');
@@ -227,16 +237,24 @@ async function runMove(move: Move, schema: string): Promise<void> {
   for (const sql of awkwardSchema(move.series, `${schema}_late`)) await source.query(sql);
 
   if (move.series === '5.7' || replica !== null) {
+    // The cluster cannot read the password hashes of 5.7.
+    using administrator = await connectToCluster();
+    await administrator.query(`ALTER USER ${schema} IDENTIFIED BY '${sourcePassword}'`);
+    await assert.rejects(connect(readWritePort, schema), /is locked/);
     await cutOverForGood(atSource, replica !== null);
     await assertEqual(source, schema, atSource.acknowledged);
+    await using inCluster = new Application(readWritePort, schema);
+    await inCluster.writesMore();
   } else {
     await using inCluster = new Application(readWritePort, schema);
+    await leaveOnlyInnoDb(source, [schema, `${schema}_late`]);
     await cutOverAndBack(atSource, inCluster);
     await assertEqual(source, schema, [...atSource.acknowledged, ...inCluster.acknowledged]);
     await using returned = new Application(primary.port, schema);
     await returned.writesMore();
   }
   await running.says('All is there');
+  assert(!running.hasSaid('Warning'), 'the import has warned without a cause');
   assert.deepEqual(await running.ended, [0, null]);
   await cutover(['--finish', ...withPassword]);
 }

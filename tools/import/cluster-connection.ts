@@ -73,7 +73,8 @@ async function connectToNode(
     // Otherwise the driver searches each megabyte for placeholders.
     queryFormat: (sql) => sql,
     multipleStatements: true,
-    flags: ['-SESSION_TRACK', '-IGNORE_SPACE', '-FOUND_ROWS'],
+    // With session tracking, the driver encodes in the character set that a statement has chosen.
+    flags: [...(statements === 'bytes' ? ['-SESSION_TRACK'] : []), '-IGNORE_SPACE', '-FOUND_ROWS'],
     ...((!isLoopback || authority !== null) && { ssl }),
   });
   connection.on('error', () => undefined);

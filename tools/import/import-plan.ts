@@ -11,6 +11,7 @@ import { type AccountStep, hostFindings, importedAccounts, planAccounts } from '
 import type { InputSurvey } from './core/input-survey.ts';
 import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
 import { ImportError } from './errors.ts';
+import { checkLoggedFully } from './follow/check-source.ts';
 import type { ImportRecord } from './import-record.ts';
 import { Preflight } from './preflight.ts';
 import { importProgress } from './progress.ts';
@@ -27,7 +28,7 @@ export interface ImportChoices {
   readonly isCheck: boolean;
   /** Import the rest when something cannot be imported. */
   readonly isForced: boolean;
-  /** After the copy, apply the source's changes until it is read-only. */
+  /** After the copy, apply the source's changes until the cutover. */
   readonly isFollowing: boolean;
   /** The character set of files that do not select one; null for UTF-8. */
   readonly characterSet: string | null;
@@ -84,10 +85,13 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   if (source.live !== null) {
     const bytes = [...source.tables.values()].reduce((sum, size) => sum + size, 0);
     await checkPrivileges(source.live.server, [...survey.schemas.keys()], findings);
-    if (choices.isFollowing) await checkRetention(source.live.server, bytes, findings);
+    if (choices.isFollowing) {
+      await checkLoggedFully(source.live.server, [...survey.schemas.keys()]);
+      await checkRetention(source.live.server, bytes, findings);
+    }
   }
   const accounts = [...copied, ...survey.accounts.difference(cluster.existing)];
-  const planned = planAccounts(source.accounts, cluster);
+  const planned = planAccounts(source.accounts, { ...cluster, isFollowing: choices.isFollowing });
   const addresses = await addressesOf(context.target);
   const hosts = hostFindings(accounts, (host) => isOutOfReach(host, addresses));
   for (const finding of [...planned.findings, ...hosts]) findings.add(finding);

@@ -21,6 +21,7 @@ import { printOutlook, readOutlook } from './move/cutover-outlook.ts';
 import { withUnlockedAccounts } from './move/move-accounts.ts';
 import { forgetMove } from './move/move-record.ts';
 import { isBeforeCutover, runMove, settleEarlierMove } from './move/run-move.ts';
+import { printSettingDifferences } from './move/setting-differences.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { ImportReport } from './report.ts';
 import { fileSource, type ImportSource, serverSource } from './source.ts';
@@ -41,6 +42,8 @@ export interface ImportShell {
 interface ImportResult {
   readonly findings: FindingList;
   readonly rows: number;
+  /** Following can add schemas to those of the plan, and drop some. */
+  readonly schemas?: readonly string[];
   readonly evidence: readonly string[];
 }
 
@@ -65,7 +68,10 @@ export async function runImport(options: ImportOptions, shell: ImportShell): Pro
     options.isFollowing && source.live !== null
       ? { ...source.live, ports: await shell.findPorts() }
       : null;
-  if (live !== null) printOutlook(await readOutlook(live.server, live.ports), report);
+  if (live !== null) {
+    printOutlook(await readOutlook(live.server, live.ports, namesOf(plan)), report);
+    await printSettingDifferences(live.server, (sql) => session.run(sql), report);
+  }
   if (options.isCheck) terminal.line('The check is complete. Nothing was written.');
   else if (live !== null) conclude(await runMove(plan, context, live), plan, context);
   else {
@@ -129,14 +135,14 @@ async function closeRecord(
 }
 
 function conclude(
-  { findings, rows, evidence }: ImportResult,
+  { findings, rows, evidence, schemas }: ImportResult,
   plan: ImportPlan,
   { report, terminal, choices }: ImportContext,
 ): void {
   report.findings(findings.all, 'Not imported');
   const accounts =
     plan.accounts.length === 0 ? '' : `, ${counted(plan.accounts.length, 'account')}`;
-  const totals = `${counted(rows, 'row')} in ${counted(plan.schemas.length, 'schema')}`;
+  const totals = `${counted(rows, 'row')} in ${counted((schemas ?? plan.schemas).length, 'schema')}`;
   if (findings.missingCount === 0) {
     report.field('Verified', ...evidence);
     terminal.line(`All is there: ${totals}${accounts}`);

@@ -6,6 +6,11 @@ import {
   planAccounts,
 } from '../../../tools/import/core/accounts.ts';
 import { findingLines } from '../../../tools/import/core/findings.ts';
+import {
+  accountDigests,
+  reviewAccounts,
+  unlockedAccounts,
+} from '../../../tools/import/move/move-accounts.ts';
 
 const cluster = {
   existing: new Set(['app@%']),
@@ -91,4 +96,22 @@ test('accounts whose host lets nobody in are named before they come', () => {
   const names = ['a@localhost', 'b@10.%', 'c@192.168.1.7', 'd@%', 'role@', 'e@mail@127.0.0.1'];
   const found = hostFindings(names, (host) => isOutOfReach(host, ['10.0.0.1']));
   expect(found.map(({ what }) => what)).toEqual(['c@192.168.1.7']);
+});
+
+test('the cutover unlocks an account whose password cannot be read, and names it until it has one', () => {
+  const definition =
+    "CREATE USER 'u'@'%' IDENTIFIED WITH 'mysql_native_password' AS '*AB' REQUIRE NONE ACCOUNT UNLOCK";
+  const source = [{ name: 'u@%', definition, grants: [] }];
+  const { steps, findings } = planAccounts(source, { ...cluster, isFollowing: true });
+  expect(steps[0]?.sql).toMatch(/PASSWORD EXPIRE ACCOUNT LOCK$/);
+  expect(findings[0]?.why).not.toContain('ACCOUNT UNLOCK');
+  const details = {
+    accountDigests: accountDigests(source),
+    clusterFence: { accounts: unlockedAccounts(source), events: [], schemas: [] },
+  };
+  expect(reviewAccounts(details, { source, expiredInCluster: ['u@%'] })).toMatchObject({
+    toUnlock: ['u@%'],
+    notes: [{ what: 'u@%', why: expect.stringContaining('IDENTIFIED BY') }],
+  });
+  expect(reviewAccounts(details, { source, expiredInCluster: [] }).notes).toEqual([]);
 });

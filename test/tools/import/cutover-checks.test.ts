@@ -11,12 +11,14 @@ const source: SourceState = {
   privileges: new Set([
     'SYSTEM_VARIABLES_ADMIN',
     'REPLICATION_SLAVE_ADMIN',
+    'SELECT',
     'RELOAD',
     'CREATE USER',
   ]),
   role: 'primary',
   canPersist: true,
   hasGtids: true,
+  hasFilters: false,
   isReadOnly: false,
   isSuperReadOnly: false,
   runsEvents: true,
@@ -40,7 +42,8 @@ test.each<[string, Partial<SourceState>]>([
 test.each<[string, Partial<SourceState>]>([
   ['MySQL 8.0.26', { version: 50_744, privileges: new Set(['ALL PRIVILEGES']) }],
   ['gtid_mode=ON', { hasGtids: false }],
-  ['RELOAD and CREATE USER', { privileges: new Set(['SUPER']) }],
+  ['filters', { hasFilters: true }],
+  ['SELECT and RELOAD and CREATE USER', { privileges: new Set(['SUPER']) }],
 ])('without %s there is a fence, but no way back', (reason, change) => {
   expect(fenceObstacle({ ...source, ...change })).toBeNull();
   expect(wayBackObstacle({ ...source, ...change }, nodes)).toContain(reason);
@@ -48,4 +51,8 @@ test.each<[string, Partial<SourceState>]>([
 
 test('a node of an earlier release rules out the way back', () => {
   expect(wayBackObstacle(source, { ...nodes, outdated: ['n3'] })).toContain('upgraded on n3');
+});
+
+test('a table without transactions rules out the way back', () => {
+  expect(wayBackObstacle(source, nodes, ['shop.log'])).toContain('shop.log must be converted');
 });

@@ -19,6 +19,8 @@ export interface ClusterAccounts {
   readonly grantable: ReadonlySet<string>;
   /** The authentication plugins that the cluster's servers have. */
   readonly plugins: ReadonlySet<string>;
+  /** A cutover will unlock the accounts, and until then they must stay locked. */
+  readonly isFollowing?: boolean;
 }
 
 export interface AccountStep {
@@ -84,7 +86,7 @@ export function hostFindings(
 
 function makeAccount(
   { name, definition }: OldAccount,
-  { plugins }: ClusterAccounts,
+  { plugins, isFollowing }: ClusterAccounts,
   findings: ImportFinding[],
 ): AccountStep {
   const what = `account ${name}`;
@@ -99,12 +101,13 @@ function makeAccount(
   findings.push({
     kind: 'note',
     what: name,
-    why: `locked, because MySQL can no longer read its password (${plugin}); run ALTER USER … IDENTIFIED BY '…' ACCOUNT UNLOCK`,
+    why: `locked, because MySQL can no longer read its password (${plugin}); run ALTER USER … IDENTIFIED BY '…' ${isFollowing ? 'before the cutover, which unlocks it' : 'ACCOUNT UNLOCK'}`,
   });
   const [requirement = ''] = /REQUIRE (?:NONE|SSL|X509)/i.exec(rest.slice(identified.length)) ?? [];
+  // The expiry shows that nobody has set a password yet.
   return {
     what,
-    sql: `CREATE USER IF NOT EXISTS ${quoted} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD ${requirement} ACCOUNT LOCK`,
+    sql: `CREATE USER IF NOT EXISTS ${quoted} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD ${requirement} ${isFollowing ? 'PASSWORD EXPIRE ' : ''}ACCOUNT LOCK`,
   };
 }
 

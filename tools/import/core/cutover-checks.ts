@@ -11,6 +11,8 @@ export interface SourceState {
   /** A setting made with SET PERSIST survives a restart. */
   readonly canPersist: boolean;
   readonly hasGtids: boolean;
+  /** A new replication channel would get filters such as `replicate-do-db`. */
+  readonly hasFilters: boolean;
   readonly isReadOnly: boolean;
   readonly isSuperReadOnly: boolean;
   readonly runsEvents: boolean;
@@ -39,14 +41,26 @@ export function fenceObstacle(source: SourceState): string | null {
   return lacks(source, 'SYSTEM_VARIABLES_ADMIN');
 }
 
-/** Why the source cannot replicate from the cluster after the cutover; null if it can. */
-export function wayBackObstacle(source: SourceState, nodes: WayBackNodes): string | null {
+/**
+ * Why the source cannot replicate from the cluster after the cutover; null if it can. With GTIDs, a
+ * replica stops at a transaction that writes to InnoDB and to one of `otherEngineTables`.
+ */
+export function wayBackObstacle(
+  source: SourceState,
+  nodes: WayBackNodes,
+  otherEngineTables: readonly string[] = [],
+): string | null {
   if (source.version < wayBackSince) return 'only MySQL 8.0.26 or newer can follow the cluster';
   const obstacle = fenceObstacle(source) ?? lacks(source, 'REPLICATION_SLAVE_ADMIN');
   if (obstacle !== null) return obstacle;
-  const missing = ['RELOAD', 'CREATE USER'].filter((name) => !has(source, name));
-  if (missing.length > 0) return `the account needs ${missing.join(' and ')} at the source`;
+  const missing = ['SELECT', 'RELOAD', 'CREATE USER'].filter((name) => !has(source, name));
+  if (missing.length > 0) return `the account needs ${missing.join(' and ')} ON *.* at the source`;
   if (!source.hasGtids) return 'the source needs gtid_mode=ON, which can be set without a restart';
+  if (source.hasFilters)
+    return "the source has replicate-* filters, which would drop the cluster's writes";
+  const [table, ...more] = otherEngineTables;
+  if (table !== undefined)
+    return `${table}${more.length > 0 ? ` and ${more.length} more` : ''} must be converted to InnoDB at the source, to take part in transactions`;
   if (nodes.outdated.length > 0)
     return `binraft must first be upgraded on ${nodes.outdated.join(', ')}`;
   return nodes.areOutOfReach

@@ -1,3 +1,4 @@
+import { escape as quote } from 'mysql2';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import {
   type BinlogPosition,
@@ -49,6 +50,34 @@ async function whyNotFollowable(server: OldServer): Promise<string | null> {
   const channels = await server.query(`SHOW ${version < 80022 ? 'SLAVE' : 'REPLICA'} STATUS`);
   if (channels.length === 0) return null;
   return `it is a replica whose binlog lacks the changes that it receives; turn ${logsUpdates} on, or import from its source`;
+}
+
+/** Refuses schemas whose rows can change without an event that following would apply. */
+export async function checkLoggedFully(
+  server: OldServer,
+  schemas: readonly string[],
+): Promise<void> {
+  const refusal = (why: string): ImportError =>
+    new ImportError('IMPORT_SOURCE_FAILED', `${server.name} cannot be followed: ${why}`);
+  const [status = {}] = await server.query(server.binlogStatusSql);
+  const [only, ignored] = [status['Binlog_Do_DB'], status['Binlog_Ignore_DB']];
+  const lists = (filter: unknown, schema: string): boolean => `,${filter},`.includes(`,${schema},`);
+  const unlogged = schemas.find((name) => (only ? !lists(only, name) : lists(ignored, name)));
+  if (unlogged !== undefined)
+    throw refusal(
+      `its binlog lacks the schema ${unlogged}; restart it without binlog-${only ? 'do' : 'ignore'}-db, or name the other schemas`,
+    );
+  const names = quote(['', ...schemas]);
+  const [key] = await server.query(
+    `SELECT CONCAT(constraint_schema, '.', table_name) AS child, unique_constraint_schema AS parent
+     FROM information_schema.referential_constraints
+     WHERE constraint_schema IN (${names}) AND unique_constraint_schema NOT IN (${names})
+       AND CONCAT(update_rule, delete_rule) REGEXP 'CASCADE|SET' LIMIT 1`,
+  );
+  if (key !== undefined)
+    throw refusal(
+      `a foreign key of ${key['child']} cascades from the schema ${key['parent']}, and the binlog lacks such changes; import both schemas, or drop that key`,
+    );
 }
 
 export async function readBinlogFacts(server: OldServer): Promise<BinlogFacts> {

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { BytesError } from '../../../base/bytes.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { BinlogError } from '../../../mysql-bridge/formats/binlog/binlog-error.ts';
+import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
 import { importRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
 import type { ZoneHints } from '../../../mysql-bridge/replication/replay/settings/zone-hints.ts';
@@ -52,6 +53,8 @@ export interface FollowMemory {
   stored: FollowState;
   /** The source's time, in seconds, of the transaction that was read last; 0 before the first. */
   readSeconds: number;
+  /** Grows whenever rows of an imported table are read. */
+  rowEvents: number;
 }
 
 const writerLock = "'binraft import writer'";
@@ -154,6 +157,7 @@ export class FollowAttempt {
     do {
       const { value } = await this.#events.next();
       await this.#applier.take(value);
+      if (this.#parts.rows.isInTransaction) this.#memory.rowEvents += 1;
       this.#memory.readSeconds = Math.max(this.#memory.readSeconds, value.header.timestamp);
     } while (this.#applier.transaction !== null);
     const { position } = this.#source;
@@ -202,10 +206,10 @@ async function resumeAt(
       schemas,
       missing: [...options.missing, ...missing],
     });
-  return {
-    facts,
-    progress: new FollowProgress(state, new ReadPosition(state, start, facts), scopeOf),
-  };
+  const progress = new FollowProgress(state, new ReadPosition(state, start, facts), scopeOf);
+  // Equal GTIDs do not prove that this server has the data of the one that was compared.
+  if (start instanceof GtidSet) progress.noteUnverified();
+  return { facts, progress };
 }
 
 /** Null for a failure that is not about the current transaction. */

@@ -56,6 +56,7 @@ export class Follower implements AsyncDisposable {
       systemZones: new Map(),
       stored,
       readSeconds: 0,
+      rowEvents: 0,
     };
   }
 
@@ -81,6 +82,11 @@ export class Follower implements AsyncDisposable {
   /** Grows with each change whose result only a new comparison can confirm, such as DDL. */
   get unverified(): number {
     return this.#memory.stored.unverified;
+  }
+
+  /** Grows with each change of what is imported, and not with skipped events. */
+  get changes(): number {
+    return this.#memory.rowEvents + this.unverified;
   }
 
   /** The objects that are missing in the cluster, and those that following has adapted. */

@@ -5,21 +5,26 @@ import type { SnapshotComparison } from '../compare/compare-snapshots.ts';
 import { hostFindings } from '../core/accounts.ts';
 import { cutOver } from '../core/cutover-steps.ts';
 import { cutoverRefused, ImportError } from '../errors.ts';
+import { AttemptSession } from '../follow/attempt-session.ts';
+import { checkLoggedFully } from '../follow/check-source.ts';
+import { startOverHint } from '../follow/interruptions.ts';
 import { OldServer } from '../old-server.ts';
 import { ImportReport } from '../report.ts';
 import { addressesOf } from '../target.ts';
 import { listSchemas } from './cluster-fence.ts';
+import { raiseCounters } from './counters.ts';
 import { cutoverActions } from './cutover-actions.ts';
 import { type CutoverOutlook, printOutlook, readOutlook } from './cutover-outlook.ts';
 import { type CutoverChoices, CutoverRequest } from './cutover-request.ts';
-import { enabledEvents } from './events.ts';
+import { listEvents } from './events.ts';
 import type { FinishedComparison, Following } from './following.ts';
 import { printComparison } from './live-comparison.ts';
 import { reviewAccounts } from './move-accounts.ts';
 import type { MoveDetails } from './move-record.ts';
+import { printSettingDifferences } from './setting-differences.ts';
 import { planSourceFence } from './source-fence.ts';
-import { executedGtids } from './sql.ts';
-import { runSteps } from './step-runner.ts';
+import { executedGtids, type RunSql } from './sql.ts';
+import { runSteps, until } from './step-runner.ts';
 
 const passesMax = 5;
 
@@ -37,16 +42,18 @@ export async function carryOutCutover(
   const report = new ImportReport({ ...terminal, line: print });
   await request.flush();
   await printPlan(following, choices, report);
+  checkComplete(following, report);
   const { data, writers } = await compare(following, request, report);
 
   // The comparison may have taken hours, so everything else is read after it.
   using server = await OldServer.open(address);
-  const outlook = await readOutlook(server, following.options.ports);
+  const outlook = await readOutlook(server, following.options.ports, follower.schemas);
   checkChoices(outlook, choices);
   await following.noteSource(outlook.source);
   const details = await planDetails(following, { server, outlook, choices }, report);
   const signal = AbortSignal.timeout(1000 * choices.timeoutSeconds);
   try {
+    if (!choices.isDryRun) await raiseCountersEarly(following, server, signal);
     await writers.check(await executedGtids(cluster), signal);
     await following.catchUp(server, signal);
   } catch (thrown) {
@@ -55,6 +62,10 @@ export async function carryOutCutover(
       `the cluster has not caught up within ${choices.timeoutSeconds} s; try again when the source writes less`,
     );
   }
+  checkComplete(following, report);
+  await checkLoggedFully(server, follower.schemas);
+  if (!following.comparison.isReusable)
+    print('Schema changes since the start of the comparison were applied, but not compared.');
   if (choices.isDryRun) {
     print('The cutover can begin. This was a dry run, so nothing was changed.');
     return null;
@@ -96,17 +107,42 @@ export async function carryOutCutover(
   return { ...data, evidence: [...data.evidence, later] };
 }
 
+/** Each counter takes a commit. This leaves for the pause only the tables that are in use. */
+async function raiseCountersEarly(
+  { options }: Following,
+  server: OldServer,
+  signal: AbortSignal,
+): Promise<void> {
+  using session = new AttemptSession(options.target, 'text');
+  await raiseCounters(
+    (sql) => server.query(sql),
+    until(signal, session.run),
+    options.follower.schemas,
+  );
+}
+
 async function printPlan(
   { options }: Following,
   choices: CutoverChoices,
   report: ImportReport,
 ): Promise<void> {
   using server = await OldServer.open(options.address);
-  const outlook = await readOutlook(server, options.ports);
+  const outlook = await readOutlook(server, options.ports, options.follower.schemas);
   report.field('Source', `${server.name}, version ${server.version}`);
   const noWayBack = outlook.noWayBack ?? (choices.wantsWayBack ? null : 'of --no-way-back');
   printOutlook({ ...outlook, noWayBack }, report);
+  await printSettingDifferences(server, options.cluster, report);
   checkChoices(outlook, choices);
+}
+
+/** The comparison leaves out what could not be imported. */
+function checkComplete({ options }: Following, report: ImportReport): void {
+  const missing = options.follower.findings.all.filter(({ kind }) => kind === 'missing');
+  if (missing.length === 0 || options.isForced) return;
+  report.findings(missing, 'Not imported');
+  throw cutoverRefused(
+    `the cluster lacks what is listed above. To cut over without it, stop the import, and run it again with --force. ${startOverHint}`,
+  );
 }
 
 function checkChoices({ noFence, noWayBack }: CutoverOutlook, choices: CutoverChoices): void {
@@ -159,20 +195,26 @@ async function planDetails(
   report: ImportReport,
 ): Promise<Pick<MoveDetails, 'imported' | 'clusterFence' | 'sourceFence' | 'wayBack'>> {
   const { named, cluster, follower, target } = following.options;
-  const locked = await cluster(
-    "SELECT CONCAT(User, '@', Host) AS name FROM mysql.user WHERE account_locked = 'Y'",
+  const expired = await cluster(
+    "SELECT CONCAT(User, '@', Host) AS name FROM mysql.user WHERE password_expired = 'Y'",
   );
   const { toUnlock, notes } = reviewAccounts(following.move.details, {
     source: named.length > 0 ? [] : await server.accounts(),
-    lockedInCluster: locked.map(({ name }) => String(name)),
+    expiredInCluster: expired.map(({ name }) => String(name)),
   });
   const addresses = await addressesOf(target);
   const hosts = hostFindings(toUnlock, (host) => isOutOfReach(host, addresses));
   const skipped = Object.entries(follower.skipped).map(([rule, count]) => `${rule} ${count}`);
   if (skipped.length > 0) report.field('Skipped', skipped.join(', '));
   const missing = follower.findings.all.filter(({ kind }) => kind === 'missing');
-  report.findings([...notes, ...hosts, ...missing], 'Not imported');
-  const events = await enabledEvents((sql) => server.query(sql), follower.schemas);
+  const source: RunSql = (sql) => server.query(sql);
+  const why =
+    'stays disabled, because a replica does not say whether an event runs; enable it after the cutover if it should';
+  const received = (await listEvents(source, follower.schemas, 'SIDE_DISABLED')).map(
+    (event) => ({ kind: 'note', what: `event ${event}`, why }) as const,
+  );
+  report.findings([...notes, ...hosts, ...received, ...missing], 'Not imported');
+  const events = await listEvents(source, follower.schemas, 'ENABLED');
   return {
     imported: { ...following.move.details.imported, schemas: follower.schemas },
     clusterFence: { accounts: toUnlock, events, schemas: [] },

@@ -4,7 +4,7 @@ import {
   type MovedSchemas,
 } from '../../../mysql-bridge/replication/consumers/way-back.ts';
 import { quotedAccount } from '../core/accounts.ts';
-import { enabledEvents, setEvents } from './events.ts';
+import { listEvents, setEvents } from './events.ts';
 import { forClusterOnly, type RunSql } from './sql.ts';
 
 /** What is closed in the cluster while the source takes the writes. */
@@ -32,7 +32,7 @@ export async function planClusterFence(
     "SELECT CONCAT(User, '@', Host) AS name FROM mysql.user WHERE account_locked = 'N' AND CONCAT(User, '@', Host) <> CURRENT_USER()",
   );
   const accounts = open.map(({ name }) => String(name)).filter((name) => imported.includes(name));
-  return { accounts, events: await enabledEvents(run, schemas), schemas };
+  return { accounts, events: await listEvents(run, schemas, 'ENABLED'), schemas };
 }
 
 export async function writableSchemas(

@@ -17,16 +17,17 @@ import { prepareWayBack, startWayBack } from './way-back-channel.ts';
 
 export interface CutoverParts extends Pick<MoveDetails, 'sourceFence' | 'wayBack'> {
   readonly server: OldServer;
-  readonly outlook: CutoverOutlook;
+  readonly outlook: Pick<CutoverOutlook, 'source' | 'binlogPorts'>;
   readonly follower: Follower;
-  readonly writers: OtherWriters;
+  readonly writers: Pick<OtherWriters, 'check'>;
   readonly clock: Clock;
   /** Applies the source's binlog up to this position, or rejects. */
   readonly applyUntil: (end: SourcePosition, signal: AbortSignal) => Promise<void>;
 }
 
-/** A source without a fence counts as stopped if its binlog does not grow for this long. */
+/** A source without a fence counts as stopped if nothing imported changes for this long. */
 const quietMs = 2000;
+const stillWritten = 'the source still takes writes';
 
 /** The actions of a cutover before its decision. */
 export function cutoverActions(parts: CutoverParts): MoveActions {
@@ -35,11 +36,6 @@ export function cutoverActions(parts: CutoverParts): MoveActions {
   let quietUntilMs = 0;
   let monitor: WayBack['monitor'] | undefined;
   let clusterGtids = new GtidSet();
-  const checkQuiet = async (): Promise<void> => {
-    const { file, position } = await server.binlogPlace();
-    if (file !== end?.file || position !== end.position)
-      throw new Error('the source still takes writes');
-  };
   const common: MoveActions = {
     ...(sourceFence !== null && {
       'fence-source': ({ source }) => fenceSource(source, sourceFence),
@@ -63,7 +59,10 @@ export function cutoverActions(parts: CutoverParts): MoveActions {
           await clock.delay(Math.max(0, quietUntilMs - clock.monotonicMs()), { signal });
         else await checkFenced(source);
         await checkReplicaIsCurrent(source, outlook.source);
-        await checkQuiet();
+        // The binlog may grow: managed services write heartbeats, and other schemas may be in use.
+        const { changes } = follower;
+        await parts.applyUntil(await server.binlogPlace(), signal);
+        if (follower.changes !== changes) throw new Error(stillWritten);
       },
     };
   return {
@@ -75,7 +74,8 @@ export function cutoverActions(parts: CutoverParts): MoveActions {
     'start-way-back': async (sides) => {
       assert(monitor !== undefined, 'the way back is prepared before it is started');
       const sourceGtids = String(await executedGtids(sides.source));
-      await checkQuiet();
+      const { file, position } = await server.binlogPlace();
+      if (file !== end?.file || position !== end.position) throw new Error(stillWritten);
       await startWayBack(sides, {
         schemas: wayBack,
         sourceGtids,

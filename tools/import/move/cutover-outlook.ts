@@ -6,6 +6,7 @@ import { fenceObstacle, type SourceState, wayBackObstacle } from '../core/cutove
 import type { OldServer } from '../old-server.ts';
 import type { ImportReport } from '../report.ts';
 import { readSourceState } from './source-state.ts';
+import { literal } from './sql.ts';
 
 /** Whether the fence and the way back will work. */
 export interface CutoverOutlook {
@@ -20,6 +21,7 @@ export interface CutoverOutlook {
 export async function readOutlook(
   server: OldServer,
   { replicas }: FoundPorts,
+  schemas: readonly string[],
 ): Promise<CutoverOutlook> {
   const source = await readSourceState((sql) => server.query(sql));
   const cluster = (await replicas?.status()) ?? null;
@@ -32,14 +34,22 @@ export async function readOutlook(
   }));
   const { host } = server.address;
   const isRemote = !(host.startsWith('/') || (await isThisMachine(host)));
+  const tables = await server.query(
+    `SELECT CONCAT(table_schema, '.', table_name) AS name FROM information_schema.tables
+     WHERE engine <> 'InnoDB' AND table_schema IN (${['', ...schemas].map(literal).join(', ')}) ORDER BY 1`,
+  );
   const noWayBack =
     nodes.length === 0
       ? 'no node reports its status'
-      : wayBackObstacle(source, {
-          outdated: nodes.filter(({ move }) => move === undefined).map(({ node }) => node),
-          areOutOfReach:
-            isRemote && binlogPorts.every((port) => /^(?:127\.|::1$|localhost$)/.test(port.host)),
-        });
+      : wayBackObstacle(
+          source,
+          {
+            outdated: nodes.filter(({ move }) => move === undefined).map(({ node }) => node),
+            areOutOfReach:
+              isRemote && binlogPorts.every((port) => /^(?:127\.|::1$|localhost$)/.test(port.host)),
+          },
+          tables.map(({ name }) => String(name)),
+        );
   return { source, noFence: fenceObstacle(source), noWayBack, binlogPorts };
 }
 

@@ -62,6 +62,7 @@ export class FollowLoop {
       const compared = await (request === null ? this.#watchSource() : this.#answer(request));
       if (compared !== null) return compared;
       this.#showLag();
+      this.#showMissing();
       await this.#compare();
     }
   }
@@ -181,6 +182,12 @@ export class FollowLoop {
         'near',
         'The cluster follows within seconds. To move the writes to it, run binraft cutover',
       );
+  }
+
+  #showMissing(): void {
+    for (const { kind, what, why } of this.#following.options.follower.findings.all)
+      if (kind === 'missing')
+        this.#say(`${what} ${why}`, `Warning: ${what} is not imported: ${why}`);
   }
 
   /** Compares once when the cluster has caught up, so that a difference is known early. */

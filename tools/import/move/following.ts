@@ -14,6 +14,8 @@ import { type MoveRecord, writeMove } from './move-record.ts';
 
 export interface FollowingOptions extends LiveComparisonOptions {
   readonly terminal: Terminal;
+  /** The user accepts that some objects are not imported. */
+  readonly isForced: boolean;
 }
 
 export type FinishedComparison = Extract<ComparisonState, { kind: 'done' }>;

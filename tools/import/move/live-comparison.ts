@@ -54,7 +54,7 @@ export class LiveComparison implements Disposable {
     return this.#state;
   }
 
-  /** False after a difference, a write of another session, or a followed schema change. */
+  /** False after a difference, a stray write, a schema change, or a failover of the source. */
   get isReusable(): boolean {
     const isEqual = (this.#data?.differences.length ?? 0) === 0;
     return (

@@ -10,8 +10,12 @@ import type { MoveDetails } from './move-record.ts';
 
 const unlocked = ' ACCOUNT UNLOCK';
 
+export function unlockedAccounts(accounts: readonly OldAccount[]): readonly string[] {
+  return accounts.filter(({ definition }) => definition.includes(unlocked)).map(({ name }) => name);
+}
+
 /** The imported accounts that can log in once the import is complete. */
-export function usableAccounts({ accounts, accountSteps }: ImportPlan): readonly string[] {
+function usableAccounts({ accounts, accountSteps }: ImportPlan): readonly string[] {
   const usable = new Set(accountSteps.filter(createsUsable).map(({ what }) => what));
   return accounts.filter((name) => usable.has(`account ${name}`));
 }
@@ -51,23 +55,23 @@ export interface AccountReview {
 }
 
 export function reviewAccounts(
-  details: MoveDetails,
+  details: Pick<MoveDetails, 'accountDigests' | 'clusterFence'>,
   now: {
     readonly source: readonly OldAccount[];
-    readonly lockedInCluster: readonly string[];
+    readonly expiredInCluster: readonly string[];
   },
 ): AccountReview {
   const [before, after] = [details.accountDigests, accountDigests(now.source)];
-  const open = now.source
-    .filter(({ definition }) => definition.includes(unlocked))
-    .map(({ name }) => name);
+  const open = unlockedAccounts(now.source);
   const toUnlock = details.clusterFence.accounts.filter((name) => open.includes(name));
+  // Locking an account is a common way to stop the writers of a source that cannot be fenced.
+  const locked = details.clusterFence.accounts.filter(
+    (name) => name in after && !open.includes(name),
+  );
   const changed = Object.keys({ ...before, ...after }).filter(
-    (name) => before[name] !== after[name],
+    (name) => before[name] !== after[name] && !locked.includes(name),
   );
-  const unusable = now.lockedInCluster.filter(
-    (name) => name in after && open.includes(name) && !toUnlock.includes(name),
-  );
+  const unusable = now.expiredInCluster.filter((name) => toUnlock.includes(name));
   const notes = (names: readonly string[], why: string): ImportFinding[] =>
     names.map((what) => ({ kind: 'note', what, why }));
   return {
@@ -78,8 +82,12 @@ export function reviewAccounts(
         'created, changed or dropped at the source since the copy; repeat that in the cluster',
       ),
       ...notes(
+        locked,
+        'locked at the source since the copy, so it stays locked in the cluster; if applications need it, run ALTER USER … ACCOUNT UNLOCK after the cutover',
+      ),
+      ...notes(
         unusable,
-        "stays locked in the cluster; run ALTER USER … IDENTIFIED BY '…' ACCOUNT UNLOCK",
+        "cannot log in to the cluster until you run ALTER USER … IDENTIFIED BY '…' there",
       ),
     ],
   };

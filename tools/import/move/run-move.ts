@@ -16,7 +16,7 @@ import { uncomparedObjects } from '../verify.ts';
 import { setAccounts } from './cluster-fence.ts';
 import { FollowLoop, reportEveryMs } from './follow-loop.ts';
 import { Following } from './following.ts';
-import { accountDigests, usableAccounts, withLockedAccounts } from './move-accounts.ts';
+import { accountDigests, unlockedAccounts, withLockedAccounts } from './move-accounts.ts';
 import { type MoveRecord, readMove, reportLag, writeMove } from './move-record.ts';
 import { readSourceState } from './source-state.ts';
 import { oneAtATime, type RunSql, readValue } from './sql.ts';
@@ -67,6 +67,7 @@ export async function runMove(
 ): Promise<{
   readonly findings: FindingList;
   readonly rows: number;
+  readonly schemas: readonly string[];
   readonly evidence: readonly string[];
 }> {
   const { session, record, target, choices, terminal, clock } = context;
@@ -99,6 +100,7 @@ export async function runMove(
     {
       ...{ address, target, cluster, follower, clock, terminal },
       named: choices.schemas,
+      isForced: choices.isForced,
       ports,
       isLowerCase: (await readValue(cluster, 'SELECT @@lower_case_table_names')) !== '0',
       uncompared: () => uncomparedObjects(plan, follower.findings),
@@ -108,7 +110,7 @@ export async function runMove(
   const { differences, evidence, rows } = await new FollowLoop(following).run();
   const { findings } = follower;
   for (const difference of differences) findings.add(difference);
-  return { findings, evidence, rows };
+  return { findings, evidence, rows, schemas: follower.schemas };
 }
 
 async function newMove(
@@ -125,7 +127,11 @@ async function newMove(
     isLone: role === 'lone',
     accountDigests: accountDigests(source.accounts),
     imported: { schemas: plan.schemas.map(({ name }) => name), accounts: plan.accounts },
-    clusterFence: { accounts: usableAccounts(plan), events: [], schemas: [] },
+    clusterFence: {
+      accounts: unlockedAccounts(source.accounts).filter((name) => plan.accounts.includes(name)),
+      events: [],
+      schemas: [],
+    },
     sourceFence: null,
     wayBack: null,
   };
@@ -153,7 +159,7 @@ async function copy(
   context: ImportContext,
   { address, move }: { readonly address: OldServerAddress; readonly move: MoveRecord },
 ): Promise<readonly ImportFinding[]> {
-  const { session, record, report, target, clock, choices } = context;
+  const { session, record, target, clock, choices } = context;
   using reporter = new ClusterSession(target, clock);
   const run: RunSql = (sql) => reporter.run(sql);
   await writeMove(run, move);
@@ -163,7 +169,6 @@ async function copy(
   const { planner, from } = await loadDump(withLockedAccounts(plan), context).finally(stop);
   assert(from !== null, 'a copy that is followed has a binlog position');
   const missing = planner.findings.all.filter(({ kind }) => kind === 'missing');
-  report.findings(missing, 'Not imported');
   // The first connection may have been idle for longer than the source allows.
   using server = await OldServer.open(address);
   await storePosition(session, server, from);

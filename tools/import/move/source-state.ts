@@ -1,10 +1,14 @@
+import { escape as quote } from 'mysql2';
 import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
 import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
 import { grantablePrivileges } from '../core/accounts.ts';
 import type { SourceState } from '../core/cutover-checks.ts';
-import type { RunSql } from './sql.ts';
+import { type RunSql, readValue } from './sql.ts';
 
 const replicaWordsSince = 80_022;
+const positionWordsSince = 80_026;
+/** How long a replica may need to apply what it has received. */
+const applySeconds = 5;
 
 export async function readSourceState(run: RunSql): Promise<SourceState> {
   const rows = await run(
@@ -19,6 +23,10 @@ export async function readSourceState(run: RunSql): Promise<SourceState> {
     variable('group_replication_group_name') !== '' ||
     !['', 'none'].includes(variable('wsrep_provider'));
   const grants = await run('SHOW GRANTS');
+  // MySQL 5.7 lacks this table, and an account that may not read it has no way back anyway.
+  const filters = await run(
+    "SELECT 1 FROM performance_schema.replication_applier_global_filters WHERE filter_rule <> ''",
+  ).catch(() => []);
   return {
     uuid: variable('server_uuid'),
     version,
@@ -26,6 +34,7 @@ export async function readSourceState(run: RunSql): Promise<SourceState> {
     role: isInGroup ? 'group' : await readRole(run, version),
     canPersist: variable('persisted_globals_load') === 'ON',
     hasGtids: variable('gtid_mode') === 'ON',
+    hasFilters: filters.length > 0,
     isReadOnly: variable('read_only') === 'ON',
     isSuperReadOnly: variable('super_read_only') === 'ON',
     runsEvents: variable('event_scheduler') === 'ON',
@@ -41,11 +50,10 @@ async function readRole(run: RunSql, version: number): Promise<SourceState['role
 /** A replica that is stopped or delayed has a quiet binlog, although it lacks writes. */
 export async function checkReplicaIsCurrent(run: RunSql, { version }: SourceState): Promise<void> {
   for (const row of await readChannels(run, version)) {
+    const received = `${quote(String(row['Source_Log_File']))}, ${row['Read_Source_Log_Pos']}`;
+    const wait = `${version < positionWordsSince ? 'MASTER' : 'SOURCE'}_POS_WAIT(${received}, ${applySeconds}, ${quote(String(row['Channel_Name']))})`;
     const isCurrent =
-      row['Replica_IO_Running'] === 'Yes' &&
-      row['Replica_SQL_Running'] === 'Yes' &&
-      row['Source_Log_File'] === row['Relay_Source_Log_File'] &&
-      row['Read_Source_Log_Pos'] === row['Exec_Source_Log_Pos'];
+      row['Replica_IO_Running'] === 'Yes' && (await readValue(run, `SELECT ${wait} >= 0`)) === '1';
     if (!isCurrent)
       throw new Error(
         `the source may lack writes of ${row['Source_Host']}, because its replication is stopped or behind`,
