@@ -12,7 +12,7 @@ RUN set -- /package/*.tgz \
  && { [ $# -eq 1 ] || { echo "The build context has several packages. Keep one of: $*" >&2; exit 1; }; } \
  && npm install --global --ignore-scripts --prefix /opt/binraft "$1"
 
-# `binraft import --follow` needs mysqlbinlog. Only the images of MySQL 9 have it, inside MySQL Shell.
+# mysqlbinlog reads the transactions that a recovery saves. Only the images of MySQL 9 have it, inside MySQL Shell.
 FROM mysql:9.7 AS shell
 
 FROM mysql:${MYSQL}
