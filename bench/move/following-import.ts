@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import type { SqlEndpoint } from '../sql.ts';
-import { database } from './move-source.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 const pollMs = 100;
@@ -25,7 +24,6 @@ export async function startImport(
     main,
     'import',
     `${source.user}@127.0.0.1:${source.port}`,
-    database,
     '--follow',
     '--admin',
     String(adminPort),
