@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { tuneHeapForCopying } from '../node/heap-growth.ts';
+import { stopYoungGrowth, tuneHeapForCopying } from '../node/heap-growth.ts';
 import { findPorts } from '../tools/changes/find-ports.ts';
 import { ImportError } from '../tools/import/errors.ts';
 import { sqlFileName } from '../tools/import/input/open-inputs.ts';
@@ -52,6 +52,7 @@ async function importCommand(
   shell: Pick<ImportShell, 'terminal' | 'clock'>,
 ): Promise<void> {
   tuneHeapForCopying();
+  if (options.follow) stopYoungGrowth();
   const characterSet = options.defaultCharacterSet ?? null;
   if (characterSet !== null && !/^\w+$/.test(characterSet)) {
     const message = `--default-character-set takes MySQL's name of one, such as latin1 or cp1251, not ${characterSet}`;

@@ -58,6 +58,14 @@ export function tuneHeapForCopying(): void {
 }
 
 /**
+ * Keeps the young generation at its present size, in a process that was started without
+ * `youngGenerationFlags`. Many small objects would otherwise make it grow to 128 MiB.
+ */
+export function stopYoungGrowth(): void {
+  setFlagsFromString('--semi-space-growth-factor=1');
+}
+
+/**
  * Flags for a node's command line, because V8 reads them before it creates a heap. They limit each
  * thread's semi-spaces, which are otherwise 16 MiB or more. Under load a node then uses 153 to 185
  * MiB of private memory instead of 193 to 290, at no measurable cost in CPU time.

@@ -16,7 +16,8 @@ export interface RowBatchOptions {
   readonly isCareful: boolean;
 }
 
-const commandBytes = 256 * 1024;
+/** Each command waits for the quorum. With 256 KiB, the leader needs 70% more CPU time. */
+const commandBytes = 2 * 1024 * 1024;
 const namedTablesMax = 5;
 const unknownError = 1105;
 
