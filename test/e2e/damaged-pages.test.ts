@@ -28,6 +28,8 @@ beforeAll(async () => {
     "INSERT INTO bank.archive VALUES (1, REPEAT('a', 200))",
     'CREATE TABLE bank.rate (id INT PRIMARY KEY, percent INT)',
     'INSERT INTO bank.rate VALUES (1, 5)',
+    // A trigger rules out a repair of single rows, so a difference in this table needs a reseed.
+    'CREATE TRIGGER bank.rounded BEFORE INSERT ON bank.rate FOR EACH ROW SET NEW.percent = ROUND(NEW.percent)',
   );
 });
 
