@@ -51,7 +51,7 @@ async function answerOf(port: number): Promise<string> {
   if (greeting?.[0] === ResponseHeader.err) return /PROXY_\w+/.exec(greeting.toString())?.[0] ?? '';
   if (greeting !== undefined) {
     const { capabilities } = readGreeting(greeting);
-    return `a log-in of MySQL ${(capabilities & Capability.ssl) === 0 ? 'without' : 'with'} TLS`;
+    return `a MySQL greeting ${(capabilities & Capability.ssl) === 0 ? 'without' : 'with'} TLS`;
   }
   const request = `GET /status HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`;
   const response = await firstBytes(port, request);
