@@ -25,6 +25,14 @@ const inviting = await hosts.invite(
 hosts.startNode('n4');
 await inviting.shows(/is a read replica/);
 
+// The first layout would otherwise pay for the compilation of the nodes' JavaScript.
+const warmUp = await hosts.connect('n1');
+for (let round = 0; round < 3000; round++) {
+  await warmUp.query('INSERT INTO bench.t VALUES ()');
+  await warmUp.query('SELECT id FROM bench.t WHERE id = 1');
+}
+await warmUp.end();
+
 const layouts = [
   { name: 'one site', sites: [], client: null },
   { name: 'two sites', sites: [voters, ['n4']], client: null },
