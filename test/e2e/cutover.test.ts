@@ -7,7 +7,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
-import { killAndAwait } from '../support/processes.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
 import { sourcePassword, startSource } from '../support/source-server.ts';
 import type { StockMySql } from '../support/stock-mysql.ts';
@@ -335,20 +334,14 @@ test('the way back continues at another node when the leader that it reads from 
   const portOfChannel = async () =>
     (await ask('source', 'SHOW REPLICA STATUS'))[0]?.['Source_Port'];
   const port = await portOfChannel();
-  const { id = '', directory = '' } =
-    cluster.nodes.find(({ binlogPort }) => binlogPort === port) ?? {};
+  const { id = '' } = cluster.nodes.find(({ binlogPort }) => binlogPort === port) ?? {};
   if ((await cluster.leader()).node !== id) await cluster.transfer(id);
-  // The node cannot start again while its configuration is invalid.
-  const path = join(directory, 'node.yaml');
-  const config = readFileSync(path);
-  const { pid } = await cluster.nodeStatus(id);
-  writeFileSync(path, 'invalid');
-  await killAndAwait(pid);
-  await eventually(
-    async () => (await portOfChannel()) !== port || null,
-    'the channel has changed its source',
-  );
-  writeFileSync(path, config);
+  await cluster.whileDown(id, async () => {
+    await eventually(
+      async () => (await portOfChannel()) !== port || null,
+      'the channel has changed its source',
+    );
+  });
   await cluster.settled();
   expect(await writableSides()).toEqual(['cluster']);
   await eventually(

@@ -20,7 +20,7 @@ import {
 } from './deadline-scale.ts';
 import { eventually, until } from './eventually.ts';
 import { prepareServers } from './prepare-servers.ts';
-import { isDead, kill, lifeOf, processesNaming } from './processes.ts';
+import { isDead, kill, killAndAwait, lifeOf, processesNaming, whilePaused } from './processes.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 const loopback = '127.0.0.1';
@@ -191,6 +191,17 @@ export class BinraftCluster implements AsyncDisposable {
     const status = await gone;
     this.#up = null;
     return status;
+  }
+
+  /** Kills a node, and pauses `binraft up`, so that it restarts the node only after the work. */
+  async whileDown(id: string, work: () => Promise<void>): Promise<void> {
+    const upPid = this.#up?.pid;
+    if (upPid === undefined) throw new Error('the cluster is not running');
+    const { pid } = await this.nodeStatus(id);
+    await whilePaused(upPid, async () => {
+      await killAndAwait(pid);
+      await work();
+    });
   }
 
   /** SIGKILL to `binraft up` alone: its nodes notice by themselves. */
