@@ -19,7 +19,8 @@ import { SmallDisk } from '../support/small-disk.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'binraft-e2e-'));
 const small = 'n3';
-const diskMiB = 900;
+/** Space for the data, the copy that a rebuild sets aside, and a clone beside both. */
+const diskMiB = 1400;
 const all = ['n1', 'n2', 'n3'];
 
 let disk: SmallDisk;
@@ -117,9 +118,6 @@ test('followers whose data differs from the log are rebuilt once, one at a time'
 test('a replica that was rebuilt from the log and stops again is reseeded from the primary, and the other recovers too', async () => {
   const leader = await primary();
   const others = all.filter((id) => id !== leader.id);
-  // The small disk has no space for another copy beside these.
-  for (const node of cluster.nodes)
-    rmSync(join(directoryOf(node), 'data.previous'), { recursive: true, force: true });
   await withoutTrace(leader, 'CREATE TABLE shop.hidden (id INT PRIMARY KEY)');
   await using app = await writer();
 
