@@ -35,6 +35,8 @@ const batchMsMax = 10_000;
 /** How often replicas are asked while statements wait, and while none do. */
 const busyPollMs = 1000;
 const idlePollMs = 5000;
+/** A new primary first serves the clients that are reconnecting. */
+const firstRestMs = 1000;
 /** A round is followed by a pause this many times as long, up to a maximum. */
 const restFactor = 4;
 const restMsMax = 30_000;
@@ -63,7 +65,7 @@ export class Verifier {
   readonly #slow = new SlowReplicas();
   readonly #reseeds: ReseedRequests;
   #polledMs = Number.NEGATIVE_INFINITY;
-  #restUntilMs = 0;
+  #restUntilMs: number;
   /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
   #rowsReadUpTo: number;
   #pausedBecause: string | null = null;
@@ -77,6 +79,7 @@ export class Verifier {
     this.#saved = saved;
     this.#rowsReadUpTo = rowsReadUpTo;
     this.#statements = statements;
+    this.#restUntilMs = parts.clock.monotonicMs() + firstRestMs;
     // Others may have been verified against the former primary further than this node was.
     if (statements.runs.length > 0)
       for (const { id, kind } of parts.raft.status.peers)

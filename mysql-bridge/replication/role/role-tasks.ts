@@ -1,6 +1,7 @@
 import { assertNever } from '../../../base/assert.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
+import { endOnAssertion } from '../../../base/fatal.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import { formatGtid, type Gtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
@@ -268,6 +269,8 @@ export class RoleTasks {
     await admin.setFlush('replica');
     await admin.setEventScheduler(false);
     await this.#server.follow(admin, this.#options.source);
+    // The first login after a failover would wait for this key. If this fails, that login reads it.
+    admin.readPasswordKey?.().catch(endOnAssertion);
   }
 
   async #catchUp(term: number, signal: AbortSignal): Promise<void> {

@@ -11,8 +11,10 @@ export async function readPasswordKey(
 ): Promise<string | null> {
   const sql = 'SELECT @@datadir AS directory, @@caching_sha2_password_private_key_path AS file';
   const [row] = await connection.query(sql, options);
+  const file = textOf(row, 'file');
+  if (file === '') return null;
   try {
-    const pem = await readFile(resolve(textOf(row, 'directory'), textOf(row, 'file')), 'utf8');
+    const pem = await readFile(resolve(textOf(row, 'directory'), file), 'utf8');
     return createPrivateKey(pem).asymmetricKeyType === 'rsa' ? pem : null;
   } catch {
     return null;

@@ -105,7 +105,7 @@ const forms: readonly Form[] = [
     /AS settings\s+FROM mysql\.user/,
     () => facts({ kind: 'ping' }, () => [{ ...limitedAccount, host: '%' }]),
   ],
-  [/FROM mysql\.user/, () => done({ kind: 'ping' })],
+  [/FROM mysql\.user|@@caching_sha2_password_private_key_path/, () => done({ kind: 'ping' })],
   [
     /FROM performance_schema\.metadata_locks/,
     () => facts({ kind: 'sessions-in-the-way' }, metadataLocks),
