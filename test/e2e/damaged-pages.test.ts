@@ -16,8 +16,8 @@ import { queryEach, untilVerified } from '../support/verified-nodes.ts';
 // Goal: damage reaches no other node and no snapshot, and its node is repaired (G11).
 // Method: the files of tables are changed or removed while their server runs.
 
-/** The root pages of the table's indexes. No comparison reads the secondary index. */
-const rootPages = { primaryKey: 4, secondaryIndex: 5 } as const;
+/** The root pages in the table's file. No comparison reads the copy of the table's definition. */
+const rootPages = { definition: 3, primaryKey: 4, secondaryIndex: 5 } as const;
 
 let cluster: BinraftCluster;
 
@@ -45,13 +45,13 @@ afterAll(async () => {
 test('a reseed refuses the copy of a damaged primary, which hands over and is repaired', async () => {
   const replicas = (await untilVerified(cluster)).filter(({ mysql }) => mysql.role === 'replica');
   const { node } = await cluster.leader();
-  await flipBit(node, rootPages.secondaryIndex);
+  await flipBit(node, rootPages.definition);
   for (const status of replicas)
     await writeHidden(cluster.node(status.node), status, ['UPDATE bank.rate SET percent = 6']);
 
   await run('ALTER TABLE bank.rate MODIFY percent BIGINT');
 
-  expect(await reportedDamage(node)).toContain('page 5 of bank/archive.ibd is damaged');
+  expect(await reportedDamage(node)).toContain('page 3 of bank/archive.ibd is damaged');
   await eventually(
     async () => ((await cluster.leader()).node === node ? null : true),
     'another node is the primary',
@@ -157,22 +157,23 @@ async function compactLogs(): Promise<void> {
   );
 }
 
-async function zeroPage(id: string, page: number): Promise<void> {
+function zeroPage(id: string, page: number): Promise<void> {
+  return changePage(id, page, (bytes) => bytes.fill(0));
+}
+
+function flipBit(id: string, page: number): Promise<void> {
+  return changePage(id, page, (bytes) => bytes.writeUInt8(bytes.readUInt8(200) ^ 1, 200));
+}
+
+async function changePage(id: string, page: number, edit: (bytes: Buffer) => void): Promise<void> {
+  const bytes = Buffer.alloc(16_384);
+  const position = page * bytes.length;
   await using root = await connectRoot(cluster.node(id));
   await root.query('FLUSH LOCAL TABLES bank.archive FOR EXPORT');
   await using file = await open(mysqlPath(id, 'data/bank/archive.ibd'), 'r+');
-  await file.write(Buffer.alloc(16_384), 0, 16_384, page * 16_384);
-  await file.sync();
-}
-
-async function flipBit(id: string, page: number): Promise<void> {
-  const flippedAt = page * 16_384 + 200;
-  const node = cluster.node(id);
-  await using root = await connectRoot(node);
-  await root.query('FLUSH LOCAL TABLES bank.archive FOR EXPORT');
-  await using file = await open(join(node.directory, 'mysql/data/bank/archive.ibd'), 'r+');
-  const { buffer } = await file.read(Buffer.alloc(1), 0, 1, flippedAt);
-  await file.write(Buffer.of(buffer.readUInt8() ^ 1), 0, 1, flippedAt);
+  await file.read(bytes, { position });
+  edit(bytes);
+  await file.write(bytes, { position });
   await file.sync();
 }
 
