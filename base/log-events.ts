@@ -235,6 +235,8 @@ export const logEvents = {
       'A session may have written to this MySQL with its binlog off. It keeps serving, and all its data is compared with the other nodes.',
     'statement-fills-disk':
       'The statement or session `connectionId` of `user` is ended, because its temporary files would fill the disk.',
+    'statement-wrote-on-replica':
+      'The statement `digest` made this read-only server write to its binlog, which costs a restart. This server refuses it for an hour.',
     'temporary-files-not-read':
       "The node could not inspect MySQL's temporary files, so it may miss a statement that fills the disk.",
     stalled:

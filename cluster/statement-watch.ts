@@ -6,6 +6,7 @@ import type { MySqlServer } from '../mysql-bridge/replication/server/mysql-serve
 import type { NodeProxy } from '../proxy/index.ts';
 import type { StatementCrashEvent } from '../proxy/options.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
+import { BinlogWriters } from './binlog-writers.ts';
 import { DeadlyStatements } from './deadly-statements.ts';
 import type { Peers } from './peers.ts';
 import type { StatementRequest, SuspectStatement } from './status/suspect-statement.ts';
@@ -58,6 +59,7 @@ export interface StatementWatchOptions {
 export class StatementWatch {
   readonly #options: StatementWatchOptions;
   readonly #deadly = new DeadlyStatements();
+  readonly #writers = new BinlogWriters();
   #cuts: CutStatement[] = [];
   readonly #stops: readonly (() => void)[];
   /** Deaths of this node's server for which sessions may still report their statements. */
@@ -72,7 +74,7 @@ export class StatementWatch {
       options.server.onCrash(() => void this.#serverDied()),
       // Refusals expire without any event.
       options.clock.every(expiryMs, () => {
-        if (this.#deadly.all.length > 0) this.#merge([]);
+        if (this.#deadly.all.length > 0 || !this.#writers.isEmpty) this.#merge([]);
       }),
     ];
   }
@@ -123,8 +125,17 @@ export class StatementWatch {
       this.#options.peers.broadcastStatements({ kind: 'allow', digest });
       return;
     }
-    if (this.#cuts.length >= cutsMax) return;
-    this.#cuts.push({ digest, connectionId, atMs: this.#options.clock.monotonicMs() });
+    const atMs = this.#options.clock.monotonicMs();
+    if (this.#writers.cutOff(digest, connectionId, atMs)) {
+      this.#options.logger.warn('statement-wrote-on-replica', { digest });
+      this.#publish();
+    }
+    if (this.#cuts.length < cutsMax) this.#cuts.push({ digest, connectionId, atMs });
+  }
+
+  /** This connection has written to the binlog of the read-only server, which is now restarted. */
+  wroteOnReplica(connectionId: number): void {
+    this.#writers.wrote(connectionId, this.#options.clock.monotonicMs());
   }
 
   /**
@@ -180,7 +191,8 @@ export class StatementWatch {
   }
 
   #clear(digest: string): void {
-    if (this.#deadly.clear(digest)) this.#publish();
+    const wasWriter = this.#writers.allow(digest);
+    if (this.#deadly.clear(digest) || wasWriter) this.#publish();
   }
 
   #merge(suspects: readonly SuspectStatement[]): void {
@@ -190,8 +202,11 @@ export class StatementWatch {
 
   #publish(): void {
     const refused = new Set(this.refused.map(({ digest }) => digest));
-    this.#options.proxy.setSuspects(
-      this.#deadly.all.map(({ digest }) => ({ digest, isRefused: refused.has(digest) })),
-    );
+    const { clock, proxy } = this.#options;
+    const writers = this.#writers.refused(clock.monotonicMs());
+    proxy.setSuspects([
+      ...this.#deadly.all.map(({ digest }) => ({ digest, isRefused: refused.has(digest) })),
+      ...writers.map((digest) => ({ digest, isRefused: true, writesOnReplica: true })),
+    ]);
   }
 }

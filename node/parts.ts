@@ -343,6 +343,7 @@ export class NodeParts {
         commitRounds: this.proxy.commitRounds,
         flow: this.flow.control,
         onTransaction: (transaction) => limits.receive(transaction),
+        onErrantWriter: (connectionId) => this.#statements.wroteOnReplica(connectionId),
       },
       extraOptions: extraOptions(config),
       dataDirectory: config.dataDirectory,

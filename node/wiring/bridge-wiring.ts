@@ -51,7 +51,7 @@ export interface BridgeWiring {
   /** The optional observers of the binlog reader. */
   readonly listeners: Pick<
     BinlogIntakeOptions,
-    'timings' | 'commitRounds' | 'flow' | 'onTransaction'
+    'timings' | 'commitRounds' | 'flow' | 'onErrantWriter' | 'onTransaction'
   >;
   /** The user's `mysql.options`. */
   readonly extraOptions?: Readonly<Record<string, string>>;

@@ -1,8 +1,8 @@
 import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { ProxyClientError } from './client-error.ts';
-import type { SessionEffect } from './session-types.ts';
+import type { SessionEffect, SessionMachineOptions } from './session-types.ts';
 import { statementDigest } from './statement-digest.ts';
-import { refusalOf, type SuspectStatements } from './suspect-statements.ts';
+import type { SuspectStatements } from './suspect-statements.ts';
 import type { Run } from './wire/wire-cutter.ts';
 
 /** The number of prepared statements whose text is kept. Older ones cannot be reported. */
@@ -25,11 +25,13 @@ const nothing: SqlText = { text: null, hasEscapes: true };
  */
 export class RunningStatement {
   readonly #suspects: SuspectStatements;
+  readonly #access: SessionMachineOptions['access'];
   #sql = nothing;
   #isPreparing = false;
   readonly #prepared = new Map<number, SqlText>();
 
-  constructor(suspects: SuspectStatements) {
+  constructor({ access, suspects }: Pick<SessionMachineOptions, 'access' | 'suspects'>) {
+    this.#access = access;
     this.#suspects = suspects;
   }
 
@@ -45,7 +47,7 @@ export class RunningStatement {
       this.#sql = this.#prepared.get(idAt(run.bytes, idEnd - 4)) ?? nothing;
     }
     const digest = this.#suspects.isEmpty ? null : this.#digest;
-    return digest !== null && this.#suspects.isRefused(digest) ? refusalOf(digest) : null;
+    return digest === null ? null : this.#suspects.refusalOf(digest, this.#access);
   }
 
   /** The next bytes of the response. */

@@ -120,6 +120,11 @@ test('maintenance statements on a read-only port restart no server', async () =>
     await answerTo(session, 'REPAIR LOCAL TABLE shop.t');
     await answerTo(session, 'FLUSH TABLES WITH READ LOCK; UNLOCK TABLES');
     await answerTo(session, 'DROP TEMPORARY TABLE IF EXISTS shop.none');
+    await session.query('CREATE TEMPORARY TABLE shop.scratch (a INT)');
+    for (const verb of ['ANALYZE', 'OPTIMIZE', 'REPAIR', 'CHECK', 'REBUILD', 'TRUNCATE']) {
+      await answerTo(session, `ALTER TABLE shop.scratch ${verb} PARTITION ALL`);
+      await answerTo(session, `ALTER TABLE shop.scratch ${verb} PARTITION LOCAL ALL`);
+    }
     expect(await answerTo(session, 'SELECT * FROM shop.t')).toBe('done');
   }
   expect(answers).toMatchObject({
@@ -129,6 +134,26 @@ test('maintenance statements on a read-only port restart no server', async () =>
     'FLUSH TABLES': expect.stringContaining('FLUSH LOCAL TABLES'),
     'FLUSH LOCAL TABLES': 'done',
   });
+  expect(await termsAndPids()).toEqual(before);
+});
+
+test('a stored program that has written to the binlog of a replica does not restart it again', async () => {
+  const { node, ports } = await cluster.leader();
+  const port = cluster.nodes.find(({ id }) => id !== node)?.readOnlyPort ?? 0;
+  await using writer = await connectAs(boss, ports.readWrite);
+  await writer.query(`CREATE PROCEDURE shop.report(n INT) BEGIN
+    CREATE TEMPORARY TABLE sums (a INT); SELECT n; ANALYZE TABLE sums; END`);
+  await cluster.settled();
+  await using first = await connectAs(boss, port);
+  expect(await answerTo(first, 'CALL shop.report(1)')).not.toBe('done');
+  await cluster.settled();
+  const before = await termsAndPids();
+
+  await using second = await connectAs(boss, port);
+
+  expect(await answerTo(second, 'CALL shop.report(2)')).toMatch(/PROXY_READ_ONLY.*add LOCAL/s);
+  expect(await answerTo(second, 'CALL shop.one()')).toBe('done');
+  expect(await answerTo(writer, 'CALL shop.report(3); DROP PROCEDURE shop.report')).toBe('done');
   expect(await termsAndPids()).toEqual(before);
 });
 

@@ -47,6 +47,8 @@ export interface BinlogIntakeOptions {
   readonly writeBack?: Pick<BinlogWriteBack, 'acked'>;
   /** Gets each transaction of a primary before it is acknowledged. */
   readonly onTransaction?: (transaction: ReceivedTransaction) => void;
+  /** Gets the connection that has written while the server was a replica. */
+  readonly onErrantWriter?: (connectionId: number) => void;
 }
 
 export interface ReceivedTransaction {
@@ -115,6 +117,7 @@ export class BinlogIntake implements Intake {
   #mode: Mode = { kind: 'guard' };
   #formatDescription: Uint8Array | null = null;
   #isClosed = false;
+  #hasErrantWrite = false;
   #unsubscribe: () => void = () => undefined;
   #onLost: (reason: string) => void = () => undefined;
   #onErrant: (gtid: Gtid) => void = () => undefined;
@@ -268,8 +271,8 @@ export class BinlogIntake implements Intake {
         else if (mode.kind === 'guard') this.#refuseErrant(effect.payload.gtid);
         return;
       case 'transaction-received':
-        if (mode.kind !== 'propose') return;
-        this.#endTransaction(mode.outbox, effect);
+        if (mode.kind === 'propose') this.#endTransaction(mode.outbox, effect);
+        else if (this.#hasErrantWrite) this.#options.onErrantWriter?.(effect.connectionId);
         return;
       case 'format-description':
         this.#formatDescription = effect.event;
@@ -311,6 +314,7 @@ export class BinlogIntake implements Intake {
 
   #refuseErrant(gtid: Gtid): void {
     this.#mode = { kind: 'shut' };
+    this.#hasErrantWrite = true;
     this.#onErrant(gtid);
   }
 

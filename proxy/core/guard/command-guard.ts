@@ -50,7 +50,7 @@ export class CommandGuard {
     const { access, reservedUsers, serverSettings } = options;
     const alterBytesMax = (access === 'read-write' ? options.alterTableBytesMax : null) ?? null;
     this.#options = options;
-    this.#running = new RunningStatement(options.suspects);
+    this.#running = new RunningStatement(options);
     this.#statements = new StatementGuard({
       access,
       ordinaryUser,

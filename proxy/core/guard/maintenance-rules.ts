@@ -8,18 +8,33 @@ const local: ReadonlySet<string> = new Set(['local', 'no_write_to_binlog']);
 
 /**
  * Refuses logged maintenance statements on the read-only port. MySQL would run them and create an
- * errant GTID, so the node would have to rebuild the replica.
+ * errant GTID, so the node would have to restart the replica.
  */
 export function maintenanceRefusal(statement: Statement): Refusal | null {
   const verb = statement.word(0);
-  if (statement.context.access !== 'read-only' || !maintenanceWords.includes(verb)) return null;
+  if (statement.context.access !== 'read-only') return null;
+  if (verb === 'alter') return partitionRefusal(statement);
+  if (!maintenanceWords.includes(verb)) return null;
   if (local.has(statement.word(1)) || (verb === 'flush' && isNeverLogged(statement))) return null;
   const rest = statement.word(1).toUpperCase();
   const what = `${verb.toUpperCase()} ${rest}`.trimEnd();
+  return refusal(what, `${verb.toUpperCase()} LOCAL ${rest}`);
+}
+
+/** A read-only server logs `ALTER TABLE … ANALYZE PARTITION` if the table is a temporary one. */
+function partitionRefusal(statement: Statement): Refusal | null {
+  const at = statement.find(statement.afterObject, 'partition');
+  const verb = statement.word(at - 1);
+  if (statement.word(at) === '' || !maintenanceWords.includes(verb)) return null;
+  const what = `${verb.toUpperCase()} PARTITION`;
+  return local.has(statement.word(at + 1)) ? null : refusal(what, `${what} LOCAL`);
+}
+
+function refusal(what: string, localForm: string): Refusal {
   return refuse('PROXY_READ_ONLY', {
     what,
     reason: 'this port is read-only, and it writes to the binlog',
-    instead: `use the read-write port, or ${verb.toUpperCase()} LOCAL ${rest} for this server alone`,
+    instead: `use the read-write port, or ${localForm} for this server alone`,
   });
 }
 
