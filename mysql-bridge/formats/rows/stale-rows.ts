@@ -58,11 +58,10 @@ export class StaleRows {
       known.delete(identity);
       return 'as-logged';
     }
-    const isKeylessCascade = key.length === 0 && isCascade(flags);
     const fate = isAnotherRow(event, logged) ? 'as-logged' : fateOf(logged, known.get(identity));
     const [, after] = imagesOf(rows, row, fate);
-    if (isKeylessCascade) this.#remember(known, identity, after);
-    else if (key.length > 0) this.#remember(known, identity, undefined);
+    if (key.length > 0) this.#remember(known, identity, undefined);
+    else if (isCascade(flags) || !mayRepeat(event, logged)) this.#remember(known, identity, after);
     if (after === undefined) return fate;
     if (key.length > 0) this.#remember(known, identityOf(after, key), after);
     else known.delete(valuesText(after));
@@ -104,9 +103,14 @@ export function imagesOf(
  * turns foreign key checks off logs its rows with the same flags, but may change only some.
  */
 function isAnotherRow(event: KeyedRows, logged: RowValues): boolean {
-  const { flags, key, uniqueKeys = [], mayBeCascaded } = event;
-  const mayRepeat = uniqueKeys.every((columns) => columns.some((at) => logged[at] === null));
-  return key.length === 0 && mayRepeat && (isCascade(flags) || !mayBeCascaded(logged));
+  return mayRepeat(event, logged) && (isCascade(event.flags) || !event.mayBeCascaded(logged));
+}
+
+/** Whether the table can have a second row with these values. */
+function mayRepeat({ key, uniqueKeys = [] }: KeyedRows, values: RowValues): boolean {
+  const hasNull = (columns: readonly number[]): boolean =>
+    columns.some((at) => values[at] === null);
+  return key.length === 0 && uniqueKeys.every(hasNull);
 }
 
 function fateOf(logged: RowValues, known: RowFate = 'as-logged'): RowFate {

@@ -85,6 +85,11 @@ export function isChild({ definition }: FedTable): boolean {
   return definition?.foreignKeys.some(changesRows) === true;
 }
 
+export function cascadesInItself({ definition }: FedTable): boolean {
+  const foreignKeys = definition?.foreignKeys ?? [];
+  return foreignKeys.some((one) => one.parent === definition?.name && changesRows(one));
+}
+
 export function valuesAt(values: RowValues, columns: readonly number[]): RowValues {
   return columns.map((column) => values[column] ?? null);
 }

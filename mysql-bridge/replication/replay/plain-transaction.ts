@@ -3,7 +3,6 @@ import { eventHeaderBytes } from '../../formats/binlog/event-header.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
 import type { QueryEvent } from '../../formats/binlog/statement-events.ts';
 import { RowsFlag } from '../../formats/rows/rows-event.ts';
-import { changesRows } from './applied-table.ts';
 import {
   bodyOf,
   eventAt,
@@ -14,6 +13,7 @@ import {
   typeOf,
 } from './built-events.ts';
 import type { FedTable } from './fed-table.ts';
+import { cascadesInItself } from './lost-keys.ts';
 
 // Nearly all transactions need at most another flag. This shortcut recognizes them without the
 // bookkeeping of `FedTransaction`, which would send the same events at several times the cost.
@@ -57,11 +57,10 @@ function plainRows(event: Buffer, table: FedTable): Buffer | null {
   return flags === logged ? event : rowsEvent(event, [bodyOf(event)], { flags });
 }
 
-function isPlain(type: number | undefined, { definition, computed, isParent }: FedTable): boolean {
+function isPlain(type: number | undefined, table: FedTable): boolean {
+  const { definition, computed, isParent } = table;
   if (definition === null || computed !== null || isParent) return false;
   if (type === EventType.writeRows) return true;
-  const { name, key, foreignKeys } = definition;
   const isChange = type === EventType.updateRows || type === EventType.deleteRows;
-  const cascadesInItself = foreignKeys.some((one) => one.parent === name && changesRows(one));
-  return isChange && key.length > 0 && !cascadesInItself;
+  return isChange && definition.key.length > 0 && !cascadesInItself(table);
 }

@@ -30,7 +30,7 @@ import {
   oneRowDeletedSql,
 } from './delete-by-sql.ts';
 import type { FedTable, RowsHead } from './fed-table.ts';
-import { isChild, LostKeys, linksOf } from './lost-keys.ts';
+import { cascadesInItself, isChild, LostKeys, linksOf } from './lost-keys.ts';
 import type { GuessedRows } from './row-guess.ts';
 import { isUnordered, orderOf } from './row-order.ts';
 import {
@@ -281,12 +281,14 @@ export class RowRewriter {
     return isWanted && mayDeleteBySql({ ...head, flags: this.flagsFor(head) });
   }
 
-  #logged({ flags, table }: RowsHead): StaleRows | null {
+  #logged({ type, flags, table }: RowsHead): StaleRows | null {
     if ((flags & RowsFlag.hasCascadedRows) === 0 || !isChild(table)) return null;
     this.#statement.logged ??= new StaleRows();
     // A table is mapped twice if the statement changes it both by itself and by a cascade.
     const maps = this.#statement.tables.filter(({ id }) => id === table.id);
-    if (maps.length > 1) this.#statement.logged.watch(table.id);
+    // In a cycle of references, a delete cascades back to its own row, which is then logged twice.
+    const mayMeetCycle = type === EventType.deleteRows && cascadesInItself(table);
+    if (maps.length > 1 || mayMeetCycle) this.#statement.logged.watch(table.id);
     return this.#statement.logged;
   }
 

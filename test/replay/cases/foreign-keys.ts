@@ -163,6 +163,16 @@ export const foreignKeyCases: readonly ReplayCase[] = [
       'INSERT INTO cat (parent) VALUES (NULL)',
     ],
   },
+  ...['PRIMARY KEY', 'UNIQUE'].map((key) => ({
+    name: `DELETE of rows that refer to each other by a ${key} column`,
+    statements: [
+      `CREATE TABLE person (id INT ${key}, partner INT,
+        FOREIGN KEY (partner) REFERENCES person (id) ON DELETE CASCADE)`,
+      'INSERT INTO person VALUES (1, NULL), (2, NULL), (3, 2)',
+      'UPDATE person SET partner = 3 WHERE id = 2',
+      'DELETE FROM person',
+    ],
+  })),
   {
     name: 'foreign_key_checks changed inside a transaction',
     statements: [
