@@ -380,7 +380,8 @@ describe('careful forms', () => {
       'CREATE FUNCTION put(v INT) RETURNS INT DETERMINISTIC BEGIN UPDATE t SET n = v; RETURN 1; END',
       `SELECT put(n * (n % 2)) FROM ${numbers(301)}`,
     );
-    expect(result).toEqual(careful([1032], 't'));
+    // MySQL 8 gets inserts and deletes, whose order does not matter.
+    expect(result).toEqual(pair.version.startsWith('8.') ? atOnce : careful([1032], 't'));
   });
 
   test('a delete that an unlogged cascade through a third table has done is left out', async () => {

@@ -63,6 +63,17 @@ export class EventRows {
     return this.#body.subarray(this.#starts[from], this.#starts[to]);
   }
 
+  /** One image of each of those rows. */
+  images(first: number, end: number, image: number): Buffer {
+    const joined = Buffer.allocUnsafe(this.bytes(first, end).length);
+    let length = 0;
+    for (let row = first; row < end; row += 1) {
+      const at = row * this.imagesPerRow + image;
+      length += this.#body.copy(joined, length, this.#starts[at], this.#starts[at + 1]);
+    }
+    return joined.subarray(0, length);
+  }
+
   values(row: number, image: number): RowValues {
     const values: (Buffer | null)[] = [];
     this.#readImage(this.#starts[row * this.imagesPerRow + image] ?? 0, values);

@@ -157,7 +157,7 @@ export class FedTransaction {
       this.#status = statusVariables;
       this.#zone = zone !== null && isPlainZone(zone) ? zone : null;
       this.#areSettingsLogged = this.#zone !== null;
-      this.#rewriter = new RowRewriter(event, this.#form);
+      this.#rewriter = new RowRewriter(event, this.#form, this.#parts.applierVersion);
     }
     this.#send(event);
   }

@@ -30,7 +30,8 @@ import {
   oneRowDeletedSql,
 } from './delete-by-sql.ts';
 import type { FedTable, RowsHead } from './fed-table.ts';
-import { cascadesInItself, isChild, LostKeys, linksOf } from './lost-keys.ts';
+import { risksCollision } from './hash-collisions.ts';
+import { cascadesInItself, isChild, LostKeys, linksOf, textAt } from './lost-keys.ts';
 import type { GuessedRows } from './row-guess.ts';
 import { isUnordered, orderOf } from './row-order.ts';
 import {
@@ -89,6 +90,7 @@ export class RowRewriter {
   readonly #begin: Buffer;
   readonly #careful: CarefulTry | null;
   readonly #mayUseSql: boolean;
+  readonly #applierVersion: number;
   #statement: Statement = newStatement();
   /** Whether the applier has the table maps of the statement. */
   #isMapped = false;
@@ -98,7 +100,8 @@ export class RowRewriter {
   #settings: RowSettings | null = null;
   #position = ordinaryPosition;
 
-  constructor(begin: Buffer, { careful, mayUseSql }: RewriteForm) {
+  constructor(begin: Buffer, { careful, mayUseSql }: RewriteForm, applierVersion: number) {
+    this.#applierVersion = applierVersion;
     this.#begin = begin;
     this.#careful = careful;
     this.#mayUseSql = mayUseSql;
@@ -208,8 +211,25 @@ export class RowRewriter {
 
   *#together(sent: ReadRows, first: number, end: number): Events {
     if (first === end) return;
+    if (risksCollision(sent, sent.rows.count, this.#applierVersion))
+      return yield* this.#insertThenDelete(sent, first, end);
     yield* this.#open(sent.flags, settingsOf(sent, first));
     yield this.#event(sent, sent.rows.bytes(first, end), ordinaryPosition);
+  }
+
+  /** The inserts come first, because a row may be updated twice. */
+  *#insertThenDelete(sent: ReadRows, first: number, end: number): Events {
+    const half = { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks };
+    const [before, after]: [Buffer[], Buffer[]] = [[], []];
+    for (let from = first; from < end; from += rowsBetweenPauses) {
+      if (from > first) yield 'pause';
+      const to = Math.min(end, from + rowsBetweenPauses);
+      before.push(sent.rows.images(from, to, 0));
+      after.push(sent.rows.images(from, to, 1));
+    }
+    yield* this.#open(half.flags, settingsOf(sent, first));
+    yield halfOfUpdate(half, EventType.writeRows, after);
+    yield halfOfUpdate(half, EventType.deleteRows, before);
   }
 
   *#alone(sent: ReadRows, row: number, known: RowFate, cascade: PossibleCascade | null): Events {
@@ -223,7 +243,7 @@ export class RowRewriter {
     if (hasMissed) sent.guessed.add(before);
     const half = after ? { ...sent, flags: sent.flags | RowsFlag.noForeignKeyChecks } : sent;
     const needsTwo = needsTwoSettings(sent, row);
-    if (fate === 'gone' || this.#isBySql(sent) || (needsTwo && maySplitUpdate(sent))) {
+    if (fate === 'gone' || this.#isBySql(sent) || (needsTwo && hasNoCascade(sent, row))) {
       if (fate !== 'gone') yield* this.#delete(half, row, before);
       if (after !== undefined) yield* this.#insert(half, row, after);
       return;
@@ -246,13 +266,13 @@ export class RowRewriter {
       this.forgetSettings();
     } else {
       yield* this.#open(sent.flags, sent.settings?.[row]?.before ?? null);
-      yield halfOfUpdate(sent, EventType.deleteRows, values);
+      yield halfOfUpdate(sent, EventType.deleteRows, [encodeImage(sent.rows.columns, values)]);
     }
   }
 
   *#insert(sent: ReadRows, row: number, values: RowValues): Events {
     yield* this.#open(sent.flags, settingsOf(sent, row));
-    yield halfOfUpdate(sent, EventType.writeRows, values);
+    yield halfOfUpdate(sent, EventType.writeRows, [encodeImage(sent.rows.columns, values)]);
   }
 
   #event({ event, rows, flags }: ReadRows, bytes: Buffer, position: number): Uint8Array {
@@ -354,10 +374,22 @@ function needsTwoSettings(sent: ReadRows, row: number): boolean {
   return !isSameSettings(before, settingsOf(sent, row));
 }
 
-function halfOfUpdate({ event, rows, flags }: ReadRows, type: number, values: RowValues): Buffer {
+/** A foreign key refers to indexed columns, so an update of other columns cannot cascade. */
+function hasNoCascade(sent: ReadRows, row: number): boolean {
+  if (maySplitUpdate(sent)) return true;
+  const { rows, table } = sent;
+  const indexed = table.definition?.indexes.flatMap(({ columns }) => columns) ?? [];
+  return textAt(rows.values(row, 0), indexed) === textAt(rows.values(row, 1), indexed);
+}
+
+function halfOfUpdate(
+  { event, rows, flags }: ReadRows,
+  type: number,
+  images: readonly Buffer[],
+): Buffer {
   const head = oneImageHead(rows.head, rows.columns.length);
   const changes = { type, flags, position: ordinaryPosition };
-  return rowsEvent(event, [head, encodeImage(rows.columns, values)], changes);
+  return rowsEvent(event, [head, ...images], changes);
 }
 
 function newStatement(): Statement {

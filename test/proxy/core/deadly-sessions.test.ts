@@ -45,11 +45,14 @@ test('a suspected statement is reported when the server survives it', () => {
 test.each([
   ['read-only', ['PROXY_READ_ONLY']],
   ['read-write', []],
-] as const)('a statement that wrote on a replica gets, on the %s port, the errors %j', (access, codes) => {
-  const suspects = new SuspectStatements();
-  suspects.replace([{ digest, isRefused: true, writesOnReplica: true }]);
-  const node = SessionUnderTest.loggedIn(modern, { access, suspects });
-  node.client(command(CommandCode.query, sql));
-  const errors = node.controlEffects.filter((effect) => effect.kind === 'error');
-  expect(errors.map(({ code }) => code)).toEqual(codes);
-});
+] as const)(
+  'a statement that wrote on a replica gets, on the %s port, the errors %j',
+  (access, codes) => {
+    const suspects = new SuspectStatements();
+    suspects.replace([{ digest, isRefused: true, writesOnReplica: true }]);
+    const node = SessionUnderTest.loggedIn(modern, { access, suspects });
+    node.client(command(CommandCode.query, sql));
+    const errors = node.controlEffects.filter((effect) => effect.kind === 'error');
+    expect(errors.map(({ code }) => code)).toEqual(codes);
+  },
+);

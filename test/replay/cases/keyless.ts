@@ -170,4 +170,35 @@ export const keylessCases: readonly ReplayCase[] = [
       'DELETE FROM t WHERE n = 2',
     ],
   },
+  {
+    name: 'UPDATE of a text that is followed by its generated CRC32',
+    statements: [
+      'CREATE TABLE link (site INT, url TEXT, crc INT UNSIGNED AS (CRC32(url)) STORED)',
+      "INSERT INTO link (site, url) VALUES (1, '/a'), (1, '/b')",
+      "UPDATE link SET url = '/c'",
+    ],
+  },
+  {
+    name: 'Bulk UPDATE beside a row with the same CRC-32',
+    report: 'https://bugs.mysql.com/bug.php?id=101828',
+    statements: [
+      'CREATE TABLE word (text VARCHAR(20))',
+      "INSERT INTO word VALUES ('plumless'), ('buckeroo')",
+      `INSERT INTO word WITH RECURSIVE s (n) AS (SELECT 1 UNION SELECT n + 1 FROM s WHERE n < 200)
+        SELECT n FROM s`,
+      "UPDATE word SET text = CONCAT(text, '0') WHERE text <> 'plumless'",
+    ],
+  },
+  {
+    name: 'UPDATE in another time zone of a parent with a unique generated column',
+    statements: [
+      'CREATE TABLE p (at TIMESTAMP NULL, hour INT AS (HOUR(at)) STORED UNIQUE)',
+      'CREATE TABLE c (hour INT, FOREIGN KEY (hour) REFERENCES p (hour) ON UPDATE CASCADE)',
+      "SET time_zone = '+00:00'",
+      "INSERT INTO p (at) VALUES ('2026-03-01 08:00'), ('2026-03-01 09:00')",
+      'INSERT INTO c VALUES (9)',
+      "SET time_zone = '-01:00'",
+      "UPDATE p SET at = '2026-03-02 09:00' WHERE hour = 9",
+    ],
+  },
 ];
