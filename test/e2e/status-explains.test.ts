@@ -242,7 +242,11 @@ test.skipIf(!isRoot)(
 
     resize(diskMiB);
     rmSync(filler);
-    await cluster.settled();
+    await eventually(async () => {
+      const statuses = await cluster.settled();
+      const problems = statuses.flatMap((status) => status.problems ?? []);
+      return problems.some(({ code }) => code === 'disk-full') ? null : true;
+    }, 'each node has probed its disk again');
     await runAsApp(cluster, ["INSERT INTO says.t (v) VALUES ('room')"]);
     const well = await statusFrom(cluster.node('n1'));
     expect(well).toMatchObject({
