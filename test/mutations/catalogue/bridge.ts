@@ -362,9 +362,8 @@ export const bridgeMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'mysql-bridge/replication/intake/binlog-intake.ts',
-        find: "        if (mode.kind !== 'propose') return;\n        this.#endTransaction(",
-        replace:
-          "        if (mode.kind !== 'propose') {\n          this.#client?.sendAck(effect.end);\n          return;\n        }\n        this.#endTransaction(",
+        find: 'else if (this.#hasErrantWrite) this.#options.onErrantWriter?.(effect.connectionId);',
+        replace: 'else this.#client?.sendAck(effect.end);',
       },
       {
         file: 'mysql-bridge/replication/intake/binlog-intake.ts',
