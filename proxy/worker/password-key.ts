@@ -7,7 +7,7 @@ import {
 } from 'node:crypto';
 import type { PasswordKey } from '../core/login/server-login.ts';
 
-/** After a failover all clients need the key at once, and parsing it costs more than using it. */
+/** After a failover all clients need the key at once, so it is parsed only once. */
 let latest: { readonly pem: string; readonly key: KeyObject } | null = null;
 
 /** The key is parsed only when it is used, because most logins do not need it. */
