@@ -107,20 +107,21 @@ test('a copy passes after the build of an index has failed half-way', async () =
 });
 
 test.for([
-  ['plain', 'd/victim.ibd', 16_384],
-  ['zipped', 'd/victim.ibd', 1024],
-  ['punched', 'd/victim.ibd', 16_384],
-  ['parts', 'd/victim#p#p1.ibd', 16_384],
-] as const)('a page of zeros in a table like %s is refused', async ([kind, file, bytes]) => {
+  ['plain', 'd/victim.ibd', 16_384, 7],
+  // Lower pages may have held the table's former definition, so purge frees them at any time.
+  ['zipped', 'd/victim.ibd', 1024, 17],
+  ['punched', 'd/victim.ibd', 16_384, 7],
+  ['parts', 'd/victim#p#p1.ibd', 16_384, 7],
+] as const)('a page of zeros in a table like %s is refused', async ([kind, file, bytes, page]) => {
   await createVictim(tables[kind]);
   await restart();
   // Now the redo log has records of this table too.
   await admin.query(insertInto('victim'));
 
-  await zero(file, { page: 7, bytes });
+  await zero(file, { page, bytes });
 
   expect(await damageOfCopy()).toBe(
-    `page 7 of ${file} is damaged: it is in use, but has only zeros`,
+    `page ${page} of ${file} is damaged: it is in use, but has only zeros`,
   );
 });
 
