@@ -23,7 +23,7 @@ export interface IsolationWatchOptions {
 
 /**
  * Tells a node that is cut off from one that waits for an election. While no leader is known, it
- * asks the other members, and believes only two checks in a row.
+ * asks the other members, and believes only several checks in a row.
  */
 export class IsolationWatch {
   readonly #options: IsolationWatchOptions;
@@ -33,7 +33,7 @@ export class IsolationWatch {
   #search: AbortController | null = null;
   /** Cancels the timer that ends the patience; null while this node is not patient. */
   #stopPatience: (() => void) | null = null;
-  #hadLeader = false;
+  #lastLeaderId: string | null = null;
   #isClosed = false;
 
   constructor(options: IsolationWatchOptions) {
@@ -56,13 +56,13 @@ export class IsolationWatch {
     if (leaderId !== null) {
       // The links to the replicas may return later than that to the leader.
       if (this.#search !== null && this.isPatient) this.#bePatient(graceTimeoutsMax);
-      this.#hadLeader = true;
+      this.#lastLeaderId = leaderId;
       this.#loss = null;
       this.#search?.abort();
       this.#search = null;
     } else if (this.#search === null && !this.#isClosed) {
       this.#search = new AbortController();
-      if (this.#hadLeader) this.#bePatient(defaultRaftTimings.patienceTimeouts);
+      if (this.#lastLeaderId !== null) this.#bePatient(defaultRaftTimings.patienceTimeouts);
       // It rejects when it is aborted.
       this.#watch(this.#search.signal).catch(() => undefined);
     }
@@ -81,17 +81,26 @@ export class IsolationWatch {
     );
     signal.addEventListener('abort', stopTimer);
     // The other nodes may still be starting, and early clients wait for them.
-    if (!this.#hadLeader) await clock.delay(config.proxy.failoverWaitMs, { signal });
-    for (let wasCutOff = false; ; ) {
+    if (this.#lastLeaderId === null) await clock.delay(config.proxy.failoverWaitMs, { signal });
+    for (let failedChecks = 0; ; ) {
       await clock.delay(this.#electionMs, { signal });
       const cluster = await peers.status();
       signal.throwIfAborted();
       this.#yieldToSuccessor(cluster);
-      const isNowCutOff = isCutOff(cluster, raft());
-      if (isNowCutOff && wasCutOff) this.#set('isolated');
-      if (!isNowCutOff && this.#loss === 'isolated') this.#set('lost');
-      wasCutOff = isNowCutOff;
+      failedChecks = isCutOff(cluster, raft()) ? failedChecks + 1 : 0;
+      if (failedChecks >= this.#checksNeeded(cluster)) this.#set('isolated');
+      if (failedChecks === 0 && this.#loss === 'isolated') this.#set('lost');
     }
+  }
+
+  /**
+   * If the whole network is down, every node is cut off, and a client that all of them refuse gets
+   * one error after another. So followers let new sessions wait longer than the leader does.
+   */
+  #checksNeeded(cluster: ClusterStatus): number {
+    const wasFollower = this.#lastLeaderId !== this.#options.raft().id;
+    const seesLeader = reachedOf(cluster).some(({ raft }) => raft.leaderId !== null);
+    return this.isPatient && wasFollower && !seesLeader ? 3 : 2;
   }
 
   /** The admin ports may work while Raft's links do not, and show that waiting is useless. */

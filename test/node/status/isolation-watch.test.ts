@@ -31,7 +31,10 @@ function clusterOf(answers: Answers): ClusterStatus {
 }
 
 /** n2 loses its leader, and checks once a second. Returns what it says after each check. */
-async function lossesAfter(checks: readonly Answers[]): Promise<readonly (string | null)[]> {
+async function lossesAfter(
+  checks: readonly Answers[],
+  leader = 'n1',
+): Promise<readonly (string | null)[]> {
   const clock = new FakeClock();
   let answers: Answers = {};
   const watch = new IsolationWatch({
@@ -43,7 +46,7 @@ async function lossesAfter(checks: readonly Answers[]): Promise<readonly (string
     clock,
     logger: silentLogger,
   });
-  watch.observeLeader('n1');
+  watch.observeLeader(leader);
   watch.observeLeader(null);
   const losses = [];
   for (answers of checks) {
@@ -57,8 +60,12 @@ async function lossesAfter(checks: readonly Answers[]): Promise<readonly (string
   return [...losses, watch.loss];
 }
 
-test('a node that reaches nobody is isolated after the second check, until it has a leader', async () => {
-  expect(await lossesAfter([{}, {}])).toEqual([null, 'isolated', null]);
+test('a leader that reaches nobody is isolated after the second check, until it has a leader', async () => {
+  expect(await lossesAfter([{}, {}], 'n2')).toEqual([null, 'isolated', null]);
+});
+
+test('a follower that reaches nobody lets new sessions wait for one more check', async () => {
+  expect(await lossesAfter([{}, {}, {}])).toEqual([null, null, 'isolated', null]);
 });
 
 test('a node that does not hear the leader of the others is isolated', async () => {
