@@ -61,7 +61,7 @@ export class Sessions implements AsyncDisposable {
       const guest = await connect({ port, user: statement.user, password: accountPassword });
       return await ask(guest, statement).finally(() => guest.end());
     } catch (thrown) {
-      return answerOfError(thrown);
+      return answerOfError(thrown, { isLogin: statement.user !== undefined });
     }
   }
 
@@ -121,8 +121,10 @@ function isColumn(field: unknown): field is { readonly name: string } {
   return typeof field === 'object' && field !== null && 'name' in field;
 }
 
-function answerOfError(thrown: unknown): Answer {
+function answerOfError(thrown: unknown, { isLogin }: { readonly isLogin: boolean }): Answer {
   const { errno, code, sqlState, message } = thrown as Record<string, unknown>;
+  // For an unknown user, each MySQL 8.4 server chooses a plugin at random, even one that it lacks.
+  if (isLogin && (errno === 1045 || errno === 1524)) return { outcome: 'error 1045', aspects: {} };
   // The names of intermediate tables contain the process id and the connection id.
   const text = String(message).replaceAll(/#sql[-\w]*/g, '#sql');
   return { outcome: `error ${errno ?? code}`, aspects: { message: `${sqlState ?? ''} ${text}` } };
