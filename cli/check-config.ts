@@ -1,13 +1,14 @@
 import { dirname } from 'node:path';
 import { SystemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import { newAddressKey } from '../mysql-bridge/replication/server/client-address.ts';
 import { dataDirectoryOf } from '../mysql-bridge/replication/server/data-directory.ts';
 import { initialOptionFaults } from '../mysql-bridge/replication/server/initial-options.ts';
 import {
   type MySqlVersion,
   oldestSupportedVersion,
 } from '../mysql-bridge/replication/server/mysql-version.ts';
-import { tryOptions } from '../mysql-bridge/replication/server/option-trial.ts';
+import { tryAllOptions } from '../mysql-bridge/replication/server/option-trial.ts';
 import { checkOption } from '../mysql-bridge/replication/server/server-config.ts';
 import { configRefusal, validateNodeConfig } from '../node/config/config.ts';
 import type { NodeConfig } from '../node/config/config-schema.ts';
@@ -35,7 +36,7 @@ export async function checkConfig(configFile: string, terminal: Terminal): Promi
     ...fileFaults(input, { directory: dirname(configFile), hasData: isClaimed }).refused,
     ...(config === null ? [] : await startFaults(config, terminal)),
   ];
-  if (all.length === 0 && config !== null) all.push(...(await serverFaults(config, terminal)));
+  if (config !== null) all.push(...(await serverFaults(config, terminal)));
   if (all.length > 0) throw configRefusal(configFile, all);
   terminal.line(`${configFile} is valid: node ${config?.node} of cluster ${config?.clusterId}`);
 }
@@ -44,9 +45,6 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
   const { clusterId, node, dataDirectory, mysql } = config;
   const checks = [
     () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
-    ...Object.entries(mysql.options).flatMap(([name, value]) =>
-      versions.map((version) => () => checkOption(name, String(value), version)),
-    ),
     ...(mysql.mysqld === ''
       ? []
       : [() => locateMySql(mysql.mysqld, { logger: terminalLogger(terminal), terminal })]),
@@ -62,21 +60,36 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
   return [...found];
 }
 
-/** The faults of `mysql.options` that only the data directory and mysqld itself can reveal. */
+/** The objections of binraft, of the data directory and of mysqld itself to the settings of MySQL. */
 async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
-  const options = extraOptions(config);
+  const all = Object.entries(extraOptions(config));
+  const options = Object.fromEntries(all.filter((option) => refusalOf(option) === null));
   const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
-  const misfits = await initialOptionFaults(serverData, options);
-  if (misfits.length > 0 || Object.keys(options).length === 0) return misfits;
+  const known = [
+    ...all.flatMap((option) => refusalOf(option) ?? []),
+    ...(await initialOptionFaults(serverData, options)),
+  ];
+  const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
+  if (Object.keys(options).length === 0 && addressKey === undefined) return known;
   const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
   if (installation === null) {
     terminal.line(
       'warning: mysql.options were not tried, because no MySQL server is installed yet',
     );
-    return [];
+    return known;
   }
   terminal.line(`trying mysql.options on a temporary MySQL ${installation.version} server`);
-  const { fault, warnings } = await tryOptions(options, { installation, clock: new SystemClock() });
+  const context = { installation, addressKey, clock: new SystemClock() };
+  const { faults, warnings } = await tryAllOptions(options, context);
   for (const warning of warnings) terminal.line(`warning: ${warning}`);
-  return fault === null ? [] : [fault];
+  return [...known, ...faults];
+}
+
+function refusalOf([name, value]: readonly [string, string]): string | null {
+  try {
+    for (const version of versions) checkOption(name, value, version);
+    return null;
+  } catch (thrown) {
+    return messageOf(thrown);
+  }
 }

@@ -13,6 +13,7 @@ import { CommitFinder } from '../mysql-bridge/replication/ledger/commit-finder.t
 import { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../mysql-bridge/replication/role/core/role-servers.ts';
 import { Freshness } from '../mysql-bridge/replication/role/freshness.ts';
+import { newAddressKey } from '../mysql-bridge/replication/server/client-address.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
@@ -108,9 +109,10 @@ export class NodeParts {
     });
 
     const serverIdentity = world.tlsIdentity ? makeServerIdentity() : null;
-    const identity = serverIdentity?.pem ?? null;
+    const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
+    const keys = { secrets: certificates, identity: serverIdentity?.pem ?? null, addressKey };
     this.server = world.createServer(
-      serverOptions(config, { installation, secrets: certificates, identity, clock, logger }),
+      serverOptions(config, { ...keys, installation, clock, logger }),
     );
     const waitMs = config.proxy.failoverWaitMs;
     const commits = lifetime.own(new CommitFinder({ raft, clock, waitMs }));
@@ -125,6 +127,7 @@ export class NodeParts {
       readPasswordKey: async () => (await this.bridge.accountAdmin?.readPasswordKey?.()) ?? null,
       // A simulated server has no accounts.
       serverSocket: world.tlsIdentity ? this.server.socketPath : undefined,
+      addressKey,
       admission: {
         readAttributes: async () => (await this.bridge.accountAdmin?.readAttributes()) ?? null,
         killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),
@@ -155,10 +158,7 @@ export class NodeParts {
     });
     this.#statements = lifetime.own(this.#buildStatementWatch());
     raft.onChange((status) => this.#statements.observeRaft(status));
-    const takesCertificates = config.clientAuthorityFile !== null;
-    this.#accountWatch = lifetime.own(
-      new AccountWatch({ bridge, proxy, takesCertificates, clock, logger }),
-    );
+    this.#accountWatch = lifetime.own(new AccountWatch({ bridge, proxy, config, clock, logger }));
     this.#disk = buildDiskSpaceWatch(shell, world);
     this.#space = buildSpace(foundation, this, () => this.#connect());
     this.#move = world.tlsIdentity ? lifetime.own(this.#buildMoveWatch()) : null;

@@ -49,6 +49,7 @@ export interface ShellOptions extends RetireOptions, Pick<ClusterOptions, 'onRes
 /** The proxy's access to the local MySQL. */
 export type ProxyBackend = Pick<
   ProxyOptions,
+  | 'addressKey'
   | 'admission'
   | 'host'
   | 'findCommit'

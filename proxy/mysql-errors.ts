@@ -1,5 +1,6 @@
 import { writeEarlyErr, writeErr } from '../mysql-bridge/formats/protocol/err-packet.ts';
 import { encodePacket } from '../mysql-bridge/formats/protocol/packet-writer.ts';
+import { tlsRequired } from '../mysql-bridge/formats/protocol/tls-request.ts';
 import type { ClientErrorCode } from './core/client-error.ts';
 
 interface MySqlError {
@@ -196,6 +197,7 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
     message: 'a packet before the end of the log-in is larger than allowed',
   },
   PROXY_PACKET_MALFORMED: { number: 1043, sqlState: '08S01', message: 'Bad handshake' },
+  PROXY_TLS_REQUIRED: tlsRequired,
   PROXY_ACCESS_DENIED: { number: 1045, sqlState: '28000', message: 'Access denied' },
 };
 
@@ -204,6 +206,7 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
  */
 const plainCodes: ReadonlySet<ClientErrorCode> = new Set<ClientErrorCode>([
   'PROXY_ACCESS_DENIED',
+  'PROXY_TLS_REQUIRED',
   'PROXY_TOO_MANY_SESSIONS',
   'PROXY_PACKET_MALFORMED',
 ]);

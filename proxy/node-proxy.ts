@@ -164,6 +164,8 @@ export class NodeProxy implements ProxyContract {
       tls: tls ?? null,
       serverTrust: serverTrust ?? null,
       serverSocket: this.#options.serverSocket,
+      addressKey: this.#options.addressKey,
+      requiresTls: this.#options.requiresTls,
       nodeCredentials: nodeCredentials ?? null,
       passwords: passwords ?? new Map<string, string>(),
       balancers,

@@ -38,6 +38,8 @@ export interface ProxyLimits {
    * s.
    */
   readonly loginTimeoutMs: number;
+  /** The server may delay a login by this much more. Its `connect_timeout` ends silent clients. */
+  readonly loginDelayMs: number;
   /** How long a session may be idle. With 0, only the server's `wait_timeout` applies. */
   readonly idleTimeoutMs: number;
   /** How long a new session waits for a server. */
@@ -52,6 +54,7 @@ export const defaultProxyLimits: ProxyLimits = {
   queuedBytesMax: 64 * 1024,
   heldBytesMax: 64 * 1024,
   loginTimeoutMs: 9_000,
+  loginDelayMs: 0,
   idleTimeoutMs: 0,
   failoverWaitMs: 10_000,
   alterTableBytesMax: null,
@@ -128,6 +131,10 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly readPasswordKey?: () => Promise<string | null>;
   /** The local server's Unix socket, which leads to the accounts at `localhost`. */
   readonly serverSocket?: string | undefined;
+  /** With a key, the proxy announces each client's address to the local server. */
+  readonly addressKey?: string | undefined;
+  /** Only clients with TLS may log in at the local server. */
+  readonly requiresTls?: boolean;
   /** Searches this node's log, and never rejects. Without it such outcomes stay unknown. */
   readonly findCommit?: (question: CommitQuestion) => Promise<CommitVerdict>;
   /** Accounts have no settings when this is left out. */

@@ -1,9 +1,11 @@
 import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { copyFile, glob, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { OperationalError } from '../base/errors.ts';
+import { libraryName, librarySource } from '../mysql-bridge/replication/server/client-address.ts';
 import { packageVersion } from '../node/version.ts';
 import { unlockedPackages, versionMismatches } from './versions.ts';
 
@@ -31,6 +33,7 @@ export async function buildRelease(directory: string): Promise<Release> {
     ['pack', '--loglevel=error', '--ignore-scripts=false', '--pack-destination', out],
     { cwd: checkout },
   );
+  checkLibrary();
 
   const imageContext = join(out, 'image');
   await mkdir(imageContext, { recursive: true });
@@ -59,6 +62,13 @@ function checkVersions(): void {
     ),
   ];
   if (faults.length > 0) throw new OperationalError('RELEASE_VERSIONS', faults.join('\n'));
+}
+
+/** A build without a compiler succeeds, but the image could not make up for the library. */
+function checkLibrary(): void {
+  const name = libraryName(process.arch);
+  if (existsSync(join(checkout, 'dist', relative(checkout, dirname(librarySource)), name))) return;
+  throw new OperationalError('RELEASE_LIBRARY', `${name} was not built; install gcc and libc6-dev`);
 }
 
 /** A packed chart is a tar file with one directory, which has the name of the chart. */

@@ -66,6 +66,8 @@ export interface NodeStatus {
   readonly oldSecretCheck?: string;
   /** The entries of `mysql.options` that must be equal on all nodes. */
   readonly sharedOptions?: Readonly<Record<string, string>>;
+  /** The settings of `node.yaml` that decide who may log in. They should be equal on all nodes. */
+  readonly loginSettings?: Readonly<Record<string, string>>;
   /** Whether the cluster accepted writes at this node's last poll, and since when. */
   readonly writes?: WritesSeen;
   /** `HOST:PORT` of this node's admin port, as others reach it. */

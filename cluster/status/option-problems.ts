@@ -3,21 +3,33 @@ import type { NodeStatus } from './node-status.ts';
 import { outliers } from './outliers.ts';
 import { type Problem, problemOf } from './problems.ts';
 
+const consequences = {
+  sharedOptions:
+    'its mysql.options differ from those of other nodes, so its data or its login rules may diverge',
+  loginSettings: 'its settings differ from those of other nodes, so it admits other clients',
+} as const;
+
+type Group = keyof typeof consequences;
+
 /**
- * Reports nodes that differ from the majority in `mysql.options` that must be equal. If there is no
+ * Reports nodes that differ from the majority in settings that must be equal. If there is no
  * majority, all nodes are reported.
  */
 export function optionProblems(statuses: readonly NodeStatus[]): Problem[] {
-  const known = statuses.filter(({ sharedOptions }) => sharedOptions !== undefined);
-  const names = new Set(known.flatMap(({ sharedOptions }) => Object.keys(sharedOptions ?? {})));
+  return [...groupProblems(statuses, 'sharedOptions'), ...groupProblems(statuses, 'loginSettings')];
+}
+
+function groupProblems(statuses: readonly NodeStatus[], group: Group): Problem[] {
+  const known = statuses.filter((status) => status[group] !== undefined);
+  const names = new Set(known.flatMap((status) => Object.keys(status[group] ?? {})));
   const odd = new Map<NodeStatus, string[]>();
   for (const name of [...names].toSorted()) {
-    for (const [status, text] of oddTexts(known, name)) {
+    for (const [status, text] of oddTexts(known, group, name)) {
       odd.set(status, [...(odd.get(status) ?? []), text]);
     }
   }
   return [...odd].map(([status, texts]) => {
-    const text = `its mysql.options differ from those of other nodes, so its data may diverge: ${texts.join(', ')}`;
+    const text = `${consequences[group]}: ${texts.join(', ')}`;
     return problemOf(
       { code: 'other-options', nodes: [status.node], text },
       commandContextOf(status),
@@ -25,8 +37,12 @@ export function optionProblems(statuses: readonly NodeStatus[]): Problem[] {
   });
 }
 
-function oddTexts(statuses: readonly NodeStatus[], name: string): [NodeStatus, string][] {
-  const settingOf = ({ sharedOptions }: NodeStatus): string | undefined => sharedOptions?.[name];
+function oddTexts(
+  statuses: readonly NodeStatus[],
+  group: Group,
+  name: string,
+): [NodeStatus, string][] {
+  const settingOf = (status: NodeStatus): string | undefined => status[group]?.[name];
   return outliers(statuses, settingOf).map((status) => {
     const value = settingOf(status);
     return [status, value === undefined ? `no ${name}` : `${name} = ${value}`];

@@ -179,7 +179,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: restart,
   },
   'other-options': {
-    advice: `Set the same mysql.options as on the other nodes, then ${startAgain}:`,
+    advice: `Set the same values as on the other nodes, then ${startAgain}:`,
     command: restart,
   },
   'wrong-secret': {
@@ -251,7 +251,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'account-hosts': {
     advice:
-      'Rename the accounts that are in use to a network that also contains the nodes, or change a TLS requirement to REQUIRE SSL (docs/operating/status.md). Then check again:',
+      'Set mysql.clientAddresses on all nodes for accounts with an address or a network, rename accounts with a host name, or change a TLS requirement to REQUIRE SSL (docs/operating/status.md). Then check again:',
     command: ask('status'),
   },
   'account-settings': {

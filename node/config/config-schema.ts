@@ -72,6 +72,16 @@ const accountSchema = z
 /** A user name, and the file with its password, which should have mode 600. */
 export type AccountConfig = z.output<typeof accountSchema>;
 
+type OptionValue = string | number | boolean;
+
+/** As in my.cnf, a switch without a value is on. YAML also reads the word NULL as no value. */
+function withValues(options: Record<string, OptionValue | null>): Record<string, OptionValue> {
+  const implied = (name: string): string => (/secure.file.priv/i.test(name) ? 'NULL' : 'ON');
+  return Object.fromEntries(
+    Object.entries(options).map(([name, value]) => [name, value ?? implied(name)]),
+  );
+}
+
 export const nodeSchema = z
   .strictObject({
     // These settings must be equal on all nodes. Every connection between nodes compares them.
@@ -130,6 +140,8 @@ export const nodeSchema = z
         timeZones: z.boolean().default(false),
         /** The server keeps all statistics that MySQL keeps by default. */
         statistics: z.boolean().default(false),
+        /** MySQL sees the real addresses of clients. It should be equal on all nodes. */
+        clientAddresses: z.boolean().default(false),
         /** The node copies the error log of MySQL into its own log. */
         logToStdout: z.boolean().default(false),
         bufferPoolMiB: z.int().min(5).max(1_048_576).default(128),
@@ -137,7 +149,8 @@ export const nodeSchema = z
         redoLogMiB: z.int().min(8).max(131_072).nullable().default(null),
         /** Further mysqld options, by name. Those that safety depends on are refused. */
         options: z
-          .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))
+          .record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()]))
+          .transform(withValues)
           .readonly()
           .default({}),
         /** A mysqld that does not answer `SELECT 1` for this long counts as failed. */

@@ -1,4 +1,5 @@
 import { initialOptionNames } from '../../mysql-bridge/replication/server/initial-options.ts';
+import { isLoginOption } from '../../mysql-bridge/replication/server/login-policy.ts';
 
 /**
  * The `mysql.options` that affect how a server executes DDL or interprets replicated data. Nodes
@@ -41,7 +42,11 @@ export function sharedOptions(
   const named = Object.entries(options).map(
     ([name, value]) => [nameOf(name), String(value)] as const,
   );
-  return Object.fromEntries(named.filter(([name]) => isShared(name)).toSorted());
+  const chosen = new Map(named);
+  // Neither a failover nor a restore may weaken the login policy.
+  return Object.fromEntries(
+    named.filter(([name]) => isShared(name) || isLoginOption(name, chosen)).toSorted(),
+  );
 }
 
 /** Normalizes a name. Option files accept any case, dashes, and the prefix `loose_`. */

@@ -5,8 +5,9 @@ import { ownAddresses } from '../../base/own-addresses.ts';
 import { poll } from '../../base/poll.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { AccountRow } from '../../mysql-bridge/replication/server/account-rows.ts';
-import { isOutOfReach } from '../../proxy/core/login/source-host.ts';
+import { isOutOfReach, type SeenAddresses } from '../../proxy/core/login/source-host.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
+import type { NodeConfig } from '../config/config-schema.ts';
 import { internalUser, replicaUser } from '../wiring/proxy-options.ts';
 
 const periodMs = 5000;
@@ -17,8 +18,7 @@ const hostsMax = 100;
 export interface AccountWatchOptions {
   readonly bridge: Pick<Bridge, 'readOpenAccounts' | 'state'>;
   readonly proxy: Pick<NodeProxy, 'setAccountHosts'>;
-  /** Whether the proxy accepts client certificates. */
-  readonly takesCertificates: boolean;
+  readonly config: Pick<NodeConfig, 'clientAuthorityFile' | 'mysql'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -51,13 +51,13 @@ export class AccountWatch {
 
   async #read(): Promise<void> {
     try {
-      const { bridge, takesCertificates } = this.#options;
+      const { bridge, config } = this.#options;
+      const takesCertificates = config.clientAuthorityFile !== null;
+      const addresses = config.mysql.clientAddresses ? 'any' : ownAddresses();
       const accounts = await bridge.readOpenAccounts([internalUser, replicaUser]);
       // Only the primary reports this, so that the problem appears once.
       const isPrimary = bridge.state.kind === 'primary';
-      this.#problem = isPrimary
-        ? lostAccounts(accounts, { addresses: ownAddresses(), takesCertificates })
-        : null;
+      this.#problem = isPrimary ? lostAccounts(accounts, { addresses, takesCertificates }) : null;
       this.#tellHosts(accounts);
     } catch (thrown) {
       this.#options.logger.debug('accounts-not-read', { reason: messageOf(thrown) });
@@ -77,7 +77,7 @@ export type AccountNeeds = Pick<AccountRow, 'user' | 'host' | 'needsCertificate'
 /** Describes the accounts that cannot log in; null if all can. Pure. */
 export function lostAccounts(
   accounts: readonly AccountNeeds[],
-  options: { readonly addresses: readonly string[]; readonly takesCertificates: boolean },
+  options: { readonly addresses: SeenAddresses; readonly takesCertificates: boolean },
 ): string | null {
   const { addresses, takesCertificates } = options;
   const reasons = [

@@ -26,6 +26,7 @@ import type { NodeProxy } from '../../proxy/index.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
+import { loginSettings } from '../config/login-settings.ts';
 import { sharedOptions } from '../config/shared-options.ts';
 import { accountProblems } from './account-problems.ts';
 import { ownProblems } from './own-problems.ts';
@@ -106,6 +107,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     isTlsRequired: facts.isTlsRequired,
     format: facts.format,
     sharedOptions: sharedOptions(config.mysql.options),
+    loginSettings: loginSettings(config),
     refusedStatements: facts.refusedStatements,
     writes: facts.writes,
     disk: facts.disk,

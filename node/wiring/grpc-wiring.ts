@@ -9,6 +9,8 @@ import { witnessRole } from '../../cluster/status/cluster-summary.ts';
 import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
 import { TopologyFeed } from '../../cluster/topology-feed.ts';
 import type { ConsumerLogins } from '../../mysql-bridge/replication/consumers/consumer-logins.ts';
+import { requiresTls } from '../../mysql-bridge/replication/server/login-policy.ts';
+import { chosenOptions } from '../../mysql-bridge/replication/server/option-names.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
 import { deriveServerId } from '../identity/secrets.ts';
@@ -80,11 +82,16 @@ function settingsOf(
     const port = otherPorts.get(id)?.binlog;
     return port === undefined ? [] : [{ kind: 'tcp', host, port, tls }];
   });
+  const ownTls = requiresTls(chosenOptions(config.mysql.options))
+    ? { rejectUnauthorized: false }
+    : undefined;
   const readOnlyPorts = config.members.flatMap(({ id, host }) => {
     const isOwn = id === config.node;
     const port = isOwn ? config.listen.readOnlyPort : otherPorts.get(id)?.readOnly;
     if (port === undefined) return [];
-    const endpoint: NodeEndpoint = isOwn ? { ...own, port } : { kind: 'tcp', host, port, tls };
+    const endpoint: NodeEndpoint = isOwn
+      ? { ...own, port, tls: ownTls }
+      : { kind: 'tcp', host, port, tls };
     return [[id, { endpoint, serverId: deriveServerId(config.clusterId, id) }] as const];
   });
   return {

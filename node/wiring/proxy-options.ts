@@ -1,3 +1,8 @@
+import {
+  loginDelayMsMax,
+  requiresTls,
+} from '../../mysql-bridge/replication/server/login-policy.ts';
+import { chosenOptions } from '../../mysql-bridge/replication/server/option-names.ts';
 import { defaultProxyLimits, type ProxyOptions } from '../../proxy/index.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
@@ -21,11 +26,13 @@ export function proxyOptions(
   | 'confirmedOnce'
   | 'limits'
   | 'readMode'
+  | 'requiresTls'
   | 'reservedUsers'
   | 'serverSettings'
   | 'workers'
 > {
   const { host } = listen;
+  const chosen = chosenOptions(mysql.options);
   return {
     addresses: {
       readWrite: { host, port: listen.readWritePort },
@@ -44,9 +51,11 @@ export function proxyOptions(
       sessionsMax: proxy.sessionsMax,
       failoverWaitMs: proxy.failoverWaitMs,
       loginTimeoutMs: proxy.loginTimeoutMs,
+      loginDelayMs: loginDelayMsMax(chosen),
       idleTimeoutMs: proxy.idleTimeoutMs,
       alterTableBytesMax: proxy.alterTableMaxMiB && proxy.alterTableMaxMiB * 1024 * 1024,
     },
+    requiresTls: requiresTls(chosen),
     reservedUsers: [internalUser, replicaUser],
     administrator: accounts.administrator?.user,
     serverSettings: sharedOptions(mysql.options),

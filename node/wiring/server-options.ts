@@ -24,6 +24,7 @@ export function serverOptions(
     readonly secrets: ClusterSecrets;
     /** See `MysqldOptions.identity`. */
     readonly identity: string | null;
+    readonly addressKey?: string | undefined;
     readonly clock: Clock;
     readonly logger: Logger;
   },

@@ -4,6 +4,7 @@ import { WayBackFeed } from '../../changes/move/way-back-feed.ts';
 import type { PausableFeed } from '../../mysql-bridge/consistency/compare/pausable-feed.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
+import { requiresTls } from '../../mysql-bridge/replication/server/login-policy.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { chosenOptions } from '../../mysql-bridge/replication/server/option-names.ts';
 import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
@@ -34,7 +35,9 @@ export function buildSource(
   },
 ): NodeSource {
   const { config, logger, world, raft, ledger, feed, intake, accounts } = wiring;
+  const isTlsRequired = requiresTls(chosenOptions(config.mysql.options));
   return world.createSource({
+    requiresTls: isTlsRequired,
     accounts,
     logins: wiring.logins,
     consumers: wiring.consumers,
@@ -48,6 +51,7 @@ export function buildSource(
         kind: 'tcp',
         host: ownAddress(config.listen.host),
         port: config.listen.readWritePort,
+        ...(isTlsRequired && { tls: { rejectUnauthorized: false } }),
       },
       loginTimeoutMs: config.proxy.failoverWaitMs + config.proxy.loginTimeoutMs,
       readIndex: () => raft.readIndexOfLeader(),

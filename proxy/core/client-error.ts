@@ -35,6 +35,7 @@ export type ClientErrorCode =
   | 'PROXY_TLS_NOT_OFFERED'
   | 'PROXY_PACKET_TOO_LARGE'
   | 'PROXY_PACKET_MALFORMED'
+  | 'PROXY_TLS_REQUIRED'
   | 'PROXY_ACCESS_DENIED';
 
 /** An error for a client. `detail` replaces the default text of the code. */

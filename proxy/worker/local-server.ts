@@ -11,6 +11,7 @@ import { GreetingReader } from '../core/login/login.ts';
 import { type LoginPacket, readChangeUser, readFirstLogin } from '../core/login/login-packet.ts';
 import { routeLogin } from '../core/login/login-route.ts';
 import { ServerLogin, type ServerLoginEffect } from '../core/login/server-login.ts';
+import { encodeClientError } from '../mysql-errors.ts';
 import { LayeredSocket } from './layered-socket.ts';
 import { LocalLogin, type LoginHost } from './local-login.ts';
 import { sealOrNull } from './seal-or-null.ts';
@@ -25,6 +26,7 @@ export interface LocalServerOptions {
   readonly connectFrom: (sourceHost: string) => SessionSocket;
   /** The client's TLS identity. It is read after the handshake response. */
   readonly tls: () => ClientTls | null;
+  readonly requiresTls?: boolean;
   /** Null if the server has no TLS. */
   readonly serverTls: ServerTls | null;
 }
@@ -158,6 +160,9 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
       return;
     }
     const caller = { user, address, hasTls: tls() !== null };
+    const sequence = (sequenceOf(packet) + 1) & 0xff;
+    if (this.#options.requiresTls === true && !caller.hasTls)
+      return this.#refuse(encodeClientError({ code: 'PROXY_TLS_REQUIRED', sequence }));
     const isChange = sequenceOf(packet) === 0;
     const route = routeLogin(lookup.accounts, caller, isChange ? [this.#sourceHost] : sourceHosts);
     if (route.obstacle !== null)
@@ -168,11 +173,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
       this.#exchange.nonce,
     );
     if (this.destroyed) return;
-    if (route.sourceHost === null || risksLock) {
-      this.emit('data', this.login.refusal((sequenceOf(packet) + 1) & 0xff));
-      this.destroy();
-      return;
-    }
+    if (route.sourceHost === null || risksLock) return this.#refuse(this.login.refusal(sequence));
     let passed = packet;
     if (!isChange) {
       passed = await this.#connectAt(route.sourceHost, packet);
@@ -181,6 +182,11 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
     }
     this.#known = isChange ? null : this.#knownPassword(user);
     this.#pass(passed);
+  }
+
+  #refuse(error: Uint8Array): void {
+    this.emit('data', error);
+    this.destroy();
   }
 
   /**

@@ -2,7 +2,6 @@ import { assertNever } from '../../base/assert.ts';
 import { lookupBy } from '../../base/host-resolver.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
-import { localhost } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
@@ -131,7 +130,7 @@ export class SessionTable implements SessionHost {
     this.links = nodeLinks(settings, (event, fields) => this.log(event, fields));
     this.#serverTls = settings.serverTrust === null ? null : new ServerTls(settings.serverTrust);
     this.#rounds = new RoundQueue(this.gate, settings.worker);
-    this.#sourceHosts = new SourceHosts(() => world.ownAddresses());
+    this.#sourceHosts = new SourceHosts(world, settings);
     const reserved = settings.administrator === undefined ? [] : portsWithReserve;
     this.#reserves = new Map(reserved.map((port) => [port, this.#newReserve(port)]));
     this.#readOnlyServers = new ReadOnlyServers(() => this.#checkReadOnlyEnded());
@@ -337,19 +336,15 @@ export class SessionTable implements SessionHost {
     if (origin === null || isPlain === true) return this.world.connect(node);
     if (nodeId !== null) return this.links?.dial(node, nodeId, origin) ?? this.world.connect(node);
     const { address } = origin;
-    const { serverSocket: path } = this.#settings;
+    const { serverSocket: path, requiresTls = false } = this.#settings;
     const sourceHosts = this.#sourceHosts.of(address, this.#nowMs);
     const connectFrom = (sourceHost: string): SessionSocket =>
-      this.world.connect(
-        sourceHost === localhost
-          ? { host, port, path: path ?? '' }
-          : { host, port, localAddress: sourceHost },
-      );
+      this.#sourceHosts.connect({ host, port }, sourceHost, origin.port);
     const isDirect =
       path === undefined && sourceHosts[0] === address && this.#settings.tls === null;
     if (isDirect) return connectFrom(address);
     return new LocalServer(
-      { address, sourceHosts, connectFrom, tls, serverTls: this.#serverTls },
+      { address, sourceHosts, connectFrom, tls, requiresTls, serverTls: this.#serverTls },
       this,
     );
   }

@@ -37,7 +37,8 @@ export class SessionTimes {
   }
 
   greeted(): void {
-    this.#deadlineMs = this.#host.nowMs + this.#host.limits.loginTimeoutMs;
+    const { limits, nowMs } = this.#host;
+    this.#deadlineMs = nowMs + limits.loginTimeoutMs + limits.loginDelayMs;
   }
 
   clientSpoke(): void {

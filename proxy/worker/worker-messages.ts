@@ -26,6 +26,8 @@ export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   readonly addresses: Readonly<Record<PortName, ListenAddress>>;
   readonly serverTrust: ServerTrust | null;
   readonly serverSocket?: string | undefined;
+  readonly addressKey?: string | undefined;
+  readonly requiresTls?: boolean | undefined;
   readonly passwords: ReadonlyMap<string, string>;
   readonly balancers: readonly string[];
   readonly limits: ProxyLimits;

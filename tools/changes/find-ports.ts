@@ -106,8 +106,7 @@ class KnownNodes {
 
 function endpointOf(host: string, port: number, authority: string | undefined): NodeEndpoint {
   if (authority !== undefined) return { kind: 'tcp', host, port, tls: { ca: authority } };
-  const isLoopback = host.startsWith('127.') || host === '::1' || host === 'localhost';
-  return { kind: 'tcp', host, port, tls: isLoopback ? undefined : { rejectUnauthorized: false } };
+  return { kind: 'tcp', host, port, tls: { rejectUnauthorized: false } };
 }
 
 async function accountsOfHost(

@@ -1,7 +1,8 @@
-import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
+import { connectToSqlPort } from '../client/sql-tls.ts';
 import type { SqlAddress } from '../scratch/sql-target.ts';
 import { neutralSchema } from './core/planner.ts';
 import { ImportError } from './errors.ts';
@@ -60,23 +61,27 @@ async function connectToNode(
   { host, port, user, password, authority }: ImportTarget,
   statements: 'bytes' | 'text',
 ): Promise<Connection> {
-  const isLoopback = host.startsWith('127.') || host === '::1';
-  const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
-  const connection = await createConnection({
-    host,
-    port,
-    user,
-    password,
-    keepAliveInitialDelay: keepAliveMs,
-    connectTimeout: connectTimeoutMs,
-    charset: statements === 'bytes' ? 'LATIN1_SWEDISH_CI' : 'UTF8MB4_GENERAL_CI',
-    // Otherwise the driver searches each megabyte for placeholders.
-    queryFormat: (sql) => sql,
-    multipleStatements: true,
-    // With session tracking, the driver encodes in the character set that a statement has chosen.
-    flags: [...(statements === 'bytes' ? ['-SESSION_TRACK'] : []), '-IGNORE_SPACE', '-FOUND_ROWS'],
-    ...((!isLoopback || authority !== null) && { ssl }),
-  });
+  const connection = await connectToSqlPort(
+    {
+      host,
+      port,
+      user,
+      password,
+      keepAliveInitialDelay: keepAliveMs,
+      connectTimeout: connectTimeoutMs,
+      charset: statements === 'bytes' ? 'LATIN1_SWEDISH_CI' : 'UTF8MB4_GENERAL_CI',
+      // Otherwise the driver searches each megabyte for placeholders.
+      queryFormat: (sql) => sql,
+      multipleStatements: true,
+      // With session tracking, the driver encodes in the character set that a statement has chosen.
+      flags: [
+        ...(statements === 'bytes' ? ['-SESSION_TRACK'] : []),
+        '-IGNORE_SPACE',
+        '-FOUND_ROWS',
+      ],
+    },
+    authority,
+  );
   connection.on('error', () => undefined);
   await connection.query('SET NAMES utf8mb4');
   return connection;

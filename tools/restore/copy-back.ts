@@ -1,4 +1,4 @@
-import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import { BackupError } from '../../backup/errors.ts';
 import type { Clock } from '../../base/clock.ts';
 import { counted } from '../../base/counted.ts';
@@ -12,6 +12,7 @@ import { copySettingsSql } from '../../mysql-bridge/formats/rows/exact-values.ts
 import { isTableSql, type TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { textOf } from '../../mysql-bridge/replication/server/server-facts.ts';
 import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
+import { connectToSqlPort } from '../client/sql-tls.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { insertsOf, type RowSource } from './copy-rows.ts';
 import type { SwapStatements, TableSwap } from './table-swap.ts';
@@ -172,19 +173,25 @@ async function statusOf(ask: SqlAsk, table: TableName): Promise<SqlRow | null> {
 
 async function connect({
   authority,
-  ...login
+  host,
+  port,
+  user,
+  password,
 }: CopyBackTarget): Promise<AsyncDisposable & { readonly ask: SqlAsk }> {
-  const isLoopback = login.host.startsWith('127.') || login.host === '::1';
-  const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
-  const connection = await createConnection({
-    ...login,
-    supportBigNumbers: true,
-    bigNumberStrings: true,
-    // Otherwise the driver searches each statement for placeholders.
-    queryFormat: (sql) => sql,
-    ...((!isLoopback || authority !== null) && { ssl }),
-  }).catch((cause: unknown) => {
-    const message = `cannot log in as ${login.user} at ${addressText(login.host, login.port)}: ${messageOf(cause)}`;
+  const connection = await connectToSqlPort(
+    {
+      host,
+      port,
+      user,
+      password,
+      supportBigNumbers: true,
+      bigNumberStrings: true,
+      // Otherwise the driver searches each statement for placeholders.
+      queryFormat: (sql) => sql,
+    },
+    authority,
+  ).catch((cause: unknown) => {
+    const message = `cannot log in as ${user} at ${addressText(host, port)}: ${messageOf(cause)}`;
     throw new BackupError('RESTORE_REFUSED', message, cause);
   });
   // A lost connection fails the next statement.

@@ -28,6 +28,7 @@ import type { MySqlInstallation } from '../../mysql-bridge/replication/server/my
 import { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
 import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { identifiedByHash } from '../../mysql-bridge/replication/server/stored-password.ts';
 import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { SourceServer } from '../../mysql-bridge/replication/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
@@ -85,10 +86,9 @@ export async function ensureRootPassword(directory: string, ask: SqlAsk): Promis
   const password = randomBytes(24).toString('base64url');
   await ask('SET SESSION sql_log_bin = OFF');
   await ask('SET GLOBAL super_read_only = OFF');
-  // The suffix satisfies a password policy that the cluster may have installed.
-  await ask(`ALTER USER IF EXISTS 'root'@'localhost' IDENTIFIED BY '${password}-aA1'`);
+  await ask(`ALTER USER IF EXISTS 'root'@'localhost' ${await identifiedByHash(password)}`);
   await ask('SET GLOBAL super_read_only = ON');
-  await writeSecret(path, `${password}-aA1\n`);
+  await writeSecret(path, `${password}\n`);
 }
 
 /**

@@ -1,7 +1,8 @@
 import { connect } from 'node:net';
-import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise';
+import type { Connection, ConnectionOptions } from 'mysql2/promise';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { lookupHost } from '../../base/host-resolver.ts';
+import { connectToSqlPort } from '../client/sql-tls.ts';
 
 export interface SqlAddress {
   readonly host: string;
@@ -23,25 +24,24 @@ export interface SqlTarget extends SqlLogin {
 
 const connectTimeoutMs = scaledDeadline(3_000);
 
-/** Uses TLS, except on loopback without a CA certificate. */
 export async function connectTo(
   { host, port }: SqlAddress,
   { user, password, authority }: SqlLogin,
   options: ConnectionOptions = {},
 ): Promise<Connection> {
-  const isLoopback = /^(?:127(?:\.\d+){3}|::1|localhost)$/.test(host);
-  const ssl = authority === null ? { rejectUnauthorized: false } : { ca: authority };
-  const connection = await createConnection({
-    host,
-    port,
-    user,
-    password,
-    // While DNS is down, the last known address is used.
-    stream: () => connect({ host, port, lookup: lookupHost, noDelay: true }),
-    connectTimeout: connectTimeoutMs,
-    ...((!isLoopback || authority !== null) && { ssl }),
-    ...options,
-  });
+  const connection = await connectToSqlPort(
+    {
+      host,
+      port,
+      user,
+      password,
+      // While DNS is down, the last known address is used.
+      stream: () => connect({ host, port, lookup: lookupHost, noDelay: true }),
+      connectTimeout: connectTimeoutMs,
+      ...options,
+    },
+    authority,
+  );
   // Without a listener, an error on an idle connection would end the process.
   connection.on('error', () => undefined);
   return connection;

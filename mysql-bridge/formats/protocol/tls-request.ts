@@ -32,3 +32,11 @@ export function withTls(answer: Uint8Array): Uint8Array {
 }
 
 export const tlsRequestWireBytes: number = wireHeaderBytes + tlsRequestBytes;
+
+/** MySQL's error for a client without TLS. */
+export const tlsRequired = {
+  number: 3159,
+  sqlState: 'HY000',
+  message:
+    'Connections using insecure transport are prohibited while --require_secure_transport=ON.',
+} as const;

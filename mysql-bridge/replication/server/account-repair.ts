@@ -8,6 +8,7 @@ import type { InternalAccount } from './mysql-server.ts';
 import { failureOf, runProgram } from './run-program.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
+import { identifiedByHash } from './stored-password.ts';
 
 const stallMs = 5 * 60 * 1000;
 /** Access denied; host not allowed; wrong plugin; locked; password expired (`mysqld_error.h`). */
@@ -52,7 +53,7 @@ export async function repairAccounts(options: {
   readonly clock: Clock;
 }): Promise<void> {
   const script = join(options.directory, 'repair.sql');
-  await writeSecret(script, repairStatements(options.account));
+  await writeSecret(script, await repairStatements(options.account));
   try {
     const command = [
       ...options.command,
@@ -72,8 +73,8 @@ export async function repairAccounts(options: {
 }
 
 /** mysqld wants each statement on one line (MySQL manual, init_file). */
-function repairStatements(account: InternalAccount): string {
-  const identified = `IDENTIFIED WITH caching_sha2_password BY ${quote(account.password)} PASSWORD EXPIRE NEVER`;
+async function repairStatements(account: InternalAccount): Promise<string> {
+  const identified = `${await identifiedByHash(account.password)} PASSWORD EXPIRE NEVER`;
   const statements = ['localhost', '127.0.0.1'].flatMap((host) => {
     const name = `${quote(account.user)}@${quote(host)}`;
     return [

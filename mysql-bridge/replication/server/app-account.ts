@@ -154,8 +154,9 @@ export async function ensureAppAccount(options: EnsureOptions): Promise<void> {
   await run(`SET SESSION lock_wait_timeout = ${lockWaitSeconds}`);
   const found = await findAccount(options);
   if (found === null || isUnfinished(found)) {
+    // A password policy refuses an empty password, and does not apply to a generated one.
     await run(
-      `CREATE USER IF NOT EXISTS ${name} IDENTIFIED WITH caching_sha2_password ACCOUNT LOCK`,
+      `CREATE USER IF NOT EXISTS ${name} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD ACCOUNT LOCK`,
     );
     // Without seeing `mysql`, mysqldump leaves out all databases, and says nothing.
     await run(`GRANT ${privileges}, SHOW DATABASES ON *.* TO ${name}`);

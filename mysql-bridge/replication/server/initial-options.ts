@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { replaceFile } from '../../../base/durable-files.ts';
 import { pathExists } from './machine.ts';
 import { chosenOptions } from './option-names.ts';
+import { inDigits } from './option-values.ts';
 
 // Some options decide the format of a data directory. mysqld must be given them when it initializes
 // the directory, and the same values at every later start.
@@ -73,9 +74,4 @@ function unchangeableValues(extraOptions: Options): Options {
   return Object.fromEntries(
     unchangeable.map((name) => [name, inDigits(chosen.get(name) ?? defaults[name] ?? '')]),
   );
-}
-
-/** `16K` as `16384`. */
-function inDigits(value: string): string {
-  return value.replace(/^(\d+)k$/i, (_, count: string) => String(Number(count) * 1024));
 }

@@ -18,6 +18,7 @@ const consumers: readonly string[] = [
   'thread_instrumentation',
   'events_transactions_current',
 ];
+export const neededConsumerOptions: readonly string[] = consumers.map(consumerOption);
 const unusedConsumers: readonly string[] = [
   'events_statements_history',
   'events_transactions_history',

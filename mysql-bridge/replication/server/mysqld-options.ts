@@ -17,6 +17,8 @@ export interface MysqldOptions {
   readonly tuning: ServerTuning;
   /** The server's certificate and key as concatenated PEM. Without them it has no TLS. */
   readonly identity?: string | null;
+  /** With a key, the server sees the client addresses that are announced with it. */
+  readonly addressKey?: string | undefined;
   /** Whether the lines of the error log also go to `logger`. */
   readonly isLogCopied?: boolean;
   /** A start fails when the server has made no progress for this long. */

@@ -9,6 +9,7 @@ import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import { classifyAccount, writeAccountMark } from './account-mark.ts';
 import { repairAccounts } from './account-repair.ts';
 import { type ActivityMeter, meterOf } from './activity-meter.ts';
+import { serverEnvironment } from './client-address.ts';
 import {
   createDataDirectory,
   dataDirectoryOf,
@@ -31,6 +32,7 @@ import {
 } from './error-log.ts';
 import { MySqlServerError } from './errors.ts';
 import { endedWhileStarting, startFailureOf } from './explain-failure.ts';
+import { finishStart } from './finish-start.ts';
 import { writeIdentity } from './identity-file.ts';
 import { recordInitialOptions } from './initial-options.ts';
 import { hasLostDirectory, isCrashing, isEnding } from './is-ending.ts';
@@ -53,8 +55,7 @@ import {
   writeRebuildMark,
 } from './rebuild-mark.ts';
 import { readRebuildTarget, writeRebuildTarget } from './rebuild-target.ts';
-import { limitRows } from './row-limit.ts';
-import { recordComponents, writeInitFile } from './server-components.ts';
+import { writeInitFile } from './server-components.ts';
 import { extrasOf, serverConfig } from './server-config.ts';
 import { makeSocketDirectory, removeSocketFiles, socketPathFor } from './socket-path.ts';
 import { SqlConnection } from './sql-connection.ts';
@@ -82,6 +83,7 @@ export class MysqldProcess implements MySqlServer {
   readonly #disk: DataDisk;
   readonly #probe: StartProbe;
   #launcher: readonly string[] = [];
+  #environment: NodeJS.ProcessEnv | undefined;
   #run: Run | null = null;
   #isReady = false;
   /** Counts requests to stop or kill. A start that is overtaken by one spawns no process. */
@@ -139,6 +141,7 @@ export class MysqldProcess implements MySqlServer {
     await this.#writeConfig();
     await checkTmpdir(this.#options.tuning.extraOptions);
     this.#launcher = await deathLauncher();
+    this.#environment = await serverEnvironment(this.#options);
     await this.#createDataDirectory();
   }
 
@@ -370,7 +373,11 @@ export class MysqldProcess implements MySqlServer {
       if (this.#endsAsked !== endsAsked) throw endedWhileStarting();
       // Use a separate process group. Otherwise Ctrl-C would shut mysqld down gracefully, which
       // commits unacked transactions (H2).
-      const child = spawn(program, args, { stdio: ['ignore', log.fd, log.fd], detached: true });
+      const child = spawn(program, args, {
+        stdio: ['ignore', log.fd, log.fd],
+        detached: true,
+        env: this.#environment,
+      });
       const stopTrimming = clock.every(
         trimEveryMs,
         () => void trimErrorLog(this.errorLogPath).catch(() => undefined),
@@ -445,16 +452,13 @@ export class MysqldProcess implements MySqlServer {
     const endpoint = { kind: 'port', port: this.adminPort } as const;
     const connection = new SqlConnection({ ...account, endpoint }, clock);
     const deadline = new ProgressDeadline(startTimeoutMs, clock);
+    const started = { ...this.#options, version: this.#version, dataDirectory: this.dataDirectory };
     let problem: string | null = null;
     try {
       while (!deadline.hasPassed) {
         if (run.isOver) throw startFailureOf(await run.exited.promise, this.#options);
         problem = await this.#probe.problemOf(connection);
-        if (problem === null) {
-          await this.#recordComponents(connection);
-          await limitRows(connection, { ...this.#options, version: this.#version });
-          return;
-        }
+        if (problem === null) return await finishStart(connection, started);
         await clock.delay(readyPollMs);
         deadline.observe(this.progress);
       }
@@ -465,14 +469,6 @@ export class MysqldProcess implements MySqlServer {
       'MYSQL_START_FAILED',
       `mysqld is not ready, and has made no progress for ${startTimeoutMs / 1000} s: ${problem}; its log is ${this.errorLogPath}`,
     );
-  }
-
-  /** A missing component is only a warning, because it affects only the statements that use it. */
-  async #recordComponents(connection: SqlConnection): Promise<void> {
-    const { dataDirectory } = this;
-    const components = this.#components;
-    const missing = await recordComponents(connection, { dataDirectory, components });
-    if (missing.length > 0) this.#options.logger.warn('mysqld-components-missing', { missing });
   }
 }
 

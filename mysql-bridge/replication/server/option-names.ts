@@ -18,9 +18,11 @@ export function plainName(name: string): string {
 
 /** The user's own options by their plain names. */
 export function chosenOptions(
-  extraOptions: Readonly<Record<string, string>>,
+  extraOptions: Readonly<Record<string, string | number | boolean>>,
 ): ReadonlyMap<string, string> {
-  return new Map(Object.entries(extraOptions).map(([name, value]) => [plainName(name), value]));
+  return new Map(
+    Object.entries(extraOptions).map(([name, value]) => [plainName(name), String(value)]),
+  );
 }
 
 /** MySQL reads a switch without a value as ON, and a value that it does not know as OFF. */

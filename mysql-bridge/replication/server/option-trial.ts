@@ -41,6 +41,8 @@ interface TrialContext {
   readonly clock: Clock;
   /** Where the server's directory is made. */
   readonly parent?: string;
+  /** See `MysqldOptions.addressKey`. */
+  readonly addressKey?: string | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -58,7 +60,7 @@ export interface OptionTrial {
  */
 export async function tryOptions(
   extraOptions: Options,
-  { installation, clock, parent = tmpdir(), signal }: TrialContext,
+  { installation, clock, parent = tmpdir(), signal, addressKey }: TrialContext,
 ): Promise<OptionTrial> {
   const tried = Object.fromEntries(
     Object.entries(extraOptions).filter(([name]) => plainName(name) !== temporaryTables),
@@ -79,6 +81,7 @@ export async function tryOptions(
     port,
     adminPort,
     serverId: 1,
+    addressKey,
     account: { user: 'binraft', password: randomBytes(24).toString('base64url') },
     tuning: { ...defaultTuning, bufferPoolBytes: smallBufferPoolBytes, extraOptions: tried },
     startTimeoutMs,
@@ -99,6 +102,20 @@ export async function tryOptions(
   }
 }
 
+/** mysqld stops at its first objection, so this tries again without the options to blame. */
+export async function tryAllOptions(
+  options: Options,
+  context: TrialContext,
+): Promise<{ readonly faults: readonly string[]; readonly warnings: readonly string[] }> {
+  const { fault, warnings } = await tryOptions(options, context);
+  if (fault === null) return { faults: [], warnings };
+  const all = Object.entries(options);
+  const rest = all.filter(([name, value]) => !fault.includes(` ${name} = ${value}`));
+  if (rest.length === 0 || rest.length === all.length) return { faults: [fault], warnings };
+  const later = await tryAllOptions(Object.fromEntries(rest), context);
+  return { ...later, faults: [fault, ...later.faults] };
+}
+
 function replacedValues(log: string, extraOptions: Options): readonly string[] {
   const names = Object.keys(extraOptions).map(plainName);
   const found = [...log.matchAll(/option '([\w-]+)': .*/g)]
@@ -109,14 +126,16 @@ function replacedValues(log: string, extraOptions: Options): readonly string[] {
 
 /** Blames the options that mysqld mentions by name or by value, and all if it mentions none. */
 function faultOf(message: string, extraOptions: Options): string {
+  // The node's own objections name the setting already.
+  if (/^(?:option |mysql\.)/.test(message)) return message;
   const errors = [...message.matchAll(/\[ERROR\](?: \[[\w-]+\])* (.*)/g)]
     .map(([, text = '']) => text)
     .filter((text) => text !== 'Aborting');
   const reason = errors.length === 0 ? message : errors.join(' ');
   const all = Object.entries(extraOptions);
+  const words = (reason.match(/[\w-]+(?:\.[\w-]+)?/g) ?? []).map(plainName);
   const mentioned = all.filter(
-    ([name, value]) =>
-      reason.replaceAll('-', '_').includes(plainName(name)) || reason.includes(`'${value}'`),
+    ([name, value]) => words.includes(plainName(name)) || reason.includes(`'${value}'`),
   );
   const blamed = (mentioned.length === 0 ? all : mentioned).map((pair) => pair.join(' = '));
   const options = blamed.length === 0 ? '' : ` with option ${blamed.join(', ')}`;

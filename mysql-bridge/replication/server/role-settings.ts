@@ -1,3 +1,4 @@
+import { passwordAssignments } from './login-policy.ts';
 import { isSwitchedOn } from './option-names.ts';
 import type { CheckedRole } from './required-settings.ts';
 
@@ -28,6 +29,7 @@ export function roleStatement(
     `${redoSync} = ${isPrimary && isSynced(redoSync) ? 1 : 2}`,
     `${binlogSync} = ${isSynced(binlogSync) ? 1 : 0}`,
     `${strictMode} = ${isStrict ? 'ON' : 'OFF'}`,
+    ...passwordAssignments(role, chosen),
   ];
   return `SET GLOBAL ${settings.join(', GLOBAL ')}`;
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { replaceFile } from '../../../base/durable-files.ts';
+import { loginComponents } from './login-policy.ts';
 import { allowedComponents } from './server-extras.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
@@ -51,7 +52,11 @@ export async function recordComponents(
     timeoutMs,
   });
   const urns = new Set(rows.map((row) => textOf(row, 'urn')));
-  const installed = allowedComponents.filter((name) => urns.has(`file://${name}`));
+  // A login policy that root has installed by hand is not the node's to uninstall.
+  const own = [...options.components, ...(await readState(options.dataDirectory))];
+  const installed = allowedComponents
+    .filter((name) => urns.has(`file://${name}`))
+    .filter((name) => own.includes(name) || !loginComponents.includes(name));
   await replaceFile(statePath(options.dataDirectory), JSON.stringify(installed));
   return options.components.filter((name) => !installed.includes(name));
 }

@@ -1,13 +1,11 @@
-import { FatalError } from '../../../base/fatal.ts';
-import { ansiModes } from '../../formats/protocol/sql-modes.ts';
 import { trackedVariables } from '../../formats/protocol/tracked-variables.ts';
 import { instrumentOptions } from './instruments.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
-import { chosenOptions, plainName, spelledName } from './option-names.ts';
-import { type RequiredSetting, requiredSettings } from './required-settings.ts';
-import { eventScheduler, strictMode } from './role-settings.ts';
+import { chosenOptions } from './option-names.ts';
+import { requiredSettings } from './required-settings.ts';
+import { strictMode } from './role-settings.ts';
 import { type ServerExtras, serverExtras } from './server-extras.ts';
-import { unworkableReason } from './unworkable-options.ts';
+import { loadOptions, type Option, userOptions } from './user-options.ts';
 
 /** The configurable settings of a server. All others are required, or left to MySQL. */
 export interface ServerTuning {
@@ -67,12 +65,10 @@ export function serverConfig(options: ServerConfigOptions): string {
     '# Generated at every start; changes here are lost. Own options belong in the node configuration.',
     '[mysqld]',
     ...[...identity(options), ...required, ...defaults(options)].map(optionLine),
-    ...userOptions(options).map(optionLine),
+    ...userOptions(options.tuning.extraOptions, options.version).map(optionLine),
   ];
   return `${lines.join('\n')}\n`;
 }
-
-type Option = readonly [name: string, value: string | number];
 
 /** The server's id, paths and ports. */
 function identity(options: ServerConfigOptions): readonly Option[] {
@@ -173,63 +169,6 @@ function redoLogOptions({ tuning, version }: ServerConfigOptions): readonly Opti
 }
 
 /**
- * Further options that users may not set, because the node sets them or they would defeat a
- * required setting.
- */
-const ownNames: readonly string[] = [
-  'admin_port',
-  'basedir',
-  'binlog_do_db',
-  'binlog_ignore_db',
-  'create_admin_listener_thread',
-  'daemonize',
-  'datadir',
-  'init_file',
-  'init_replica',
-  'initialize',
-  'initialize_insecure',
-  'innodb_read_only',
-  strictMode,
-  'log_bin_basename',
-  'log_bin_index',
-  'log_error',
-  'master_info_repository',
-  'max_digest_length',
-  'mysqlx',
-  'performance_schema_digests_size',
-  'performance_schema_events_statements_history_long_size',
-  'performance_schema_max_digest_length',
-  'performance_schema_max_sql_text_length',
-  'performance_schema_max_statement_classes',
-  'performance_schema_max_thread_instances',
-  'performance_schema_setup_actors_size',
-  'pid_file',
-  'plugin_dir',
-  'plugin_load',
-  'plugin_load_add',
-  'port',
-  'read_only',
-  'relay_log',
-  'relay_log_index',
-  'relay_log_info_repository',
-  'server_id',
-  'server_uuid',
-  'skip_grant_tables',
-  'skip_networking',
-  'socket',
-  'upgrade',
-  'user',
-];
-/** The user's values for these options are parsed by `serverExtras` instead of being passed on. */
-const loadOptions: readonly string[] = ['plugin_load', 'plugin_load_add'];
-const ownFamilies: readonly string[] = [
-  'replicate_',
-  'rpl_semi_sync_',
-  'group_replication_',
-  'performance_schema_consumer_',
-];
-
-/**
  * Returns the additional plugins and components. Throws FatalError MYSQL_SETTING_UNSAFE for one
  * that is not allowed.
  */
@@ -246,60 +185,12 @@ export function extrasOf({
 export function checkOption(name: string, value: string, version: MySqlVersion): void {
   const options = { version, tuning: { ...defaultTuning, extraOptions: { [name]: value } } };
   extrasOf(options);
-  userOptions(options);
-}
-
-function userOptions(options: Pick<ServerConfigOptions, 'tuning' | 'version'>): readonly Option[] {
-  const required = requiredSettings(options.version);
-  const inFile = Object.entries(options.tuning.extraOptions).filter(([name]) => {
-    const plain = plainName(name);
-    return !loadOptions.includes(plain) && plain !== strictMode && plain !== eventScheduler;
-  });
-  return inFile.map(([name, value]) => {
-    const plain = plainName(name);
-    const setting = required.find((candidate) => candidate.name === plain);
-    if (setting?.isSafe(value, 'replica')) return [plain, value];
-    if (setting !== undefined || isOwn(plain, required) || !/^[a-z][a-z0-9_.]*$/.test(plain)) {
-      const allowed = setting?.allowed ?? 'nothing, leave it out: it is set for you';
-      throw new FatalError(
-        'MYSQL_SETTING_UNSAFE',
-        `option ${name} = ${value} is not safe here; allowed: ${allowed}`,
-      );
-    }
-    if (hasControlCharacter(value)) {
-      throw new FatalError('MYSQL_SETTING_UNSAFE', `option ${name} holds a control character`);
-    }
-    const reason = unworkableReason(plain, value);
-    if (reason !== null) {
-      throw new FatalError(
-        'MYSQL_SETTING_UNSAFE',
-        `option ${name} = ${value} cannot work: ${reason}`,
-      );
-    }
-    if (plain === 'sql_mode') return [plain, value.replace(/\bANSI\b/i, ansiModes)];
-    return [spelledName(name), value];
-  });
-}
-
-/**
- * Whether an option is reserved. MySQL also accepts a unique prefix of a name, and `skip_` for its
- * opposite.
- */
-function isOwn(plain: string, required: readonly RequiredSetting[]): boolean {
-  const names = [...ownNames, ...required.map(({ name }) => name)];
-  return [plain, plain.replace(/^skip_/, '')].some(
-    (name) =>
-      names.some((own) => own.startsWith(name)) ||
-      ownFamilies.some((family) => name.startsWith(family) || family.startsWith(name)),
-  );
+  userOptions(options.tuning.extraOptions, version);
 }
 
 /** Values are quoted always: a path may hold a space or a `#`. */
 function optionLine([name, value]: Option): string {
+  if (value === null) return name;
   const text = String(value).replaceAll('\\', '\\\\').replaceAll('"', '\\"');
   return `${name} = "${text}"`;
-}
-
-function hasControlCharacter(text: string): boolean {
-  return [...text].some((character) => character < ' ' || character === '\u007f');
 }

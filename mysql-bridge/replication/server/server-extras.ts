@@ -1,4 +1,5 @@
 import { FatalError } from '../../../base/fatal.ts';
+import { delayComponent, delayPlugin, passwordComponent } from './login-policy.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
 
 /** The optional plugins and components of a server. */
@@ -12,10 +13,12 @@ export interface ServerExtras {
  * The plugins and components that a node's settings may load. They ship with MySQL, behave the same
  * on every node, and keep no state outside the log. See docs/concepts/replica-consistency.md.
  */
-const allowedPlugins: readonly string[] = ['ddl_rewriter', 'mysql_no_login'];
+const allowedPlugins: readonly string[] = ['ddl_rewriter', 'mysql_no_login', delayPlugin];
 export const allowedComponents: readonly string[] = [
   'component_classic_hashing',
   'component_query_attributes',
+  passwordComponent,
+  delayComponent,
 ];
 const maximum = 100;
 

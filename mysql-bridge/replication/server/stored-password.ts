@@ -51,6 +51,12 @@ export async function newHashOf(
   return `$${format}$${units.toString(16).toUpperCase().padStart(3, '0')}$${salt}${digest}`;
 }
 
+/** An IDENTIFIED clause for a password that binraft has generated. No policy applies to a hash. */
+export async function identifiedByHash(password: string): Promise<string> {
+  const stored = await newHashOf(Buffer.from(password), { format: 'A', rounds: sha256Rounds });
+  return `IDENTIFIED WITH caching_sha2_password AS '${stored}'`;
+}
+
 async function digestOf(
   password: Uint8Array,
   options: { readonly format: Format; readonly salt: string; readonly rounds: number },

@@ -52,12 +52,6 @@ const unworkable: readonly UnworkableOptions[] = [
     reason: 'the nodes share no keyring; other plugins go under plugin_load_add',
   },
   {
-    names: ['require_secure_transport'],
-    isHarmless: isSwitchedOff,
-    allowed: 'OFF',
-    reason: 'the node reaches its server on loopback without TLS; use REQUIRE SSL on accounts',
-  },
-  {
     names: ['offline_mode', 'transaction_read_only'],
     isHarmless: isSwitchedOff,
     allowed: 'OFF',

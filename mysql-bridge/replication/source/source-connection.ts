@@ -84,6 +84,10 @@ export class SourceConnection {
     return this.#closed.promise;
   }
 
+  get hasTls(): boolean {
+    return this.#socket !== this.#options.socket;
+  }
+
   /** The next log index that the dump will read; null while there is no dump. */
   get nextIndex(): number | null {
     return this.#dump?.nextIndex ?? null;

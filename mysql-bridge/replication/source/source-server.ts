@@ -19,6 +19,7 @@ import { firstBinlogOffset, isOneShot } from '../../formats/protocol/commands.ts
 import { type ErrPacket, writeErr } from '../../formats/protocol/err-packet.ts';
 import { nonceBytes } from '../../formats/protocol/handshake.ts';
 import { encodePacket } from '../../formats/protocol/packet-writer.ts';
+import { tlsRequired } from '../../formats/protocol/tls-request.ts';
 import { MySqlConnection, type MySqlEndpoint } from '../client/mysql-connection.ts';
 import type { ConnectionFacts } from '../consumers/connection-facts.ts';
 import type { AdmittedAccount, ConsumerCaller } from '../consumers/consumer-access.ts';
@@ -75,6 +76,8 @@ interface Client {
 }
 
 export interface SourceServerOptions {
+  /** `require_secure_transport` is on. */
+  readonly requiresTls?: boolean;
   /** Port 0 takes a free one. */
   readonly listen: { readonly host: string; readonly port: number };
   readonly accounts: readonly KnownAccount[];
@@ -259,7 +262,7 @@ export class SourceServer implements AsyncDisposable {
     const logger = this.#options.logger.child({ connectionId, peer: socket.remoteAddress });
     const connection: SourceConnection = new SourceConnection({
       socket,
-      session: this.#newSession(connectionId, client),
+      session: this.#newSession(connectionId, client, () => connection.hasTls),
       tls: this.#tls,
       limits: this.#limits,
       clock: this.#options.clock,
@@ -293,6 +296,12 @@ export class SourceServer implements AsyncDisposable {
     const { sessionsMax } = this.#limits;
     const reserved = socket.remoteAddress === socket.localAddress ? 0 : ownSessions;
     return this.#loggedIn.size + reserved >= sessionsMax ? tooManySessions(sessionsMax) : null;
+  }
+
+  /** The node's own server replicates without TLS, so the node's own address is exempt. */
+  #refusalIfPlain(socket: Socket, hasTls: boolean): ErrPacket | null {
+    const isOwn = socket.remoteAddress === socket.localAddress;
+    return this.#options.requiresTls === true && !hasTls && !isOwn ? tlsRequired : null;
   }
 
   async #checkPassword(
@@ -368,12 +377,16 @@ export class SourceServer implements AsyncDisposable {
     }
   }
 
-  #newSession(connectionId: number, { socket, accounts }: Client): SourceSession {
+  #newSession(
+    connectionId: number,
+    { socket, accounts }: Client,
+    hasTls: () => boolean,
+  ): SourceSession {
     const port = socket.localPort ?? 0;
     return new SourceSession({
       accounts,
       admitsOthers: this.#options.logins !== undefined,
-      refusalIfFull: () => this.#refusalIfFull(socket),
+      refusalOfLogin: () => this.#refusalIfFull(socket) ?? this.#refusalIfPlain(socket, hasTls()),
       connectionId,
       // Seven bits and no zero: a nonce ends at a zero byte for some clients.
       nonce: randomBytes(nonceBytes).map((byte) => byte & 0x7f || 1),

@@ -46,8 +46,8 @@ export interface SourceSessionOptions extends SourceLoginOptions {
   readonly version: string;
   /** The connection handles the TLS request and handshake, so the session sees neither. */
   readonly offersTls?: boolean;
-  /** Asked when a login has succeeded: the refusal if the port is full, or else null. */
-  refusalIfFull?(): ErrPacket | null;
+  /** Asked when a login has succeeded: the refusal if the port is full or needs TLS, or else null. */
+  refusalOfLogin?(): ErrPacket | null;
   /** Asked at each statement. */
   facts(): Pick<SourceFacts, 'systemVariables' | 'files'>;
 }
@@ -223,7 +223,7 @@ export class SourceSession {
 
   /** `known` is null for an account whose password the primary has checked. */
   #admit(known: SourceAccount | null, sequence: number): readonly SourceEffect[] {
-    const refusal = this.#options.refusalIfFull?.() ?? null;
+    const refusal = this.#options.refusalOfLogin?.() ?? null;
     if (refusal !== null) return this.refuse(refusal, sequence);
     const { response } = this.#login;
     const capabilities = (response.capabilities & offered) >>> 0;

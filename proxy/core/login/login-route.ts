@@ -80,17 +80,22 @@ export function isLocalhost(address: string): boolean {
   return address === '127.0.0.1' || address === '::1';
 }
 
+/** Whether the host of an account matches only names, which the servers do not resolve. */
+export function isHostName(host: string): boolean {
+  return host !== localhost && /^[^:]*[a-z][^:]*$/i.test(host);
+}
+
 function obstacleOf(accounts: readonly HostedAccount[], caller: Caller): string | null {
   const [own] = ownAccounts(accounts, caller);
   if (own !== undefined)
-    return `this node cannot connect to MySQL from an address that selects ${nameOf(own)}; give the account a network that contains the nodes, and do not reach it by a change of user`;
+    return `this node cannot connect to MySQL from an address that selects ${nameOf(own)}; set mysql.clientAddresses, or give the account a network that contains the nodes and do not reach it by a change of user`;
   const named = accounts.filter(({ user }) => user === caller.user);
   const local = named.find(({ host }) => host === localhost);
   if (local !== undefined && isLocalhost(caller.address))
     return `${nameOf(local)} can log in only on MySQL's Unix socket, like root and every account at localhost without a password; use another account`;
-  const byName = named.find(({ host }) => host !== localhost && /^[^:]*[a-z][^:]*$/i.test(host));
+  const byName = named.find(({ host }) => isHostName(host));
   if (byName === undefined) return null;
-  return `${nameOf(byName)} has a host name, and binraft resolves no names; give the account a network that contains the nodes`;
+  return `${nameOf(byName)} has a host name, and binraft resolves no names; give the account an address or a network`;
 }
 
 function nameOf({ user, host }: HostedAccount): string {

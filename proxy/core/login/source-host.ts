@@ -1,6 +1,6 @@
 import { ipv4Number } from '../../../base/ip-address.ts';
 import { localhost, matchesHost } from '../../../mysql-bridge/formats/protocol/account-hosts.ts';
-import { isLocalhost } from './login-route.ts';
+import { isHostName, isLocalhost } from './login-route.ts';
 
 /**
  * The address that the server sees for a remote client when no address of this machine matches the
@@ -16,6 +16,8 @@ export interface Surroundings {
   readonly ownAddresses: readonly string[];
   /** Host parts of the server's accounts, as far as they are known. */
   readonly accountHosts: readonly string[];
+  /** The server can be told any address: `mysql.clientAddresses` is set. */
+  readonly isAnnounced?: boolean;
 }
 
 /**
@@ -53,11 +55,9 @@ export function sourceHostsFor(
   client: string,
   context: Surroundings,
 ): readonly [string, ...string[]] {
-  const addresses = [
-    addressAtServer(client, context),
-    ...context.ownAddresses,
-    strangerAddress,
-  ] as const;
+  const addresses = context.isAnnounced
+    ? ([client] as const)
+    : ([addressAtServer(client, context), ...context.ownAddresses, strangerAddress] as const);
   if (!isLocalhost(client)) return addresses;
   const needsAddress = (host: string): boolean =>
     matchesHost(host, client) && !matchesHost(host, localhost);
@@ -66,10 +66,14 @@ export function sourceHostsFor(
   return prefersSocket ? [localhost, ...addresses] : [...addresses, localhost];
 }
 
-/** Whether no client of this machine's proxy can match an account with this host. */
-export function isOutOfReach(host: string, ownAddresses: readonly string[]): boolean {
-  const seen = [strangerAddress, ...ownAddresses];
+/** The addresses of the nodes, or `any` if the servers see those of the clients. */
+export type SeenAddresses = readonly string[] | 'any';
+
+/** Whether no client of a proxy can match an account with this host. */
+export function isOutOfReach(host: string, addresses: SeenAddresses): boolean {
   if (host === localhost) return false;
+  if (addresses === 'any') return isHostName(host);
+  const seen = [strangerAddress, ...addresses];
   return !seen.some((address) => matchesHost(host, address)) && !mayBeLoopback(host);
 }
 

@@ -113,7 +113,10 @@ test.each([
   ['innodb-undo-directory', '../undo'],
   ['loose_innodb_data_home_dir', '/elsewhere'],
   ['innodb_data_file_path', '/elsewhere/ibdata1:12M:autoextend'],
-  ['require_secure_transport', 'true'],
+  ['require_secure_transp', 'true'],
+  ['gtid_mode', '1'],
+  ['disable_log_bin', 'ON'],
+  ['performance_schema_consumer_thread_instrumentation', 'OFF'],
   ['transaction_read_only', 'ON'],
   ['default_table_encryption', 'ON'],
   ['lower_case_table_names', '2'],
@@ -149,6 +152,22 @@ test('safe options are passed on after the defaults, so that they override them'
   expect(file.get('innodb_buffer_pool_size')).toBe('1G');
   expect(file.get('innodb_doublewrite')).toBe('DETECT_AND_RECOVER');
   expect(file.get('character_set_server')).toBe('latin1');
+});
+
+test.each([
+  ['binlog_format', 'row'],
+  ['gtid-mode', 'on'],
+  ['relay_log_recovery', '1'],
+  ['enforce-gtid-consistency', 'true'],
+  ['log_slave_updates', '0'],
+  ['default-storage-engine', 'innodb'],
+  ['slave_max_allowed_packet', '1G'],
+  ['log_bin', 'ON'],
+  ['require_secure_transport', 'ON'],
+])('option %s = %s is accepted, and changes nothing for mysqld', (name, value) => {
+  expect(parsed(serverConfig(optionsWith({ [name]: value })))).toEqual(
+    parsed(serverConfig(optionsWith({}))),
+  );
 });
 
 test('no value can add a line or end its quotes', () => {

@@ -1,0 +1,22 @@
+// Part of `npm run build`: adds the library for `mysql.clientAddresses` to `dist/`, for each
+// architecture that has a compiler here. On any other, a node compiles the source when it needs it.
+
+import { copyFile } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import {
+  compileLibrary,
+  libraryName,
+  librarySource,
+} from '../mysql-bridge/replication/server/client-address.ts';
+
+const checkout = dirname(import.meta.dirname);
+const packagedSource = join(checkout, 'dist', relative(checkout, librarySource));
+const compilers = {
+  x64: 'x86_64-linux-gnu-gcc',
+  arm64: 'aarch64-linux-gnu-gcc',
+  [process.arch]: 'cc',
+};
+
+await copyFile(librarySource, packagedSource);
+for (const [architecture, compiler] of Object.entries(compilers))
+  await compileLibrary(compiler, join(dirname(packagedSource), libraryName(architecture)));
