@@ -18,6 +18,7 @@ interface ImportArguments extends SslArguments {
   readonly check: boolean;
   readonly force: boolean;
   readonly follow: boolean;
+  readonly untilCutover?: true;
 }
 
 export function addImport(program: Command, { terminal, clock }: CommandShell): void {
@@ -38,7 +39,12 @@ export function addImport(program: Command, { terminal, clock }: CommandShell): 
     )
     .option('--check', 'check the source and the cluster; nothing is changed', false)
     .option('--force', 'import the rest when something cannot be imported', false)
-    .option('--follow', 'apply later changes too, until binraft cutover', false)
+    .option('--follow', 'apply later changes too, until the cutover', false)
+    .addOption(
+      new Option('--until-cutover', 'follow even if the source becomes read-only').implies({
+        follow: true,
+      }),
+    )
     // Version 0.2.0 and earlier read the source with the client programs of this MySQL.
     .addOption(new Option('--mysqld <path>').hideHelp());
   withSslOptions(command).action(
@@ -75,6 +81,7 @@ async function importCommand(
       isCheck: options.check,
       isForced: options.force,
       isFollowing: options.follow,
+      waitsForCutover: options.untilCutover === true,
       characterSet,
     },
     {

@@ -11,7 +11,7 @@ import {
   PayloadReader,
 } from '../../mysql-bridge/formats/binlog/payload-reader.ts';
 import { RowsFlag, tableIdOf } from '../../mysql-bridge/formats/rows/rows-event.ts';
-import type { MovedSchemas } from '../../mysql-bridge/replication/consumers/way-back.ts';
+import type { MovedSchemas, WayBack } from '../../mysql-bridge/replication/consumers/way-back.ts';
 import {
   bodyOf,
   endOfStatement,
@@ -25,6 +25,7 @@ import {
 import { PassingEvent } from '../../mysql-bridge/replication/replay/passing-event.ts';
 import type { EventFeed, FeedOutput } from '../../mysql-bridge/replication/source/event-feed.ts';
 import { changedSchema } from './changed-schemas.ts';
+import { inSourceDialect } from './source-statement.ts';
 
 const rowsTypes: readonly number[] = [
   EventType.writeRows,
@@ -41,6 +42,7 @@ const transactionControl = /^(?:BEGIN|COMMIT|ROLLBACK|SAVEPOINT)\b/;
 export class WayBackFeed implements EventFeed {
   readonly #output: FeedOutput;
   readonly #schemas: MovedSchemas;
+  readonly #dialect: WayBack['dialect'];
   readonly #reader = new PayloadReader();
   /** The tables of the current statement whose rows are sent. */
   readonly #tableIds = new Set<number>();
@@ -48,9 +50,10 @@ export class WayBackFeed implements EventFeed {
   /** Where the rest of the current event goes; null until enough of it has arrived to decide. */
   #rest: PassingEvent | 'dropped' | null = null;
 
-  constructor(output: FeedOutput, schemas: MovedSchemas) {
+  constructor(output: FeedOutput, { schemas, dialect }: WayBack) {
     this.#output = output;
     this.#schemas = schemas;
+    this.#dialect = dialect;
   }
 
   async send(payload: EntryPayload): Promise<void> {
@@ -86,9 +89,12 @@ export class WayBackFeed implements EventFeed {
       if (isMoved) this.#tableIds.add(tableIdOf(bodyOf(event)));
       return isMoved ? [event] : [];
     }
-    if (isMoved || typeOf(event) !== EventType.query) return [event];
-    if (transactionControl.test(Buffer.from(queryOf(event).statement).toString('latin1')))
-      return [event];
+    if (typeOf(event) !== EventType.query) return [event];
+    if (
+      isMoved ||
+      transactionControl.test(Buffer.from(queryOf(event).statement).toString('latin1'))
+    )
+      return [this.#dialect === undefined ? event : inSourceDialect(event, this.#dialect)];
     return isEndOfTransaction ? emptyTransaction(event) : [];
   }
 

@@ -67,3 +67,10 @@ export function extraOptions({
     Object.entries(mysql.options).map(([name, value]) => [name, String(value)]),
   );
 }
+
+/** The `proxy.sessionsMax` from which a server's `max_connections` follows, unless an option sets it. */
+export function sessionsMaxOf(maxConnections: number): number {
+  return maxConnections > spareConnections
+    ? Math.floor((maxConnections - spareConnections) / 2)
+    : maxConnections;
+}

@@ -62,7 +62,7 @@ export function buildSource(
       appliers: appliersOf(config),
       open: wiring.replay?.openFeed,
     },
-    wayBackFeed: (schemas) => (output) => new WayBackFeed(output, schemas),
+    wayBackFeed: (wayBack) => (output) => new WayBackFeed(output, wayBack),
     formatDescription: () => intake.current?.formatDescription ?? null,
     // The same on every node: a stock replica that reconnects elsewhere finds the same source.
     serverUuid: deriveUuid(config.clusterId, 'source'),

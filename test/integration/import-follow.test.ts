@@ -5,9 +5,9 @@ import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
 import { checkLoggedFully } from '../../tools/import/follow/check-source.ts';
 import type { Follower } from '../../tools/import/follow/follower.ts';
 import { cutoverActions } from '../../tools/import/move/cutover-actions.ts';
-import { printSettingDifferences } from '../../tools/import/move/setting-differences.ts';
 import { readSourceState } from '../../tools/import/move/source-state.ts';
 import { OldServer } from '../../tools/import/old-server.ts';
+import { printSettingDifferences } from '../../tools/import/source-settings.ts';
 import { database } from '../oracle/statement.ts';
 import { eventually } from '../support/eventually.ts';
 import {
@@ -431,7 +431,11 @@ test('the settings that give statements another meaning in the cluster are liste
   using server = await OldServer.open(addressOf(old, 'managed'));
   const lines: string[] = [];
   const report = { field: (_: string, ...values: readonly string[]) => void lines.push(...values) };
-  await printSettingDifferences(server, (sql) => runAt(plain, sql), report);
+  await printSettingDifferences(
+    server,
+    { run: (sql) => runAt(plain, sql), requiresTls: false },
+    report,
+  );
   expect(lines).toEqual([
     expect.stringMatching(/^collation_server /),
     'explicit_defaults_for_timestamp is "OFF" at the source, and "ON" in the cluster',

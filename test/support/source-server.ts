@@ -15,6 +15,8 @@ export interface SourceOptions {
   readonly series: SourceSeries;
   /** The default is true. */
   readonly hasGtids?: boolean;
+  /** The time zone of the server's host. */
+  readonly zone?: string;
   /** Further arguments of mysqld. */
   readonly options?: readonly string[];
 }
@@ -33,7 +35,10 @@ export async function startSource(wanted: SourceOptions): Promise<StockMySql> {
   // The package of 5.7 does not find its error messages by itself.
   const messages = `--lc-messages-dir=${join(mysqld, '../../share/mysql')}`;
   const server = await StockMySql.start({
-    installation: { mysqldCommand: [mysqld], mysqldOptions: [messages] },
+    installation: {
+      mysqldCommand: [...(wanted.zone ? ['env', `TZ=${wanted.zone}`] : []), mysqld],
+      mysqldOptions: [messages],
+    },
     options: [
       ...[`--server-id=${randomInt(5_000_000, 2 ** 31)}`, '--bind-address=127.0.0.1'],
       ...['--log-bin=binlog', '--log-slave-updates'],

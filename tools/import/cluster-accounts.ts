@@ -1,5 +1,8 @@
-import type { ClusterSession } from './cluster-session.ts';
 import { type ClusterAccounts, grantablePrivileges } from './core/accounts.ts';
+import type { GrantTargets } from './core/grants.ts';
+import type { RunSql } from './move/sql.ts';
+import type { OldServer } from './old-server.ts';
+import { listObjects } from './stored-objects.ts';
 
 /** The accounts of the cluster, and those among them that may be definers. */
 export interface OwnersAndAccounts extends ClusterAccounts {
@@ -9,7 +12,7 @@ export interface OwnersAndAccounts extends ClusterAccounts {
 
 /** `ours` are the accounts that an unfinished import created. They count as absent. */
 export async function readClusterAccounts(
-  session: ClusterSession,
+  session: { readonly run: RunSql },
   ours: readonly string[],
 ): Promise<OwnersAndAccounts> {
   const accounts = await session.run(
@@ -21,12 +24,28 @@ export async function readClusterAccounts(
   const plugins = await session.run(
     "SELECT plugin_name AS name FROM information_schema.plugins WHERE plugin_type = 'AUTHENTICATION' AND plugin_status = 'ACTIVE'",
   );
+  const policy = await session.run("SHOW GLOBAL VARIABLES LIKE 'validate_password.length'");
   const names = accounts.map(({ name }) => String(name));
   const owners = accounts.filter(({ is_system: isSystem }) => Number(isSystem) === 0);
   return {
     existing: new Set(names.filter((name) => !ours.includes(name))),
     owners: new Set(owners.map(({ name }) => String(name))),
     grantable: grantablePrivileges(grants.flatMap((row) => Object.values(row).map(String))),
+    validatesPasswords: policy.length > 0,
     plugins: new Set(plugins.map(({ name }) => String(name))),
+  };
+}
+
+/** What the grants of a source can name once these schemas and objects are imported. */
+export async function readGrantTargets(
+  server: OldServer,
+  cluster: RunSql,
+  imported: { readonly schemas: readonly string[]; readonly objects: Iterable<string> },
+): Promise<Omit<GrantTargets, 'grantable'>> {
+  const [revokes] = await server.query("SHOW GLOBAL VARIABLES LIKE 'partial_revokes'");
+  const labels = [...imported.objects, ...(await listObjects(cluster)).map(({ label }) => label)];
+  return {
+    patternSchemas: revokes?.['Value'] === 'ON' ? undefined : imported.schemas,
+    objects: new Set(labels.map((label) => label.toLowerCase())),
   };
 }

@@ -2,6 +2,7 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
+import type { AdminAddress } from '../client/admin-client.ts';
 import { connectToSqlPort } from '../client/sql-tls.ts';
 import type { SqlAddress } from '../scratch/sql-target.ts';
 import { neutralSchema } from './core/planner.ts';
@@ -15,6 +16,8 @@ export interface ImportTarget {
   readonly password: string;
   /** The CA certificate, as PEM, that verifies the node. Null: the node is not verified. */
   readonly authority: string | null;
+  /** The admin ports of the nodes. */
+  readonly admins?: readonly AdminAddress[];
   /** The read-write ports of the other nodes, for when this one is down. */
   readonly others?: readonly SqlAddress[];
 }

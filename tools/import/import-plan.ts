@@ -1,24 +1,27 @@
 import type { Clock } from '../../base/clock.ts';
 import { counted } from '../../base/counted.ts';
-import { isOutOfReach } from '../../proxy/core/login/source-host.ts';
+import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { checkTarget, type TargetSchema } from './check-target.ts';
-import { readClusterAccounts } from './cluster-accounts.ts';
+import { readClusterAccounts, readGrantTargets } from './cluster-accounts.ts';
 import type { ImportTarget } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { ClusterSession } from './cluster-session.ts';
 import { type AccountStep, hostFindings, importedAccounts, planAccounts } from './core/accounts.ts';
 import type { InputSurvey } from './core/input-survey.ts';
 import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
+import { upgradeLines } from './core/upgrade-risks.ts';
 import { ImportError } from './errors.ts';
 import { checkLoggedFully } from './follow/check-source.ts';
 import type { ImportRecord } from './import-record.ts';
+import { type RunSql, readValue } from './move/sql.ts';
 import { Preflight } from './preflight.ts';
 import { importProgress } from './progress.ts';
 import type { ImportReport } from './report.ts';
 import type { ImportSource } from './source.ts';
 import { checkPrivileges, checkRetention } from './source-checks.ts';
-import { addressesOf } from './target.ts';
+import { printSettingDifferences } from './source-settings.ts';
+import { readLoginRules } from './target.ts';
 
 /** The flags of `binraft import`. */
 export interface ImportChoices {
@@ -30,6 +33,8 @@ export interface ImportChoices {
   readonly isForced: boolean;
   /** After the copy, apply the source's changes until the cutover. */
   readonly isFollowing: boolean;
+  /** Only `binraft cutover` ends following, and a source that becomes read-only does not. */
+  readonly waitsForCutover?: boolean;
   /** The character set of files that do not select one; null for UTF-8. */
   readonly characterSet: string | null;
 }
@@ -68,11 +73,14 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   const { choices, source, session, record, report } = context;
   const cluster = await readClusterAccounts(session, record.accounts);
   const copied = importedAccounts(source.accounts, cluster.existing).map(({ name }) => name);
+  const run: RunSql = (sql) => session.run(sql);
+  const version = (await readValue(run, 'SELECT VERSION()')) ?? '';
   const plannerOptions = {
     only: choices.schemas,
     definers: new Set([...cluster.owners, ...copied]),
     isDump: source.tool !== null || source.live !== null,
     sourceVersion: source.live?.server.version,
+    clusterVersion: versionNumber(version),
   };
   const planner = new ImportPlanner(plannerOptions);
   const { survey, findings } = planner;
@@ -91,9 +99,14 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
     }
   }
   const accounts = [...copied, ...survey.accounts.difference(cluster.existing)];
-  const planned = planAccounts(source.accounts, { ...cluster, isFollowing: choices.isFollowing });
-  const addresses = await addressesOf(context.target);
-  const hosts = hostFindings(accounts, (host) => isOutOfReach(host, addresses));
+  const imported = { schemas: [...survey.schemas.keys()], objects: survey.objects };
+  const planned = planAccounts(source.accounts, {
+    ...cluster,
+    ...(source.live && (await readGrantTargets(source.live.server, run, imported))),
+    isFollowing: choices.isFollowing,
+  });
+  const { addresses, requiresTls } = await readLoginRules(context.target);
+  const hosts = hostFindings(accounts, addresses);
   for (const finding of [...planned.findings, ...hosts]) findings.add(finding);
   const [names] = await session.run('SELECT @@lower_case_table_names AS mode');
   const ignoresCase = Number(names?.['mode']) !== 0;
@@ -105,6 +118,10 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   });
   report.field('Schemas', schemas.map(({ name }) => name).join(', ') || 'none');
   report.field('Method', methodOf(planner, source));
+  const sourceVersion = source.live?.server.version ?? planner.origin.serverVersion ?? version;
+  report.field('Version', ...upgradeLines(sourceVersion, version));
+  if (source.live !== null)
+    await printSettingDifferences(source.live.server, { run, requiresTls }, report);
   report.findings(findings.all, 'Cannot be imported');
   if (findings.missingCount > 0 && !choices.isForced) {
     const message = `found ${counted(findings.missingCount, 'problem')}, and wrote nothing. Fix the source, or use --force to import the rest`;

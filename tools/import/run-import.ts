@@ -21,7 +21,6 @@ import { printOutlook, readOutlook } from './move/cutover-outlook.ts';
 import { withUnlockedAccounts } from './move/move-accounts.ts';
 import { forgetMove } from './move/move-record.ts';
 import { isBeforeCutover, runMove, settleEarlierMove } from './move/run-move.ts';
-import { printSettingDifferences } from './move/setting-differences.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { ImportReport } from './report.ts';
 import { fileSource, type ImportSource, serverSource } from './source.ts';
@@ -68,10 +67,8 @@ export async function runImport(options: ImportOptions, shell: ImportShell): Pro
     options.isFollowing && source.live !== null
       ? { ...source.live, ports: await shell.findPorts() }
       : null;
-  if (live !== null) {
+  if (live !== null)
     printOutlook(await readOutlook(live.server, live.ports, namesOf(plan)), report);
-    await printSettingDifferences(live.server, (sql) => session.run(sql), report);
-  }
   if (options.isCheck) terminal.line('The check is complete. Nothing was written.');
   else if (live !== null) conclude(await runMove(plan, context, live), plan, context);
   else {

@@ -1,5 +1,6 @@
 import { spanText } from '../../base/span-text.ts';
 import type { FindingList } from './core/findings.ts';
+import { matchesSchema } from './core/grants.ts';
 import { objectLabel } from './core/statement-target.ts';
 import type { OldServer } from './old-server.ts';
 
@@ -29,12 +30,9 @@ export async function checkPrivileges(
 
 function privilegesOn(schema: string, grant: string): readonly string[] {
   const [, list = '', scope = ''] = /^GRANT (.*?) ON (\S.*)\.\* TO /s.exec(grant) ?? [];
-  // The name in a grant is a pattern of LIKE.
-  const pattern = scope.replaceAll(/^[`"]|[`"]$/g, '').replaceAll(/[\\`]?./gs, (part) => {
-    if (part === '%' || part === '_') return part === '%' ? '.*' : '.';
-    return part.slice(-1).replace(/\W/, '\\$&');
-  });
-  return scope === '*' || new RegExp(`^${pattern}$`, 'is').test(schema) ? list.split(/, ?/) : [];
+  const pattern = scope.replaceAll(/^[`"]|[`"]$/g, '').replaceAll('``', '`');
+  const isMatch = scope === '*' || matchesSchema(pattern.toLowerCase(), schema.toLowerCase());
+  return isMatch ? list.split(/, ?/) : [];
 }
 
 /** Warns if the source may purge the binlog that is written during a copy of so many bytes. */

@@ -3,13 +3,15 @@ import { messageOf } from '../../base/errors.ts';
 import { readAddress } from '../../base/host.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
-import { reachedOf } from '../../cluster/status/node-status.ts';
+import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
+import { secureTransport } from '../../mysql-bridge/replication/server/login-policy.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readExactPassword } from '../../node/config/secret-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { isThisMachine, UnauthorizedError } from '../client/administrator.ts';
 import type { ImportTarget } from './cluster-connection.ts';
+import type { LoginRules } from './core/login-obstacles.ts';
 
 export interface TargetOptions {
   readonly admin: AdminAddress;
@@ -31,6 +33,12 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
     port: ports.readWrite,
     user,
     authority: admin.authority ?? null,
+    admins: [
+      admin,
+      ...reachedOf(cluster)
+        .flatMap((other) => readAddress(other.admin ?? '') ?? [])
+        .map(({ host, port }) => ({ ...admin, host: host ?? admin.host, port })),
+    ],
     others: reachedOf(cluster)
       .filter(({ node, mysql }) => node !== askedNode && mysql.role !== witnessRole)
       .map((other) => ({
@@ -43,8 +51,33 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
   return { ...target, ...administratorOf(config ?? null) };
 }
 
+/** Whom the nodes admit now. A node of version 0.3.0 or earlier does not report its settings. */
+export async function readLoginRules(target: ImportTarget): Promise<LoginRules> {
+  const nodes = (await readNodes(target.admins ?? [])).filter(
+    ({ sharedOptions }) => sharedOptions !== undefined,
+  );
+  const seesClients =
+    nodes.length > 0 &&
+    nodes.every(({ loginSettings = {} }) => 'mysql.clientAddresses' in loginSettings);
+  return {
+    addresses: seesClients ? 'any' : await addressesOf(target),
+    requiresTls: nodes.some(({ sharedOptions = {} }) => secureTransport in sharedOptions),
+    takesCertificates: nodes.every(
+      ({ loginSettings }) => loginSettings === undefined || 'clientAuthorityFile' in loginSettings,
+    ),
+  };
+}
+
+async function readNodes([admin, ...others]: readonly AdminAddress[]): Promise<
+  readonly NodeStatus[]
+> {
+  return admin === undefined
+    ? []
+    : await fetchCluster(admin).then(reachedOf, () => readNodes(others));
+}
+
 /** The addresses of the target node, as far as they are known on this machine. */
-export async function addressesOf({ host }: ImportTarget): Promise<readonly string[]> {
+async function addressesOf({ host }: ImportTarget): Promise<readonly string[]> {
   if (await isThisMachine(host)) return ownAddresses();
   return (await lookup(host, { all: true })).map(({ address }) => address);
 }

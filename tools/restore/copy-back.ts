@@ -10,9 +10,11 @@ import { checksumTable } from '../../mysql-bridge/consistency/compare/table-chec
 import { readColumns, type SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
 import { copySettingsSql } from '../../mysql-bridge/formats/rows/exact-values.ts';
 import { isTableSql, type TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import { swapSuffix } from '../../mysql-bridge/replication/consumers/way-back.ts';
 import { textOf } from '../../mysql-bridge/replication/server/server-facts.ts';
 import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
 import { connectToSqlPort } from '../client/sql-tls.ts';
+import { readWayBack } from '../import/move/way-back-channel.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { insertsOf, type RowSource } from './copy-rows.ts';
 import type { SwapStatements, TableSwap } from './table-swap.ts';
@@ -50,11 +52,13 @@ export async function copyBack(
   const shown = `${live.schema}.${live.name}`;
   if ((await statusOf(restored.ask, live)) === null)
     throw new BackupError('RESTORE_REFUSED', `there is no table ${shown} at this restore point`);
-  const stamp = new Date(shell.clock.wallMs()).toISOString().replaceAll(/\D/g, '');
-  const copy = { schema: `restoring_${stamp}`, name: live.name };
-  const dropCopy = `DROP DATABASE IF EXISTS ${quoteName(copy.schema)}`;
   await using session = await connect(target);
   const cluster = session.ask;
+  const wayBack = await readWayBack(cluster).catch(() => null);
+  const time = new Date(shell.clock.wallMs()).toISOString().replaceAll(/\D/g, '');
+  const stamp = wayBack === null ? time : time + swapSuffix(live.schema, wayBack.schemas);
+  const copy = { schema: `restoring_${stamp}`, name: live.name };
+  const dropCopy = `DROP DATABASE IF EXISTS ${quoteName(copy.schema)}`;
   const isThere = (await statusOf(cluster, live)) !== null;
   const kept = isThere ? { schema: `replaced_${stamp}`, name: live.name } : null;
   const swap = { live, copy, kept };

@@ -7,7 +7,7 @@ export const wayBackUser = 'binraft-way-back';
 export const wayBackAttribute = 'binraftWayBack';
 /** The SQL expression that reads the attribute from `mysql.user`, as the JSON of a `WayBack`. */
 export const wayBackSql: string = `FROM_BASE64(User_attributes->>'$.metadata.${wayBackAttribute}')`;
-/** The cutover's own statements begin with this comment. They are for the cluster alone. */
+/** Statements that are for the cluster alone begin with this comment, such as the cutover's own. */
 export const cutoverComment = '/* binraft cutover */';
 
 /**
@@ -20,8 +20,20 @@ export interface MovedSchemas {
   readonly isLowerCase: boolean;
 }
 
+/** How the old server names what the cluster names otherwise. */
+export interface SourceDialect {
+  /** The cluster's names for the zone of the old server's host. */
+  readonly systemZones: readonly string[];
+  /** The names in its time zone tables. */
+  readonly namedZones: readonly string[];
+  /** The importing account, which has become the definer of root's objects, and its counterpart. */
+  readonly definer: { readonly inCluster: string; readonly atSource: string };
+}
+
 export interface WayBack {
   readonly schemas: MovedSchemas;
+  /** Version 0.3.0 neither writes nor reads this. */
+  readonly dialect?: SourceDialect | undefined;
   /** The two GTID sets at the cutover, when both sides had the same data. */
   readonly sourceGtids: string;
   readonly clusterGtids: string;
@@ -38,7 +50,17 @@ export interface WayBack {
   };
 }
 
+/**
+ * `restore --copy-back` swaps a table through two schemas of its own. Their names end with this
+ * suffix, so that they go back if and only if the table's schema does.
+ */
+export function swapSuffix(schema: string, moved: MovedSchemas): string {
+  return isMoved(schema, moved) ? '_moved' : '_local';
+}
+
 export function isMoved(schema: string, { kind, names, isLowerCase }: MovedSchemas): boolean {
+  const [, side] = /^(?:restoring|replaced)_\d{17}_(moved|local)$/.exec(schema) ?? [];
+  if (side !== undefined) return side === 'moved';
   const isNamed = names.some((name) => (isLowerCase ? name.toLowerCase() : name) === schema);
   return isNamed === (kind === 'only');
 }

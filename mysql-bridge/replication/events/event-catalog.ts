@@ -1,5 +1,6 @@
 import { escapeId, escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { cutoverComment } from '../consumers/way-back.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import { textOf } from '../server/server-facts.ts';
 import { ownSessionSettings } from '../server/session-settings.ts';
@@ -102,7 +103,10 @@ export class EventCatalog {
       `SET character_set_client = ${quote(event.clientCharacterSet)}, collation_connection = ${quote(event.connectionCollation)}`,
     );
     try {
-      await this.#run(`ALTER DEFINER = ${definer.join('@')} EVENT ${name.join('.')} ${clause}`);
+      // On the old server of a move, the statement would disable the event.
+      await this.#run(
+        `${cutoverComment} ALTER DEFINER = ${definer.join('@')} EVENT ${name.join('.')} ${clause}`,
+      );
     } finally {
       await this.#run(ownSessionSettings);
     }

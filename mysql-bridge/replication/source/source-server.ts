@@ -25,7 +25,7 @@ import type { ConnectionFacts } from '../consumers/connection-facts.ts';
 import type { AdmittedAccount, ConsumerCaller } from '../consumers/consumer-access.ts';
 import type { ConsumerList } from '../consumers/consumer-list.ts';
 import { type ConsumerLogins, wrongPassword } from '../consumers/consumer-logins.ts';
-import type { MovedSchemas, WayBack } from '../consumers/way-back.ts';
+import type { WayBack } from '../consumers/way-back.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import { withinApplierWindow } from './applier-window.ts';
@@ -105,7 +105,7 @@ export interface SourceServerOptions {
     readonly open?: OpenFeed | undefined;
   };
   /** Filters the log for the old server of a move. */
-  readonly wayBackFeed?: (schemas: MovedSchemas) => OpenFeed;
+  readonly wayBackFeed?: (wayBack: WayBack) => OpenFeed;
   /** The FORMAT_DESCRIPTION event of this node's own server. Dumps are refused while it is null. */
   readonly formatDescription: () => Uint8Array | null;
   /** The UUID and id of the binlog port. No replica may have the same, not even the node's own. */
@@ -425,7 +425,7 @@ export class SourceServer implements AsyncDisposable {
         isOwn
           ? withinApplierWindow(payload, ownFeed.appliers)
           : forOtherServers(payload, internalUser),
-      openFeed: isOwn ? ownFeed.open : wayBack && this.#options.wayBackFeed?.(wayBack.schemas),
+      openFeed: isOwn ? ownFeed.open : wayBack && this.#options.wayBackFeed?.(wayBack),
       wayBack,
       unknownGtidWaitMs: this.#limits.unknownGtidWaitMs,
       hasLeader: () => this.#options.hasLeader?.() ?? true,

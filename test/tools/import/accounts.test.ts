@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { isOutOfReach } from '../../../proxy/core/login/source-host.ts';
 import {
   grantablePrivileges,
   hostFindings,
@@ -94,7 +93,7 @@ test('a password that MySQL cannot read makes a locked account, and roles of Mar
 
 test('accounts whose host lets nobody in are named before they come', () => {
   const names = ['a@localhost', 'b@10.%', 'c@192.168.1.7', 'd@%', 'role@', 'e@mail@127.0.0.1'];
-  const found = hostFindings(names, (host) => isOutOfReach(host, ['10.0.0.1']));
+  const found = hostFindings(names, ['10.0.0.1']);
   expect(found.map(({ what }) => what)).toEqual(['c@192.168.1.7']);
 });
 

@@ -1,5 +1,7 @@
 import { quoteName } from '../../../base/quote-name.ts';
+import { isOutOfReach, type SeenAddresses } from '../../../proxy/core/login/source-host.ts';
 import type { ImportFinding } from './findings.ts';
+import { changeGrants, type GrantTargets } from './grants.ts';
 
 /** An account of the source server, as that server prints it. */
 export interface OldAccount {
@@ -12,13 +14,13 @@ export interface OldAccount {
 }
 
 /** The accounts of the cluster, and what the importing account may do with them. */
-export interface ClusterAccounts {
+export interface ClusterAccounts extends GrantTargets {
   /** The existing accounts, as `user@host`. */
   readonly existing: ReadonlySet<string>;
-  /** The global privileges that may be granted, in upper case. */
-  readonly grantable: ReadonlySet<string>;
   /** The authentication plugins that the cluster's servers have. */
   readonly plugins: ReadonlySet<string>;
+  /** The cluster has a password policy, which refuses an account without a password. */
+  readonly validatesPasswords?: boolean;
   /** A cutover will unlock the accounts, and until then they must stay locked. */
   readonly isFollowing?: boolean;
 }
@@ -34,17 +36,36 @@ export interface PlannedAccounts {
   readonly findings: readonly ImportFinding[];
 }
 
-const ownUsers = /^(?:root|mariadb\.sys|mysql\.\w+|binraft|binraft-\w+|PUBLIC)@/;
-const everyPrivilege = /^ALL(?: PRIVILEGES)?$/i;
+const ownAccounts =
+  /^(?:(?:mariadb\.sys|mysql\.\w+|binraft|binraft-\w+|PUBLIC)@|root@(?:localhost|127\.0\.0\.1|::1)$)/;
+/** The accounts with which managed services run their servers. */
+const providerAccounts =
+  /^(?:rds(?:admin|repladmin|proxyadmin)\w*|azure_superuser|aliyun_root|cloudsql(?:applier|export|import|oneshot|observabilityadmin|replica))@/;
 const accountName = "(?:`(?:[^`]|``)*`|'(?:[^']|'')*')(?:@(?:`(?:[^`]|``)*`|'(?:[^']|'')*'))?";
 const defaultRoles = new RegExp(` DEFAULT ROLE (${accountName}(?:,\\s*${accountName})*)`);
+
+/** Whether an account serves the source server itself, and no application. */
+export function isServerAccount(name: string): boolean {
+  return ownAccounts.test(name) || providerAccounts.test(name);
+}
 
 /** Leaves out system accounts, and accounts that the cluster already has. */
 export function importedAccounts(
   accounts: readonly OldAccount[],
   existing: ReadonlySet<string>,
 ): readonly OldAccount[] {
-  return accounts.filter(({ name }) => !ownUsers.test(name) && !existing.has(withHost(name)));
+  return accounts.filter(
+    ({ name }) => !ownAccounts.test(name) && whyLeftOut(name, existing) === null,
+  );
+}
+
+function whyLeftOut(name: string, existing: ReadonlySet<string>): string | null {
+  if (providerAccounts.test(name)) return 'not imported, because it belongs to the managed service';
+  if (name.startsWith('root@'))
+    return 'not imported; give its clients another account, such as the administrator';
+  return existing.has(withHost(name))
+    ? 'the account already exists in the cluster and is not changed'
+    : null;
 }
 
 /** Plans the accounts with their passwords, their roles, and the privileges that can be granted. */
@@ -53,16 +74,18 @@ export function planAccounts(
   cluster: ClusterAccounts,
 ): PlannedAccounts {
   const imported = importedAccounts(accounts, cluster.existing);
-  const findings: ImportFinding[] = accounts
-    .filter((account) => !ownUsers.test(account.name) && !imported.includes(account))
-    .map(({ name }) => ({
-      kind: 'note',
-      what: name,
-      why: 'the account already exists in the cluster and is not changed',
-    }));
-  const made = imported.map((account) => makeAccount(account, cluster, findings));
-  const granted = imported.flatMap((account) =>
-    account.grants.flatMap((grant) => changeGrant(account.name, grant, { cluster, findings })),
+  const findings = accounts.flatMap(({ name }): ImportFinding[] => {
+    const why = ownAccounts.test(name) ? null : whyLeftOut(name, cluster.existing);
+    return why === null ? [] : [{ kind: 'note', what: name, why }];
+  });
+  const made = imported.flatMap((account) =>
+    creationOf(account, cluster, findings).map((sql) => ({ what: `account ${account.name}`, sql })),
+  );
+  const granted = imported.flatMap(({ name, grants }) =>
+    changeGrants(grants, cluster).flatMap(({ statements, note }) => {
+      if (note !== undefined) findings.push({ kind: 'note', what: name, why: note });
+      return statements.map((sql) => ({ what: `privileges of ${name}`, sql }));
+    }),
   );
   const roles = imported.flatMap(({ name, definition }) => {
     const [, list] = defaultRoles.exec(definition) ?? [];
@@ -75,67 +98,70 @@ export function planAccounts(
 /** Finds the accounts that nobody could log in with because of their hosts. */
 export function hostFindings(
   names: readonly string[],
-  isOutOfReach: (host: string) => boolean,
+  addresses: SeenAddresses,
 ): readonly ImportFinding[] {
-  const why =
-    "nobody can log in, because the host is not in a network of the nodes; use RENAME USER with a host such as '10.%'";
-  return names
-    .filter((name) => isOutOfReach(name.slice(name.lastIndexOf('@') + 1)))
-    .map((what) => ({ kind: 'note', what, why }));
+  return names.flatMap((what): ImportFinding[] => {
+    const host = what.slice(what.lastIndexOf('@') + 1);
+    const why = isOutOfReach(host, 'any')
+      ? 'nobody can log in, because the cluster resolves no host names; use RENAME USER with an address'
+      : 'nobody can log in until you set mysql.clientAddresses: true on all nodes';
+    return isOutOfReach(host, addresses) ? [{ kind: 'note', what, why }] : [];
+  });
 }
 
-function makeAccount(
+function creationOf(
   { name, definition }: OldAccount,
-  { plugins, isFollowing }: ClusterAccounts,
+  { plugins, isFollowing, validatesPasswords }: ClusterAccounts,
   findings: ImportFinding[],
-): AccountStep {
-  const what = `account ${name}`;
+): readonly string[] {
   const quoted = quotedAccount(name);
-  if (definition === '') return { what, sql: `CREATE ROLE IF NOT EXISTS ${quoted}` };
+  const create = `CREATE USER IF NOT EXISTS ${quoted}`;
+  if (definition === '') return [`CREATE ROLE IF NOT EXISTS ${quoted}`];
   const rest = definition
     .replace(new RegExp(`^CREATE USER ${accountName}`), '')
     .replace(defaultRoles, '');
-  const [identified = '', plugin = 'mysql_native_password'] =
-    /^ IDENTIFIED WITH '([^']+)'(?: AS (?:0x[0-9A-F]+|'(?:[^'\\]|\\.|'')*'))?/i.exec(rest) ?? [];
-  if (plugins.has(plugin)) return { what, sql: `CREATE USER IF NOT EXISTS ${quoted}${rest}` };
+  const [identified = '', plugin = 'mysql_native_password', hash] =
+    /^ IDENTIFIED WITH '([^']+)'( AS (?:0x[0-9A-F]+|'(?:[^'\\]|\\.|'')*'))?/i.exec(rest) ?? [];
+  const isRefused =
+    validatesPasswords === true && hash === undefined && plugin.endsWith('_password');
+  if (plugins.has(plugin) && !isRefused) return [`${create}${rest}`];
+  const options = rest.slice(identified.length);
+  const random = `${create} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD`;
+  // This is a role, which needs no password.
+  if (identified !== '' && hash === undefined && options.includes(' ACCOUNT LOCK'))
+    return [`${random}${options}`];
+  const cause = isRefused
+    ? 'the password policy refuses an empty password'
+    : `MySQL can no longer read its password (${plugin})`;
   findings.push({
     kind: 'note',
     what: name,
-    why: `locked, because MySQL can no longer read its password (${plugin}); run ALTER USER … IDENTIFIED BY '…' ${isFollowing ? 'before the cutover, which unlocks it' : 'ACCOUNT UNLOCK'}`,
+    why: `locked, because ${cause}; run ALTER USER … IDENTIFIED BY '…' ${isFollowing ? 'before the cutover, which unlocks it' : 'ACCOUNT UNLOCK'}`,
   });
-  const [requirement = ''] = /REQUIRE (?:NONE|SSL|X509)/i.exec(rest.slice(identified.length)) ?? [];
-  // The expiry shows that nobody has set a password yet.
-  return {
-    what,
-    sql: `CREATE USER IF NOT EXISTS ${quoted} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD ${requirement} ${isFollowing ? 'PASSWORD EXPIRE ' : ''}ACCOUNT LOCK`,
-  };
+  const { limits, lifetime, later } = keptOptions(options);
+  // The expiry shows that nobody has set a password yet. One statement cannot also set a lifetime.
+  const expiry = isFollowing ? 'PASSWORD EXPIRE ' : '';
+  if (lifetime === '') return [`${random} ${limits} ${expiry}ACCOUNT LOCK${later}`];
+  return [
+    `${random} ${limits} ${lifetime} ACCOUNT LOCK${later}`,
+    ...(isFollowing ? [`ALTER USER ${quoted} PASSWORD EXPIRE`] : []),
+  ];
 }
 
-function changeGrant(
-  name: string,
-  grant: string,
-  { cluster, findings }: { readonly cluster: ClusterAccounts; readonly findings: ImportFinding[] },
-): readonly AccountStep[] {
-  const what = `privileges of ${name}`;
-  if (/^GRANT PROXY /i.test(grant)) return [];
-  // MariaDB writes the password here once more, and names roles without a host.
-  const plain = grant
-    .replace(/ IDENTIFIED (?:BY PASSWORD|VIA|WITH) .*?(?= WITH GRANT| REQUIRE|$)/i, '')
-    .replace(/ REQUIRE .*?(?= WITH GRANT|$)/i, '');
-  const [, list, target = ''] = /^GRANT (.*) ON \*\.\* (TO .*)$/is.exec(plain) ?? [];
-  if (list === undefined) return [{ what, sql: plain }];
-  const wanted = everyPrivilege.test(list) ? ['ALL'] : list.split(/,\s*/);
-  const given = everyPrivilege.test(list)
-    ? [...cluster.grantable]
-    : wanted.filter((privilege) => cluster.grantable.has(privilege.toUpperCase()));
-  const lost = wanted.filter(
-    (privilege) => !/^USAGE$/i.test(privilege) && !given.includes(privilege),
-  );
-  if (lost.length > 0) {
-    const why = "gets only the global privileges that the cluster's administrator has";
-    findings.push({ kind: 'note', what: name, why });
-  }
-  return given.length === 0 ? [] : [{ what, sql: `GRANT ${given.join(', ')} ON *.* ${target}` }];
+/** The clauses of SHOW CREATE USER that do not depend on the password. */
+function keptOptions(options: string): Record<'limits' | 'lifetime' | 'later', string> {
+  const [earlier = '', later = ''] = options.split(/ ACCOUNT (?:UN)?LOCK(.*)/s);
+  const [requirement = ''] =
+    /REQUIRE(?: (?:NONE|SSL|X509)|(?: (?:SUBJECT|ISSUER|CIPHER) '(?:[^'\\]|\\.|'')*')+)/i.exec(
+      earlier,
+    ) ?? [];
+  const counts = earlier.match(/MAX_(?:\w+_PER_HOUR|USER_CONNECTIONS) \d+/g);
+  const lifetimeClause = / ?(PASSWORD EXPIRE (?:NEVER|INTERVAL \d+ DAY))/;
+  return {
+    limits: counts === null ? requirement : `${requirement} WITH ${counts.join(' ')}`,
+    lifetime: lifetimeClause.exec(options)?.[1] ?? '',
+    later: later.replace(lifetimeClause, ''),
+  };
 }
 
 /** The global privileges in the result of `SHOW GRANTS`. */

@@ -16,6 +16,7 @@ const findingsMax = 10_000;
 export class FindingList {
   readonly #findings = new Map<string, ImportFinding>();
   readonly #counts = { missing: 0, note: 0 };
+  readonly #withdrawn = new Set<string>();
 
   get all(): readonly ImportFinding[] {
     return [...this.#findings.values()];
@@ -28,8 +29,19 @@ export class FindingList {
   add(finding: ImportFinding): void {
     const key = `${finding.why}\n${finding.what}`;
     if (this.#findings.has(key) || this.#counts[finding.kind] >= findingsMax) return;
+    if (this.#withdrawn.has(key)) return;
     this.#counts[finding.kind] += 1;
     this.#findings.set(key, finding);
+  }
+
+  /** Removes what was found missing about this object, even if it is added again. */
+  withdraw(what: string): void {
+    for (const [key, finding] of this.#findings) {
+      if (finding.kind !== 'missing' || finding.what !== what) continue;
+      this.#findings.delete(key);
+      this.#withdrawn.add(key);
+      this.#counts.missing -= 1;
+    }
   }
 
   note(what: string, why: string): void {

@@ -24,11 +24,16 @@ const missingModes =
 
 /** The functions that this statement calls and MySQL does not have, in lower case. */
 export function missingFunctionsIn(sql: ParsedSql): readonly string[] {
+  return functionsCalledIn(sql).filter((name) => missingFunction.test(name));
+}
+
+/** The words that this statement uses like built-in functions, in lower case. */
+export function functionsCalledIn(sql: ParsedSql): readonly string[] {
   const found = new Set<string>();
   for (let at = 1; at < sql.length; at += 1) {
     const isCall = sql.mark(at + 1) === '(' && sql.isAttached(at + 1);
     if (!isCall || sql.mark(at - 1) === '.' || namingWords.test(sql.word(at - 1))) continue;
-    if (missingFunction.test(sql.word(at))) found.add(sql.word(at));
+    found.add(sql.word(at));
   }
   return [...found];
 }

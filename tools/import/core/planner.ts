@@ -17,6 +17,7 @@ import {
   targetOf,
 } from './statement-target.ts';
 import { TableDefinition } from './table-definition.ts';
+import { sourceNumber, upgradeRisks } from './upgrade-risks.ts';
 
 /** A statement for the cluster, and the session state that it needs. */
 export interface ImportStep {
@@ -48,6 +49,8 @@ export interface PlannerOptions {
   readonly isDump?: boolean;
   /** The `VERSION()` of the source server; absent for files. */
   readonly sourceVersion?: string | undefined;
+  /** The version of the cluster's MySQL, as MySQL counts it. */
+  readonly clusterVersion?: number;
   /** The tables, as in `table shop.orders`, that get their secondary keys after their rows. */
   readonly large?: ReadonlySet<string>;
 }
@@ -355,11 +358,15 @@ export class ImportPlanner {
       sourceVersion,
       utf8mb4Collation: this.#utf8mb4Collation,
     });
+    const versions = {
+      source: sourceNumber(sourceVersion),
+      cluster: this.#options.clusterVersion ?? 0,
+    };
     if (isDeclaration) this.survey.declared.set(what, declaredFacts(sql));
     if (refusal !== null) this.refuse(what, refusal);
     // An older dump has a table as the placeholder of each view.
     else if (!(target.kind === 'table' && isVersioned(sql)))
-      for (const why of notes) this.findings.note(what, why);
+      for (const why of [...notes, ...upgradeRisks(sql, versions)]) this.findings.note(what, why);
     return refusal === null;
   }
 

@@ -1,7 +1,7 @@
 import { escape as quote } from 'mysql2';
 import { queryOf, withZone } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/row-settings.ts';
-import type { ClusterSession } from '../cluster-session.ts';
+import type { RunSql } from '../move/sql.ts';
 import type { OldServer } from '../old-server.ts';
 
 // The binlog calls the time zone of the source's host SYSTEM, and in a cluster that name means UTC.
@@ -11,7 +11,12 @@ import type { OldServer } from '../old-server.ts';
 const weeks = 3540;
 const digits = `(${Array.from({ length: 60 }, (_, n) => `SELECT ${n} AS n`).join(' UNION ALL ')})`;
 
-type Cluster = Pick<ClusterSession, 'run'>;
+/** Besides the weeks around each change of the offset, one week of each quarter is compared. */
+const quarterWeeks = 13;
+
+interface Cluster {
+  readonly run: RunSql;
+}
 
 /** The names or offsets by which the cluster knows two zones of the source; null if it has none. */
 export interface SourceZones {
@@ -31,19 +36,33 @@ export async function findZones(server: OldServer, cluster: Cluster): Promise<So
 
 /** The name or offset by which the cluster knows the source's zone SYSTEM; null if it has none. */
 export async function findSystemZone(server: OldServer, cluster: Cluster): Promise<string | null> {
+  return (await findSystemZones(server, cluster))[0] ?? null;
+}
+
+/** All such names, the familiar ones first. */
+export async function findSystemZones(
+  server: OldServer,
+  cluster: Cluster,
+): Promise<readonly string[]> {
   const rows = await server.query(`SELECT utc, ${offsetSql('utc', "'SYSTEM'")} AS shift FROM
     (SELECT TIMESTAMP '1970-01-08 00:00:00' + INTERVAL a.n * 60 + b.n WEEK AS utc
      FROM ${digits} a, ${digits} b ORDER BY utc LIMIT ${weeks}) moments ORDER BY utc DESC`);
   const offsets = rows.map(({ shift }) => String(shift));
   const [last = ''] = offsets;
-  if (offsets.every((offset) => offset === last)) return last.replace(/^\d/, '+$&').slice(0, 6);
+  if (offsets.every((offset) => offset === last)) return [last.replace(/^\d/, '+$&').slice(0, 6)];
   const conditions = rows
-    .filter((_, at) => offsets[at] !== offsets[at - 1] || offsets[at] !== offsets[at + 1])
+    .filter(
+      (_, at) =>
+        at % quarterWeeks === 0 ||
+        offsets[at] !== offsets[at - 1] ||
+        offsets[at] !== offsets[at + 1],
+    )
     .map(({ utc, shift }) => `${offsetSql(`'${utc}'`, 'Name')} = TIME '${shift}'`);
-  const [found] = await cluster.run(
-    `SELECT Name AS name FROM mysql.time_zone_name WHERE ${conditions.join(' AND ')} LIMIT 1`,
+  const found = await cluster.run(
+    `SELECT Name AS name FROM mysql.time_zone_name WHERE ${conditions.join(' AND ')}
+     ORDER BY Name NOT REGEXP '^(Africa|America|Asia|Australia|Europe|Pacific)/', Name`,
   );
-  return found === undefined ? null : String(found['name']);
+  return found.map(({ name }) => String(name));
 }
 
 /** Replaces the zone SYSTEM in a QUERY event by the result of `findSystemZone`. */

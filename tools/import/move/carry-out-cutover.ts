@@ -1,17 +1,17 @@
 import { addressText } from '../../../base/host.ts';
 import { protectionText } from '../../../mysql-bridge/replication/client/ssl-mode.ts';
 import type { MovedSchemas } from '../../../mysql-bridge/replication/consumers/way-back.ts';
-import { isOutOfReach } from '../../../proxy/core/login/source-host.ts';
 import type { SnapshotComparison } from '../compare/compare-snapshots.ts';
-import { hostFindings } from '../core/accounts.ts';
 import { cutOver } from '../core/cutover-steps.ts';
+import { upgradeLines } from '../core/upgrade-risks.ts';
 import { cutoverRefused, ImportError } from '../errors.ts';
 import { AttemptSession } from '../follow/attempt-session.ts';
 import { checkLoggedFully } from '../follow/check-source.ts';
 import { startOverHint } from '../follow/interruptions.ts';
 import { OldServer } from '../old-server.ts';
 import { ImportReport } from '../report.ts';
-import { addressesOf } from '../target.ts';
+import { printSettingDifferences } from '../source-settings.ts';
+import { readLoginRules } from '../target.ts';
 import { listSchemas } from './cluster-fence.ts';
 import { raiseCounters } from './counters.ts';
 import { cutoverActions } from './cutover-actions.ts';
@@ -20,11 +20,12 @@ import { type CutoverChoices, CutoverRequest } from './cutover-request.ts';
 import { listEvents } from './events.ts';
 import type { FinishedComparison, Following } from './following.ts';
 import { printComparison } from './live-comparison.ts';
-import { reviewAccounts } from './move-accounts.ts';
 import type { MoveDetails } from './move-record.ts';
-import { printSettingDifferences } from './setting-differences.ts';
+import { readPresentAccounts } from './present-accounts.ts';
+import { acceptRepairs } from './repairs.ts';
+import { readSourceDialect } from './source-dialect.ts';
 import { planSourceFence } from './source-fence.ts';
-import { executedGtids, type RunSql } from './sql.ts';
+import { executedGtids, type RunSql, readValue } from './sql.ts';
 import { runSteps, until } from './step-runner.ts';
 
 const passesMax = 5;
@@ -43,6 +44,7 @@ export async function carryOutCutover(
   const report = new ImportReport({ ...terminal, line: print });
   await request.flush();
   await printPlan(following, choices, report);
+  await acceptRepairs(following);
   checkComplete(following, report);
   const { data, writers } = await compare(following, request, report);
 
@@ -52,17 +54,8 @@ export async function carryOutCutover(
   checkChoices(outlook, choices);
   await following.noteSource(outlook.source);
   const details = await planDetails(following, { server, outlook, choices }, report);
-  const signal = AbortSignal.timeout(1000 * choices.timeoutSeconds);
-  try {
-    if (!choices.isDryRun) await raiseCountersEarly(following, server, signal);
-    await writers.check(await executedGtids(cluster), signal);
-    await following.catchUp(server, signal);
-  } catch (thrown) {
-    if (!signal.aborted) throw thrown;
-    throw cutoverRefused(
-      `the cluster has not caught up within ${choices.timeoutSeconds} s; try again when the source writes less`,
-    );
-  }
+  const dialect = choices.wantsWayBack ? await readSourceDialect(server, cluster) : undefined;
+  await getReady(following, { server, writers }, choices);
   checkComplete(following, report);
   await checkLoggedFully(server, follower.schemas);
   if (!following.comparison.isReusable)
@@ -78,6 +71,7 @@ export async function carryOutCutover(
   const actions = cutoverActions({
     wayBackSsl: choices.wayBackSsl,
     ...details,
+    dialect,
     server,
     outlook,
     follower,
@@ -109,6 +103,25 @@ export async function carryOutCutover(
   return { ...data, evidence: [...data.evidence, later] };
 }
 
+/** Does beforehand what would make the pause longer. */
+async function getReady(
+  following: Following,
+  { server, writers }: { readonly server: OldServer } & Pick<FinishedComparison, 'writers'>,
+  choices: CutoverChoices,
+): Promise<void> {
+  const signal = AbortSignal.timeout(1000 * choices.timeoutSeconds);
+  try {
+    if (!choices.isDryRun) await raiseCountersEarly(following, server, signal);
+    await writers.check(await executedGtids(following.options.cluster), signal);
+    await following.catchUp(server, signal);
+  } catch (thrown) {
+    if (!signal.aborted) throw thrown;
+    throw cutoverRefused(
+      `the cluster has not caught up within ${choices.timeoutSeconds} s; try again when the source writes less`,
+    );
+  }
+}
+
 /** Each counter takes a commit. This leaves for the pause only the tables that are in use. */
 async function raiseCountersEarly(
   { options }: Following,
@@ -136,7 +149,10 @@ async function printPlan(
   const mode = choices.wayBackSsl?.mode ?? 'REQUIRED';
   if (noWayBack === null)
     report.field('Channel', `${protectionText(mode)} (--way-back-ssl-mode=${mode})`);
-  await printSettingDifferences(server, options.cluster, report);
+  const version = (await readValue(options.cluster, 'SELECT VERSION()')) ?? '';
+  report.field('Version', ...upgradeLines(server.version, version));
+  const { requiresTls } = await readLoginRules(options.target);
+  await printSettingDifferences(server, { run: options.cluster, requiresTls }, report);
   checkChoices(outlook, choices);
 }
 
@@ -146,7 +162,7 @@ function checkComplete({ options }: Following, report: ImportReport): void {
   if (missing.length === 0 || options.isForced) return;
   report.findings(missing, 'Not imported');
   throw cutoverRefused(
-    `the cluster lacks what is listed above. To cut over without it, stop the import, and run it again with --force. ${startOverHint}`,
+    `the cluster lacks what is listed above. Create it there, or drop it at the source, and try again. To cut over without it, stop the import, and run it again with --force. ${startOverHint}`,
   );
 }
 
@@ -199,29 +215,26 @@ async function planDetails(
   },
   report: ImportReport,
 ): Promise<Pick<MoveDetails, 'imported' | 'clusterFence' | 'sourceFence' | 'wayBack'>> {
-  const { named, cluster, follower, target } = following.options;
-  const expired = await cluster(
-    "SELECT CONCAT(User, '@', Host) AS name FROM mysql.user WHERE password_expired = 'Y'",
-  );
-  const { toUnlock, notes } = reviewAccounts(following.move.details, {
-    source: named.length > 0 ? [] : await server.accounts(),
-    expiredInCluster: expired.map(({ name }) => String(name)),
-  });
-  const addresses = await addressesOf(target);
-  const hosts = hostFindings(toUnlock, (host) => isOutOfReach(host, addresses));
+  const { follower } = following.options;
+  const { imported, toUnlock, findings } = await readPresentAccounts(following, server);
   const skipped = Object.entries(follower.skipped).map(([rule, count]) => `${rule} ${count}`);
   if (skipped.length > 0) report.field('Skipped', skipped.join(', '));
-  const missing = follower.findings.all.filter(({ kind }) => kind === 'missing');
   const source: RunSql = (sql) => server.query(sql);
   const why =
     'stays disabled, because a replica does not say whether an event runs; enable it after the cutover if it should';
   const received = (await listEvents(source, follower.schemas, 'SIDE_DISABLED')).map(
     (event) => ({ kind: 'note', what: `event ${event}`, why }) as const,
   );
-  report.findings([...notes, ...hosts, ...received, ...missing], 'Not imported');
+  const notes = findings.filter(({ kind }) => kind === 'note');
+  report.findings([...notes, ...received, ...follower.findings.all], 'Not imported');
+  report.findings(findings, 'Cannot log in');
+  if (notes.length < findings.length && choices.ignoresAccounts !== true)
+    throw cutoverRefused(
+      'these clients have sessions at the source, and could not log in to the cluster. Correct that, or add --ignore-accounts',
+    );
   const events = await listEvents(source, follower.schemas, 'ENABLED');
   return {
-    imported: { ...following.move.details.imported, schemas: follower.schemas },
+    imported: { accounts: imported, schemas: follower.schemas },
     clusterFence: { accounts: toUnlock, events, schemas: [] },
     sourceFence: outlook.noFence === null ? planSourceFence(outlook.source) : null,
     wayBack: choices.wantsWayBack ? await movedSchemas(following) : null,

@@ -19,6 +19,7 @@ export interface CutoverParts extends Pick<MoveDetails, 'sourceFence' | 'wayBack
   readonly server: OldServer;
   readonly outlook: Pick<CutoverOutlook, 'source' | 'binlogPorts'>;
   readonly wayBackSsl?: WayBackSsl | undefined;
+  readonly dialect?: WayBack['dialect'];
   readonly follower: Follower;
   readonly writers: Pick<OtherWriters, 'check'>;
   readonly clock: Clock;
@@ -79,6 +80,7 @@ export function cutoverActions(parts: CutoverParts): MoveActions {
       if (file !== end?.file || position !== end.position) throw new Error(stillWritten);
       await startWayBack(sides, {
         schemas: wayBack,
+        dialect: parts.dialect,
         sourceGtids,
         clusterGtids: String(clusterGtids),
         monitor,

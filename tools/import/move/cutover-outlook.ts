@@ -14,6 +14,8 @@ export interface CutoverOutlook {
   /** The reasons why they will not; null if they will. */
   readonly noFence: string | null;
   readonly noWayBack: string | null;
+  /** The nodes of version 0.3.0, whose way back translates neither time zones nor definers. */
+  readonly olderNodes: readonly string[];
   /** The nodes' binlog ports, at the addresses that other machines use. */
   readonly binlogPorts: readonly { readonly host: string; readonly port: number }[];
 }
@@ -50,11 +52,14 @@ export async function readOutlook(
           },
           tables.map(({ name }) => String(name)),
         );
-  return { source, noFence: fenceObstacle(source), noWayBack, binlogPorts };
+  const olderNodes = nodes
+    .filter((one) => one.sharedOptions && !one.loginSettings)
+    .map(({ node }) => node);
+  return { source, noFence: fenceObstacle(source), noWayBack, olderNodes, binlogPorts };
 }
 
 export function printOutlook(
-  { source, noFence, noWayBack }: CutoverOutlook,
+  { source, noFence, noWayBack, olderNodes }: CutoverOutlook,
   report: ImportReport,
 ): void {
   if (noFence !== null)
@@ -73,5 +78,10 @@ export function printOutlook(
     noWayBack === null
       ? 'the source will replicate from the cluster after the cutover'
       : `none, because ${noWayBack}`,
+    ...(noWayBack === null && olderNodes.length > 0
+      ? [
+          `it will stop at a time zone that the source lacks, until binraft is upgraded on ${olderNodes.join(', ')}`,
+        ]
+      : []),
   );
 }

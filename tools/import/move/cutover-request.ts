@@ -19,6 +19,8 @@ export interface CutoverChoices {
   /** Absent if the command line does not say; the mode is then `REQUIRED`. */
   readonly wayBackSsl?: WayBackSsl | undefined;
   readonly reusesComparison: boolean;
+  /** Cut over although clients of the source could not log in. Version 0.3.0 does not send this. */
+  readonly ignoresAccounts?: boolean;
 }
 
 interface Answer {

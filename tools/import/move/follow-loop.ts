@@ -15,6 +15,7 @@ import { CutoverRequest } from './cutover-request.ts';
 import type { Following } from './following.ts';
 import { printComparison } from './live-comparison.ts';
 import { forgetMove, reportLag } from './move-record.ts';
+import { readPresentAccounts } from './present-accounts.ts';
 import type { MoveActions } from './recorded-actions.ts';
 import { checkFenced } from './source-fence.ts';
 import { readSourceState } from './source-state.ts';
@@ -29,6 +30,8 @@ const nearSeconds = 5;
 const sourceTimeoutMs = scaledDeadline(10_000);
 /** The source is already read-only when the import switches by itself, so a retry gains nothing. */
 const readOnlyTimeoutSeconds = 3600;
+/** A backup script or a failover tool may make the source read-only for a moment. */
+const readOnlySeconds = 20;
 
 /** Follows the source and compares it, until a cutover has moved the writes to the cluster. */
 export class FollowLoop {
@@ -39,6 +42,8 @@ export class FollowLoop {
   /** The result of the current pass has not been printed yet. */
   #isComparing = false;
   #server: OldServer | null = null;
+  /** Null unless the source was read-only when it was last asked. */
+  #readOnlySinceMs: number | null = null;
 
   constructor(following: Following) {
     this.#following = following;
@@ -50,6 +55,11 @@ export class FollowLoop {
     using tasks = new DisposableStack();
     tasks.defer(() => this.#closeServer());
     await CutoverRequest.dropAnswered(cluster);
+    if (following.move.details.isLone)
+      this.#say(
+        'lone',
+        `If the source has super_read_only for ${readOnlySeconds} s, this import opens the cluster for writes. To prevent that, run it with --until-cutover`,
+      );
     // The loop itself reports a cluster that stays down.
     tasks.defer(
       poll(clock, { everyMs: reportEveryMs }, () =>
@@ -98,11 +108,26 @@ export class FollowLoop {
    * A lone source that becomes read-only has been stopped for the move. Any other may be demoted.
    */
   async #watchSource(): Promise<SnapshotComparison | null> {
-    const source = this.#isDue('source', sourceEveryMs) ? await this.#readSource() : null;
-    if (source === null) return null;
-    await this.#following.noteSource(source);
-    if (!source.isSuperReadOnly) return null;
-    if (this.#following.move.details.isLone) return await this.#switchFromReadOnly();
+    if (!this.#isDue('source', sourceEveryMs)) return null;
+    const source = await this.#readSource();
+    if (source !== null) await this.#following.noteSource(source);
+    if (source?.isSuperReadOnly !== true) {
+      if (source !== null && this.#said.has('read-only'))
+        this.#say('read-only', 'The source is writable again, so following continues');
+      this.#readOnlySinceMs = null;
+      return null;
+    }
+    if (this.#following.move.details.isLone) {
+      const nowMs = this.#following.options.clock.monotonicMs();
+      this.#readOnlySinceMs ??= nowMs;
+      this.#say(
+        'read-only',
+        `The source is read-only. If that lasts for ${readOnlySeconds} s, the cluster is opened for writes`,
+      );
+      return nowMs - this.#readOnlySinceMs < 1000 * readOnlySeconds
+        ? null
+        : await this.#switchFromReadOnly();
+    }
     this.#say(
       'read-only',
       'The source is read-only, but another server may take its writes, so following continues until binraft cutover --source-is-stopped',
@@ -148,8 +173,12 @@ export class FollowLoop {
         await checkFenced(source);
       },
     };
+    const { renamed, findings } = await readPresentAccounts(following, server);
+    new ImportReport(terminal).findings(findings, 'Cannot log in');
+    const { details } = following.move;
+    const accounts = details.clusterFence.accounts.map((name) => renamed.get(name) ?? name);
     const attempt = {
-      details: following.move.details,
+      details: { ...details, clusterFence: { ...details.clusterFence, accounts } },
       actions,
       timeoutSeconds: readOnlyTimeoutSeconds,
     };

@@ -14,6 +14,7 @@ import { cutoverRefused, ImportError } from '../errors.ts';
 import { OldServer, type OldServerAddress } from '../old-server.ts';
 import { ImportReport } from '../report.ts';
 import { openClusterSnapshotAtGtids, openPlainSnapshot } from '../snapshot/open-snapshot.ts';
+import { orphanedObjects } from '../stored-objects.ts';
 import { fenceCluster, listSchemas, planClusterFence, writableSchemas } from './cluster-fence.ts';
 import { printComparison } from './live-comparison.ts';
 import type { MoveDetails } from './move-record.ts';
@@ -155,24 +156,11 @@ async function missingDefiners(
   server: OldServer,
   schemas: MovedSchemas,
 ): Promise<readonly string[]> {
-  const objects = Object.entries({
-    views: 'table',
-    triggers: 'trigger',
-    routines: 'routine',
-    events: 'event',
-  }).map(
-    ([view, prefix]) =>
-      `SELECT ${prefix}_schema AS owner, definer AS account FROM information_schema.${view}`,
-  );
-  const existing = (
-    await server.query("SELECT CONCAT(User, '@', Host) AS name FROM mysql.user").catch(() => null)
-  )?.map(({ name }) => name);
-  const missing = (await server.query(objects.join(' UNION '))).filter(
-    ({ owner, account }) =>
-      isMoved(String(owner), schemas) && existing?.includes(account) === false,
-  );
-  return missing.map(
-    ({ owner, account }) =>
-      `create ${account} at the source afterwards: it is a definer in ${owner}`,
-  );
+  const lines = (await orphanedObjects((sql) => server.query(sql)))
+    .filter(({ schema }) => isMoved(schema, schemas))
+    .map(
+      ({ schema, definer }) =>
+        `create ${definer} at the source afterwards: it is a definer in ${schema}`,
+    );
+  return [...new Set(lines)];
 }

@@ -59,17 +59,26 @@ export function reviewAccounts(
   now: {
     readonly source: readonly OldAccount[];
     readonly expiredInCluster: readonly string[];
+    /** The accounts that the cluster has, and the new names of those that were renamed there. */
+    readonly inCluster?: readonly string[];
+    readonly renamed?: ReadonlyMap<string, string>;
   },
 ): AccountReview {
   const [before, after] = [details.accountDigests, accountDigests(now.source)];
   const open = unlockedAccounts(now.source);
-  const toUnlock = details.clusterFence.accounts.filter((name) => open.includes(name));
+  // A cutover that was undone has recorded renamed accounts under their new names.
+  const isNewName = (name: string): boolean => !(name in before);
+  const toUnlock = details.clusterFence.accounts
+    .filter((name) => open.includes(name) || isNewName(name))
+    .map((name) => now.renamed?.get(name) ?? name);
   // Locking an account is a common way to stop the writers of a source that cannot be fenced.
   const locked = details.clusterFence.accounts.filter(
     (name) => name in after && !open.includes(name),
   );
+  const isRepeated = (name: string): boolean =>
+    name in before !== name in after && now.inCluster?.includes(name) === name in after;
   const changed = Object.keys({ ...before, ...after }).filter(
-    (name) => before[name] !== after[name] && !locked.includes(name),
+    (name) => before[name] !== after[name] && !locked.includes(name) && !isRepeated(name),
   );
   const unusable = now.expiredInCluster.filter((name) => toUnlock.includes(name));
   const notes = (names: readonly string[], why: string): ImportFinding[] =>
@@ -84,6 +93,9 @@ export function reviewAccounts(
       ...notes(
         locked,
         'locked at the source since the copy, so it stays locked in the cluster; if applications need it, run ALTER USER … ACCOUNT UNLOCK after the cutover',
+      ),
+      ...[...(now.renamed ?? [])].flatMap(([name, newName]) =>
+        notes([name], `renamed to ${newName} in the cluster, which the cutover takes into account`),
       ),
       ...notes(
         unusable,

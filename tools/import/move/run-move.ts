@@ -85,6 +85,7 @@ export async function runMove(
   const details = {
     ...earlier.details,
     address: fresh.details.address,
+    isLone: earlier.details.isLone && choices.waitsForCutover !== true,
     sourceFence: null,
     wayBack: null,
   };

@@ -15,6 +15,7 @@ import {
   wayBackUser,
 } from '../../../mysql-bridge/replication/consumers/way-back.ts';
 import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
+import { identifiedByHash } from '../../../mysql-bridge/replication/server/stored-password.ts';
 import { checkFenced } from './source-fence.ts';
 import { executedGtids, type RunSql, readValue } from './sql.ts';
 
@@ -56,7 +57,7 @@ export async function prepareWayBack(
   assert(first !== undefined, 'a cluster that takes writes has a binlog port');
   const password = newPassword();
   await dropWayBackAccount(cluster);
-  await cluster(`CREATE USER ${account} IDENTIFIED BY '${password}' PASSWORD EXPIRE NEVER`);
+  await cluster(`CREATE USER ${account} ${await identifiedByHash(password)} PASSWORD EXPIRE NEVER`);
   await cluster(`GRANT REPLICATION SLAVE ON *.* TO ${account}`);
   // A replica that can change its source asks each source whether it is in a group.
   await cluster(`GRANT SELECT ON performance_schema.replication_group_members TO ${account}`);

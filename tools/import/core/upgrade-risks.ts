@@ -1,0 +1,54 @@
+import { seriesOf } from '../../../backup/server-settings.ts';
+import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
+import { functionsCalledIn } from './other-dialects.ts';
+import type { ParsedSql } from './parsed-sql.ts';
+
+// Definitions that a newer MySQL accepts, but that fail when they run. The check finds the other
+// kind, such as a new reserved word, because the cluster's server parses every definition.
+
+const changedFunctions = [
+  {
+    since: 80_300,
+    names: ['wait_until_sql_thread_after_gtids'],
+    effect: 'which MySQL 8.3 has removed',
+  },
+  {
+    since: 90_600,
+    names: ['md5', 'sha', 'sha1'],
+    effect:
+      'which from MySQL 9.6 on fails with error 1123 unless its argument is a string; use CAST(… AS CHAR)',
+  },
+];
+
+/** The versions are as MySQL counts them. An unknown source counts as old. */
+export function upgradeRisks(
+  sql: ParsedSql,
+  versions: { readonly source: number; readonly cluster: number },
+): readonly string[] {
+  const called = functionsCalledIn(sql);
+  return changedFunctions
+    .filter(({ since }) => versions.source < since && since <= versions.cluster)
+    .flatMap(({ names, effect }) =>
+      names
+        .filter((name) => called.includes(name))
+        .map((name) => `calls ${name.toUpperCase()}(), ${effect}`),
+    );
+}
+
+/** The number of a source's `VERSION()` for `upgradeRisks`. */
+export function sourceNumber(version: string | undefined): number {
+  return version === undefined || /mariadb|^1[01]\./i.test(version) ? 0 : versionNumber(version);
+}
+
+/** Announces a move to another series; empty for the same one. */
+export function upgradeLines(source: string, cluster: string): readonly string[] {
+  if (seriesOf(source) === seriesOf(cluster)) return [];
+  const isMySql = sourceNumber(source) > 0;
+  const change = sourceNumber(source) > versionNumber(cluster) ? 'a downgrade' : 'an upgrade';
+  return [
+    `this is also ${isMySql ? `${change} from MySQL` : 'a change from MariaDB'} ${seriesOf(source)} to MySQL ${seriesOf(cluster)}, which can break SQL that works today`,
+    sourceNumber(source) >= 80_000
+      ? `test your applications first, or set the cluster up with MySQL ${seriesOf(source)}`
+      : 'test your applications first',
+  ];
+}

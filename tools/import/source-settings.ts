@@ -1,0 +1,109 @@
+import { escape as quote } from 'mysql2';
+import { stringify } from 'yaml';
+import { secureTransport } from '../../mysql-bridge/replication/server/login-policy.ts';
+import { oldestSupportedVersion } from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { checkOption } from '../../mysql-bridge/replication/server/server-config.ts';
+import { sessionsMaxOf } from '../../node/wiring/server-options.ts';
+import {
+  nodeSettings,
+  providerOf,
+  type SettingDifference,
+  settingDifferences,
+} from './core/setting-differences.ts';
+import { findZones } from './follow/system-zone.ts';
+import type { RunSql } from './move/sql.ts';
+import type { OldServer } from './old-server.ts';
+import type { ImportReport } from './report.ts';
+
+/** A named zone cannot be an option, because a new server has no time zone tables. */
+const timeZone = 'time_zone';
+/** MySQL has no option for these variables. */
+const withoutOption: readonly string[] = [
+  'default_collation_for_utf8mb4',
+  'foreign_key_checks',
+  'unique_checks',
+  'sql_auto_is_null',
+  'sql_big_selects',
+  'sql_buffer_result',
+  'sql_log_off',
+  'sql_notes',
+  'sql_quote_show_create',
+  'sql_safe_updates',
+  'sql_select_limit',
+  'sql_warnings',
+];
+
+/** Prints the settings in which the source differs from the cluster, and how to make them equal. */
+export async function printSettingDifferences(
+  server: OldServer,
+  { run, requiresTls }: { readonly run: RunSql; readonly requiresTls: boolean },
+  report: Pick<ImportReport, 'field'>,
+): Promise<void> {
+  const source = await readSettings((sql) => server.query(sql));
+  const cluster = await readSettings(run);
+  // The proxy enforces these two.
+  cluster.set(secureTransport, requiresTls ? 'ON' : 'OFF');
+  cluster.set('max_connections', String(sessionsMaxOf(Number(cluster.get('max_connections')))));
+  const differences = settingDifferences({ source, cluster, chosen: await readChosen(server) });
+  const lines = differences.map(describe);
+  const settings = nodeSettings(
+    differences.filter((one) => one.name !== timeZone && isSettable(one)),
+  );
+  if (settings !== null)
+    lines.push(
+      'Add this to each node.yaml and run binraft restart, before any data is copied:',
+      ...stringify(settings, { lineWidth: 0 })
+        .trimEnd()
+        .split('\n')
+        .map((line) => `  ${line}`),
+    );
+  if (differences.some(({ name }) => name === timeZone)) {
+    const { usual } = await findZones(server, { run });
+    lines.push(
+      usual === null
+        ? "The cluster does not know the source's time zone; set mysql.timeZones, and check again"
+        : `Run this in the cluster: SET GLOBAL time_zone = ${quote(usual)};`,
+    );
+  }
+  report.field('Settings', ...lines);
+}
+
+function describe(difference: SettingDifference): string {
+  const { name, source, cluster } = difference;
+  const ours = cluster === undefined ? 'unknown' : `"${cluster}"`;
+  const limit = isSettable(difference) ? '' : ', where it cannot be set';
+  return `${name} is "${source}" at the source, and ${ours} in the cluster${limit}`;
+}
+
+function isSettable({ name, source, cluster }: SettingDifference): boolean {
+  if (cluster === undefined) return providerOf(name) !== undefined;
+  try {
+    checkOption(name, source, oldestSupportedVersion);
+    return !withoutOption.includes(name);
+  } catch {
+    return false;
+  }
+}
+
+/** MySQL 5.7 and MariaDB lack this table. */
+async function readChosen(server: OldServer): Promise<ReadonlySet<string>> {
+  const rows = await server
+    .query(
+      "SELECT variable_name AS name FROM performance_schema.variables_info WHERE variable_source NOT IN ('COMPILED', 'DYNAMIC')",
+    )
+    .catch(() => []);
+  return new Set(rows.map(({ name }) => String(name)));
+}
+
+/** A time zone is given by its offsets in January and July, because SYSTEM can mean any zone. */
+async function readSettings(run: RunSql): Promise<Map<string, string>> {
+  const rows = await run('SHOW GLOBAL VARIABLES');
+  const settings = new Map(rows.map((row) => [String(row['Variable_name']), String(row['Value'])]));
+  const offsets = ['01', '07'].map((month) => {
+    const utc = `CONCAT(YEAR(UTC_DATE()), '-${month}-15 00:00:00')`;
+    return `TIME_FORMAT(TIMEDIFF(CONVERT_TZ(${utc}, '+00:00', @@GLOBAL.time_zone), ${utc}), '%H:%i') AS m${month}`;
+  });
+  const [zone = {}] = await run(`SELECT ${offsets.join(', ')}`);
+  const signed = Object.values(zone).map((offset) => String(offset).replace(/^\d/, '+$&'));
+  return settings.set(timeZone, [...new Set(signed)].join(' or '));
+}
