@@ -45,6 +45,9 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
   const { clusterId, node, dataDirectory, mysql } = config;
   const checks = [
     () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
+    ...Object.entries(mysql.options).flatMap(([name, value]) =>
+      versions.map((version) => () => checkOption(name, String(value), version)),
+    ),
     ...(mysql.mysqld === ''
       ? []
       : [() => locateMySql(mysql.mysqld, { logger: terminalLogger(terminal), terminal })]),
@@ -60,15 +63,12 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
   return [...found];
 }
 
-/** The objections of binraft, of the data directory and of mysqld itself to the settings of MySQL. */
+/** The faults of the allowed options that only the data directory and mysqld can reveal. */
 async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
   const all = Object.entries(extraOptions(config));
-  const options = Object.fromEntries(all.filter((option) => refusalOf(option) === null));
+  const options = Object.fromEntries(all.filter(isAllowed));
   const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
-  const known = [
-    ...all.flatMap((option) => refusalOf(option) ?? []),
-    ...(await initialOptionFaults(serverData, options)),
-  ];
+  const known = await initialOptionFaults(serverData, options);
   const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
   if (Object.keys(options).length === 0 && addressKey === undefined) return known;
   const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
@@ -85,11 +85,11 @@ async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<rea
   return [...known, ...faults];
 }
 
-function refusalOf([name, value]: readonly [string, string]): string | null {
+function isAllowed([name, value]: readonly [string, string]): boolean {
   try {
     for (const version of versions) checkOption(name, value, version);
-    return null;
-  } catch (thrown) {
-    return messageOf(thrown);
+    return true;
+  } catch {
+    return false;
   }
 }

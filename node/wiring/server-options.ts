@@ -68,7 +68,7 @@ export function extraOptions({
   );
 }
 
-/** The `proxy.sessionsMax` from which a server's `max_connections` follows, unless an option sets it. */
+/** The `proxy.sessionsMax` from which a server's `max_connections` follows by default. */
 export function sessionsMaxOf(maxConnections: number): number {
   return maxConnections > spareConnections
     ? Math.floor((maxConnections - spareConnections) / 2)

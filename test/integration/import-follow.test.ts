@@ -436,9 +436,13 @@ test('the settings that give statements another meaning in the cluster are liste
     { run: (sql) => runAt(plain, sql), requiresTls: false },
     report,
   );
-  expect(lines).toEqual([
+  expect(lines).toContain('      explicit_defaults_for_timestamp: OFF');
+  expect(lines.filter((line) => line.includes('at the source'))).toEqual([
+    expect.stringMatching(/^character_set_server /),
     expect.stringMatching(/^collation_server /),
+    expect.stringMatching(/^event_scheduler /),
     'explicit_defaults_for_timestamp is "OFF" at the source, and "ON" in the cluster',
+    expect.stringMatching(/^innodb_autoinc_lock_mode /),
     expect.stringMatching(/^time_zone is "-03:30" at the source/),
   ]);
 });

@@ -7,13 +7,13 @@ import { readClusterAccounts, readGrantTargets } from './cluster-accounts.ts';
 import type { ImportTarget } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { ClusterSession } from './cluster-session.ts';
-import { type AccountStep, hostFindings, importedAccounts, planAccounts } from './core/accounts.ts';
+import { type AccountStep, importedAccounts, planAccounts } from './core/accounts.ts';
 import type { InputSurvey } from './core/input-survey.ts';
 import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
-import { upgradeLines } from './core/upgrade-risks.ts';
 import { ImportError } from './errors.ts';
 import { checkLoggedFully } from './follow/check-source.ts';
 import type { ImportRecord } from './import-record.ts';
+import { hostFindings } from './login-obstacles.ts';
 import { type RunSql, readValue } from './move/sql.ts';
 import { Preflight } from './preflight.ts';
 import { importProgress } from './progress.ts';
@@ -22,6 +22,7 @@ import type { ImportSource } from './source.ts';
 import { checkPrivileges, checkRetention } from './source-checks.ts';
 import { printSettingDifferences } from './source-settings.ts';
 import { readLoginRules } from './target.ts';
+import { upgradeLines, upgradeRisks } from './upgrade-risks.ts';
 
 /** The flags of `binraft import`. */
 export interface ImportChoices {
@@ -75,12 +76,12 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   const copied = importedAccounts(source.accounts, cluster.existing).map(({ name }) => name);
   const run: RunSql = (sql) => session.run(sql);
   const version = (await readValue(run, 'SELECT VERSION()')) ?? '';
-  const plannerOptions = {
+  const plannerOptions: PlannerOptions = {
     only: choices.schemas,
     definers: new Set([...cluster.owners, ...copied]),
     isDump: source.tool !== null || source.live !== null,
     sourceVersion: source.live?.server.version,
-    clusterVersion: versionNumber(version),
+    risksOf: (sql, from) => upgradeRisks(sql, from, versionNumber(version)),
   };
   const planner = new ImportPlanner(plannerOptions);
   const { survey, findings } = planner;

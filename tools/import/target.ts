@@ -11,7 +11,7 @@ import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { isThisMachine, UnauthorizedError } from '../client/administrator.ts';
 import type { ImportTarget } from './cluster-connection.ts';
-import type { LoginRules } from './core/login-obstacles.ts';
+import type { LoginRules } from './login-obstacles.ts';
 
 export interface TargetOptions {
   readonly admin: AdminAddress;

@@ -3,7 +3,7 @@ import { isSwitchedOn } from './option-names.ts';
 import type { CheckedRole } from './required-settings.ts';
 
 // The options for password validation, login delays and required TLS. None of the components'
-// options is written to my.cnf, because a component ignores that file at the start that installs it.
+// options is written to my.cnf, because a component ignores that file when it is installed.
 
 /** The user's own options, by their plain names. */
 type Chosen = ReadonlyMap<string, string>;

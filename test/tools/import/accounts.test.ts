@@ -1,10 +1,7 @@
 import { expect, test } from 'vitest';
-import {
-  grantablePrivileges,
-  hostFindings,
-  planAccounts,
-} from '../../../tools/import/core/accounts.ts';
+import { grantablePrivileges, planAccounts } from '../../../tools/import/core/accounts.ts';
 import { findingLines } from '../../../tools/import/core/findings.ts';
+import { hostFindings } from '../../../tools/import/login-obstacles.ts';
 import {
   accountDigests,
   reviewAccounts,

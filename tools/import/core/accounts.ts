@@ -1,5 +1,4 @@
 import { quoteName } from '../../../base/quote-name.ts';
-import { isOutOfReach, type SeenAddresses } from '../../../proxy/core/login/source-host.ts';
 import type { ImportFinding } from './findings.ts';
 import { changeGrants, type GrantTargets } from './grants.ts';
 
@@ -93,20 +92,6 @@ export function planAccounts(
     return list === undefined ? [] : [{ what: `default roles of ${name}`, sql }];
   });
   return { steps: [...made, ...granted, ...roles], findings };
-}
-
-/** Finds the accounts that nobody could log in with because of their hosts. */
-export function hostFindings(
-  names: readonly string[],
-  addresses: SeenAddresses,
-): readonly ImportFinding[] {
-  return names.flatMap((what): ImportFinding[] => {
-    const host = what.slice(what.lastIndexOf('@') + 1);
-    const why = isOutOfReach(host, 'any')
-      ? 'nobody can log in, because the cluster resolves no host names; use RENAME USER with an address'
-      : 'nobody can log in until you set mysql.clientAddresses: true on all nodes';
-    return isOutOfReach(host, addresses) ? [{ kind: 'note', what, why }] : [];
-  });
 }
 
 function creationOf(

@@ -17,7 +17,6 @@ import {
   targetOf,
 } from './statement-target.ts';
 import { TableDefinition } from './table-definition.ts';
-import { sourceNumber, upgradeRisks } from './upgrade-risks.ts';
 
 /** A statement for the cluster, and the session state that it needs. */
 export interface ImportStep {
@@ -49,8 +48,8 @@ export interface PlannerOptions {
   readonly isDump?: boolean;
   /** The `VERSION()` of the source server; absent for files. */
   readonly sourceVersion?: string | undefined;
-  /** The version of the cluster's MySQL, as MySQL counts it. */
-  readonly clusterVersion?: number;
+  /** Says how the cluster's MySQL would break a definition from a server of this version. */
+  readonly risksOf?: (sql: ParsedSql, sourceVersion: string | undefined) => readonly string[];
   /** The tables, as in `table shop.orders`, that get their secondary keys after their rows. */
   readonly large?: ReadonlySet<string>;
 }
@@ -358,15 +357,12 @@ export class ImportPlanner {
       sourceVersion,
       utf8mb4Collation: this.#utf8mb4Collation,
     });
-    const versions = {
-      source: sourceNumber(sourceVersion),
-      cluster: this.#options.clusterVersion ?? 0,
-    };
+    const risks = this.#options.risksOf?.(sql, sourceVersion) ?? [];
     if (isDeclaration) this.survey.declared.set(what, declaredFacts(sql));
     if (refusal !== null) this.refuse(what, refusal);
     // An older dump has a table as the placeholder of each view.
     else if (!(target.kind === 'table' && isVersioned(sql)))
-      for (const why of [...notes, ...upgradeRisks(sql, versions)]) this.findings.note(what, why);
+      for (const why of [...notes, ...risks]) this.findings.note(what, why);
     return refusal === null;
   }
 

@@ -3,7 +3,7 @@ import { loggedZoneOf } from '../../../mysql-bridge/replication/replay/settings/
 import { prepareStatement } from '../../../mysql-bridge/replication/replay/statements/prepare-statement.ts';
 import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
 import type { FindingList } from '../core/findings.ts';
-import { upgradeRisks } from '../core/upgrade-risks.ts';
+import { upgradeRisks } from '../upgrade-risks.ts';
 import { adaptDdl } from './adapt-ddl.ts';
 import type { AttemptSession } from './attempt-session.ts';
 import type { BinlogFacts } from './check-source.ts';
@@ -66,10 +66,7 @@ export async function applyStatement(
     progress.update({ missing: [...missing, { kind: 'missing', what, why: refusal }] });
     return 'not imported';
   }
-  const risks = upgradeRisks(sql, {
-    source: versionNumber(sourceVersion),
-    cluster: applierVersion,
-  });
+  const risks = upgradeRisks(sql, sourceVersion, applierVersion);
   for (const why of [...notes, ...risks]) findings.note(what, why);
   await define(ddl, { ...statement, event }, parts);
   progress.noteUnverified();

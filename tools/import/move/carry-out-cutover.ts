@@ -3,7 +3,6 @@ import { protectionText } from '../../../mysql-bridge/replication/client/ssl-mod
 import type { MovedSchemas } from '../../../mysql-bridge/replication/consumers/way-back.ts';
 import type { SnapshotComparison } from '../compare/compare-snapshots.ts';
 import { cutOver } from '../core/cutover-steps.ts';
-import { upgradeLines } from '../core/upgrade-risks.ts';
 import { cutoverRefused, ImportError } from '../errors.ts';
 import { AttemptSession } from '../follow/attempt-session.ts';
 import { checkLoggedFully } from '../follow/check-source.ts';
@@ -12,6 +11,7 @@ import { OldServer } from '../old-server.ts';
 import { ImportReport } from '../report.ts';
 import { printSettingDifferences } from '../source-settings.ts';
 import { readLoginRules } from '../target.ts';
+import { upgradeLines } from '../upgrade-risks.ts';
 import { listSchemas } from './cluster-fence.ts';
 import { raiseCounters } from './counters.ts';
 import { cutoverActions } from './cutover-actions.ts';

@@ -4,11 +4,11 @@ import { isThisMachine } from '../../client/administrator.ts';
 import { isServerAccount } from '../core/accounts.ts';
 import type { ImportFinding } from '../core/findings.ts';
 import {
+  type AccountFacts,
   type AccountState,
-  type LoginFacts,
   loginObstacles,
   type SourceClient,
-} from '../core/login-obstacles.ts';
+} from '../login-obstacles.ts';
 import type { OldServer } from '../old-server.ts';
 import type { FollowingOptions } from './following.ts';
 import type { RunSql } from './sql.ts';
@@ -40,7 +40,7 @@ export async function readAccountStates(run: RunSql): Promise<readonly AccountSt
 export async function checkLogins(
   server: OldServer,
   { named, target }: Pick<FollowingOptions, 'named' | 'target'>,
-  known: Omit<LoginFacts, 'isSameHost'>,
+  known: Omit<AccountFacts, 'isSameHost'>,
 ): Promise<readonly ImportFinding[]> {
   const { host } = server.address;
   const isSourceHere = host.startsWith('/') || (await isThisMachine(host));

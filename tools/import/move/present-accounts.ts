@@ -1,6 +1,5 @@
-import { hostFindings } from '../core/accounts.ts';
 import type { ImportFinding } from '../core/findings.ts';
-import { renamedAccounts } from '../core/login-obstacles.ts';
+import { hostFindings, renamedAccounts } from '../login-obstacles.ts';
 import type { OldServer } from '../old-server.ts';
 import { orphanedObjects } from '../stored-objects.ts';
 import { readLoginRules } from '../target.ts';

@@ -9,7 +9,7 @@ const aboutAccount = /^(?:account|privileges of|default roles of) (.*)$/s;
 const aboutObject = /^(?:table|view|trigger|procedure|function|event) /;
 
 /**
- * Withdraws the findings about what could not be imported, if the operator has since added it to the
+ * Withdraws the findings about what could not be imported, if the operator has added it to the
  * cluster or dropped it at the source. The next comparison then includes such an object.
  */
 export async function acceptRepairs(following: Following): Promise<void> {

@@ -1,7 +1,7 @@
-import { seriesOf } from '../../../backup/server-settings.ts';
-import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
-import { functionsCalledIn } from './other-dialects.ts';
-import type { ParsedSql } from './parsed-sql.ts';
+import { seriesOf } from '../../backup/server-settings.ts';
+import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { functionsCalledIn } from './core/other-dialects.ts';
+import type { ParsedSql } from './core/parsed-sql.ts';
 
 // Definitions that a newer MySQL accepts, but that fail when they run. The check finds the other
 // kind, such as a new reserved word, because the cluster's server parses every definition.
@@ -20,14 +20,15 @@ const changedFunctions = [
   },
 ];
 
-/** The versions are as MySQL counts them. An unknown source counts as old. */
+/** `source` is a result of `VERSION()`, and `cluster` is a version as MySQL counts it. */
 export function upgradeRisks(
   sql: ParsedSql,
-  versions: { readonly source: number; readonly cluster: number },
+  source: string | undefined,
+  cluster: number,
 ): readonly string[] {
   const called = functionsCalledIn(sql);
   return changedFunctions
-    .filter(({ since }) => versions.source < since && since <= versions.cluster)
+    .filter(({ since }) => sourceNumber(source) < since && since <= cluster)
     .flatMap(({ names, effect }) =>
       names
         .filter((name) => called.includes(name))
@@ -35,8 +36,8 @@ export function upgradeRisks(
     );
 }
 
-/** The number of a source's `VERSION()` for `upgradeRisks`. */
-export function sourceNumber(version: string | undefined): number {
+/** MariaDB and an unknown source count as old. */
+function sourceNumber(version: string | undefined): number {
   return version === undefined || /mariadb|^1[01]\./i.test(version) ? 0 : versionNumber(version);
 }
 

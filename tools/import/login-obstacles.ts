@@ -1,11 +1,11 @@
-import { accountsFor, localhost } from '../../../mysql-bridge/formats/protocol/account-hosts.ts';
-import { routeLogin } from '../../../proxy/core/login/login-route.ts';
+import { accountsFor, localhost } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
+import { routeLogin } from '../../proxy/core/login/login-route.ts';
 import {
   isOutOfReach,
   type SeenAddresses,
   strangerAddress,
-} from '../../../proxy/core/login/source-host.ts';
-import type { ImportFinding } from './findings.ts';
+} from '../../proxy/core/login/source-host.ts';
+import type { ImportFinding } from './core/findings.ts';
 
 // Decides whether the clients of the source could log in to the cluster after a cutover.
 
@@ -38,7 +38,7 @@ export interface SourceClient {
   readonly lacksTls: boolean;
 }
 
-export interface LoginFacts {
+export interface AccountFacts {
   readonly source: readonly AccountState[];
   readonly cluster: readonly AccountState[];
   /** The accounts that the cutover unlocks. */
@@ -51,9 +51,23 @@ export interface LoginFacts {
 const needsAddresses =
   'set mysql.clientAddresses: true on all nodes, so that MySQL sees its address';
 
+/** Finds the accounts that nobody could log in with because of their hosts. */
+export function hostFindings(
+  names: readonly string[],
+  addresses: SeenAddresses,
+): readonly ImportFinding[] {
+  return names.flatMap((what): ImportFinding[] => {
+    const host = what.slice(what.lastIndexOf('@') + 1);
+    const why = isOutOfReach(host, 'any')
+      ? 'nobody can log in, because the cluster resolves no host names; use RENAME USER with an address'
+      : 'nobody can log in until you set mysql.clientAddresses: true on all nodes';
+    return isOutOfReach(host, addresses) ? [{ kind: 'note', what, why }] : [];
+  });
+}
+
 export function loginObstacles(
   clients: readonly SourceClient[],
-  facts: LoginFacts,
+  facts: AccountFacts,
 ): readonly ImportFinding[] {
   return clients.flatMap((client) => {
     const why = obstacleOf(client, facts);
@@ -62,7 +76,7 @@ export function loginObstacles(
   });
 }
 
-function obstacleOf({ user, address, lacksTls }: SourceClient, facts: LoginFacts): string | null {
+function obstacleOf({ user, address, lacksTls }: SourceClient, facts: AccountFacts): string | null {
   const { cluster, rules, isSameHost } = facts;
   const own =
     address === null
@@ -88,7 +102,7 @@ function obstacleOf({ user, address, lacksTls }: SourceClient, facts: LoginFacts
   return faults.includes(null) ? null : (faults[0] ?? null);
 }
 
-function faultOf(account: AccountState, { source, toUnlock, rules }: LoginFacts): string | null {
+function faultOf(account: AccountState, { source, toUnlock, rules }: AccountFacts): string | null {
   const { name, needs } = account;
   const original = source.find((one) => one.name === name);
   // An account that is locked on both sides admits nobody at the source either.
@@ -116,7 +130,7 @@ function isLocal(host: string): boolean {
  */
 export function renamedAccounts(
   imported: readonly string[],
-  { source, cluster }: Pick<LoginFacts, 'source' | 'cluster'>,
+  { source, cluster }: Pick<AccountFacts, 'source' | 'cluster'>,
 ): ReadonlyMap<string, string> {
   const known = new Set([...imported, ...source.map(({ name }) => name)]);
   const present = new Set(cluster.map(({ name }) => name));
