@@ -76,6 +76,12 @@ test('a stock replica follows through failovers, and from another node’s port,
   expect(rows.length).toBeGreaterThanOrEqual(history.count('acked'));
   expect(await errorsOf(stock)).toEqual(['', '']);
   await readsWholeLog(other, executed);
+
+  // A plain source also serves a replica that has a transaction of its own.
+  await stock.query('CREATE DATABASE reports');
+  await attach(stock, other);
+  await runAsApp(cluster, [`REPLACE INTO ${table} (id) VALUES ('later')`]);
+  await eventually(async () => (await rowsOf(stock)).length > rows.length || null, 'it goes on');
 });
 
 test("an administrator's tool reaches both the tables and the binlog at one address", async () => {

@@ -86,6 +86,14 @@ export class GtidSet {
     return this.#sources.get(keyOf(gtid))?.intervals.has(gtid.number) ?? false;
   }
 
+  /** The transactions that this server has written, with any tag. */
+  ofServer(serverUuid: string): GtidSet {
+    const own = this.clone();
+    for (const [key, source] of own.#sources)
+      if (source.serverUuid !== serverUuid) own.#sources.delete(key);
+    return own;
+  }
+
   union(other: GtidSet): GtidSet {
     const result = new GtidSet();
     for (const [key, source] of this.#sources) {

@@ -49,6 +49,8 @@ export interface DumpStreamOptions {
   /** Prepares events for an applier. Without it, the events of `adapt` are sent as they are. */
   readonly openFeed?: OpenFeed | undefined;
   readonly wayBack?: WayBack | undefined;
+  /** The UUID of a replica outside the cluster, which may have written transactions of its own. */
+  readonly externalUuid?: string | null;
   readonly sink: DumpSink;
   readonly clock: Clock;
   readonly unknownGtidWaitMs: number;
@@ -148,7 +150,7 @@ export class DumpStream {
   }
 
   async #dump(): Promise<DumpEnd> {
-    const executed = decodeExcluded(this.#options.request.exclude, this.#options.wayBack);
+    const executed = decodeExcluded(this.#options);
     if (executed === null) {
       return this.#refused(fatalDumpError('The GTID set of the replica is malformed'));
     }
@@ -455,10 +457,18 @@ function fateIn(entries: readonly Entry[], scan: TransactionScan, firstIndex: Lo
 }
 
 /** The old server of a move has the data of the cutover under GTIDs of its own. */
-function decodeExcluded(encoded: Uint8Array, wayBack: WayBack | undefined): GtidSet | null {
+function decodeExcluded({
+  externalUuid,
+  ledger,
+  request,
+  wayBack,
+}: DumpStreamOptions): GtidSet | null {
   try {
-    const executed = GtidSet.decode(encoded);
-    if (wayBack === undefined) return executed;
+    const executed = GtidSet.decode(request.exclude);
+    if (wayBack === undefined)
+      return externalUuid
+        ? executed.subtract(ledger.errantOf(executed.ofServer(externalUuid)))
+        : executed;
     const { sourceGtids, clusterGtids } = wayBack;
     return executed.subtract(GtidSet.parse(sourceGtids)).union(GtidSet.parse(clusterGtids));
   } catch (thrown) {

@@ -427,6 +427,7 @@ export class SourceServer implements AsyncDisposable {
           : forOtherServers(payload, internalUser),
       openFeed: isOwn ? ownFeed.open : wayBack && this.#options.wayBackFeed?.(wayBack),
       wayBack,
+      externalUuid: ownFeed === undefined || isOwn ? null : request.replicaUuid,
       unknownGtidWaitMs: this.#limits.unknownGtidWaitMs,
       hasLeader: () => this.#options.hasLeader?.() ?? true,
     });

@@ -46,7 +46,7 @@ export interface SourceSessionOptions extends SourceLoginOptions {
   readonly version: string;
   /** The connection handles the TLS request and handshake, so the session sees neither. */
   readonly offersTls?: boolean;
-  /** Asked when a login has succeeded: the refusal if the port is full or needs TLS, or else null. */
+  /** Asked when a login has succeeded: a refusal if the port is full or needs TLS, else null. */
   refusalOfLogin?(): ErrPacket | null;
   /** Asked at each statement. */
   facts(): Pick<SourceFacts, 'systemVariables' | 'files'>;
