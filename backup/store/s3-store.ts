@@ -123,13 +123,20 @@ async function openClient(): Promise<S3Client> {
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
   } as const;
+  const style = await setting(['AWS_S3_ADDRESSING_STYLE'], 's3.addressing_style');
+  if (!['', 'auto', 'path', 'virtual'].includes(style))
+    throw new Error(`the addressing style of S3 must be auto, path or virtual, and not ${style}`);
   // The SDK finds a configured endpoint itself. Such a store seldom has a host name per bucket.
   const { endpointProvider } = new S3Client(options).config;
   return new S3Client({
     ...options,
     endpointProvider: (parameters, context) =>
       endpointProvider(
-        { ...parameters, ForcePathStyle: parameters.Endpoint !== undefined },
+        {
+          ...parameters,
+          ForcePathStyle:
+            style === 'path' || (style !== 'virtual' && parameters.Endpoint !== undefined),
+        },
         context,
       ),
   });
