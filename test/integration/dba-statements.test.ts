@@ -273,3 +273,21 @@ test('an account can flush the logs through a mandatory role', async () => {
   await expect(session.query('FLUSH LOGS')).resolves.toBeDefined();
   await root.query("SET GLOBAL mandatory_roles = ''");
 });
+
+test('a grant to an account at localhost has no warning, but one to another host name has', async () => {
+  for (const session of [plain, administrator]) {
+    await session.query("CREATE USER near@localhost, far@'app.example.com'");
+    for (const sql of [
+      'GRANT SELECT ON shop.* TO near@localhost',
+      "GRANT PROCESS ON *.* TO 'near'@'localhost'",
+      'REVOKE SELECT ON shop.* FROM `near`@`localhost`',
+    ]) {
+      expect((await session.query(sql))[0], sql).toMatchObject({ warningStatus: 0 });
+      expect((await session.query('SHOW WARNINGS'))[0]).toEqual([]);
+    }
+  }
+  await administrator.query("GRANT SELECT ON shop.* TO near@localhost, far@'app.example.com'");
+  expect((await administrator.query('SHOW WARNINGS'))[0]).toContainEqual(
+    expect.objectContaining({ Code: 1285 }),
+  );
+});

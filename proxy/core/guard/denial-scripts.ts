@@ -5,6 +5,7 @@ import { type Assignment, assignmentsOf } from './assignments.ts';
 import { emptyPasswordClauses } from './empty-password.ts';
 import { flushScriptOf } from './flush-script.ts';
 import { globalPrivileges, grantScript } from './grant-script.ts';
+import { namesOnlyLocalhost, withoutHostWarning } from './localhost-grant.ts';
 import { refuse } from './refusal.ts';
 import { revokeScript } from './revoke-script.ts';
 import { accessDenied, activateRole, refusedAnswer } from './script-steps.ts';
@@ -30,9 +31,8 @@ export function denialScriptOf(statement: Statement, written: WrittenText): (() 
     case 'flush':
       return flushScriptOf(statement);
     case 'grant':
-      return globalPrivileges(statement) && (() => grantScript(statement, written));
     case 'revoke':
-      return globalPrivileges(statement) && (() => revokeScript(statement, written));
+      return privilegeScriptOf(statement, written);
     case 'set':
       return setScriptOf(statement, written);
     case 'create':
@@ -41,6 +41,12 @@ export function denialScriptOf(statement: Statement, written: WrittenText): (() 
     default:
       return null;
   }
+}
+
+function privilegeScriptOf(statement: Statement, written: WrittenText): (() => Script) | null {
+  const globalScript = statement.word(0) === 'grant' ? grantScript : revokeScript;
+  const script = globalPrivileges(statement) && (() => globalScript(statement, written));
+  return namesOnlyLocalhost(statement) ? () => withoutHostWarning(script?.() ?? null) : script;
 }
 
 function setScriptOf(statement: Statement, written: WrittenText): (() => Script) | null {
