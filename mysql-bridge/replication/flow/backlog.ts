@@ -5,7 +5,7 @@ import { decodeEntryPayload } from '../../formats/binlog/entry-payload.ts';
 import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
 import { type ApplyCost, noCost } from './core/apply-cost.ts';
 import { LogCosts } from './core/log-costs.ts';
-import { payloadCost } from './payload-cost.ts';
+import { PayloadCosts } from './payload-cost.ts';
 
 export interface BacklogOptions {
   readonly log: ReadableLog;
@@ -73,6 +73,7 @@ class CostReader {
   readonly costs: LogCosts;
   /** The newest entry that was read. */
   index: number;
+  readonly #payloadCosts = new PayloadCosts();
   #cost: ApplyCost = noCost;
 
   constructor(after: number) {
@@ -88,7 +89,7 @@ class CostReader {
         continue;
       }
       const payload = decodeEntryPayload(entry.payload);
-      if (payload.fragment === 0) this.#cost = payloadCost(payload);
+      if (payload.fragment === 0) this.#cost = this.#payloadCosts.next(payload);
       if (payload.isFinal) this.costs.add(entry.index, this.#cost);
     }
   }

@@ -7,7 +7,7 @@ import type { Backlog } from './backlog.ts';
 import { CommitPacer, type WaitingCommit } from './core/commit-pacer.ts';
 import { type CommitThrottle, FlowPolicy, type FollowedReplica } from './core/flow-policy.ts';
 import type { FlowControlStatus } from './flow-status.ts';
-import { payloadCost } from './payload-cost.ts';
+import { PayloadCosts } from './payload-cost.ts';
 
 export interface FlowControlOptions {
   /** The most that a failover should have to wait for a replica; 0 turns flow control off. */
@@ -33,6 +33,7 @@ const quietMs = 3000;
 /** Makes transactions wait before they enter the Raft log, while the best replica is too slow. */
 export class CommitFlowControl implements IntakeFlow {
   readonly #options: FlowControlOptions;
+  readonly #payloadCosts = new PayloadCosts();
   readonly #policy: FlowPolicy;
   readonly #pacer = new CommitPacer();
   #throttle: CommitThrottle | null = null;
@@ -80,7 +81,10 @@ export class CommitFlowControl implements IntakeFlow {
 
   hold(payload: EntryPayload, wake: () => void): (() => boolean) | null {
     if (this.#throttle === null) return null;
-    const commit = { cost: payloadCost(payload), arrivedMs: this.#options.clock.monotonicMs() };
+    const commit = {
+      cost: this.#payloadCosts.next(payload),
+      arrivedMs: this.#options.clock.monotonicMs(),
+    };
     return () => this.#admit(commit, wake);
   }
 
