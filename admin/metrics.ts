@@ -97,6 +97,11 @@ const gauges: readonly {
     read: ({ proxy }) => proxy.heldResponses,
   },
   {
+    name: 'binraft_certificate_expiry_timestamp_seconds',
+    help: 'When tls.certificateFile expires, as a Unix time.',
+    read: ({ certificateExpiresMs: atMs }) => (atMs === undefined ? null : atMs / 1000),
+  },
+  {
     name: 'binraft_disk_free_bytes',
     help: 'Free bytes on the data volume; 0 until first measured.',
     read: ({ disk }) => disk?.freeBytes ?? 0,

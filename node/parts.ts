@@ -435,6 +435,7 @@ export class NodeParts {
       writes: this.control.watch.writes,
       refusedStatements: this.#statements.refused,
       secretProblem: shell.certificates.secretStatus.secretProblem,
+      certificate: shell.certificates.validity,
       passwordFaults: shell.accounts.faults,
       nowMs: shell.clock.wallMs(),
     });

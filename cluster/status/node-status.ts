@@ -68,6 +68,8 @@ export interface NodeStatus {
   readonly sharedOptions?: Readonly<Record<string, string>>;
   /** The settings of `node.yaml` that decide who may log in. They should be equal on all nodes. */
   readonly loginSettings?: Readonly<Record<string, string>>;
+  /** When `tls.certificateFile` expires, on the wall clock. */
+  readonly certificateExpiresMs?: number;
   /** Whether the cluster accepted writes at this node's last poll, and since when. */
   readonly writes?: WritesSeen;
   /** `HOST:PORT` of this node's admin port, as others reach it. */

@@ -43,6 +43,7 @@ const warningCodes = [
   'slow-disk',
   'no-snapshot',
   'password-file',
+  'certificate-expires',
   'secret-change',
   'wrong-clock',
   'housekeeping',
@@ -247,6 +248,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   },
   'password-file': {
     advice: 'The account keeps its password until you correct the file. Then check again:',
+    command: ask('status'),
+  },
+  'certificate-expires': {
+    advice:
+      'Replace the files tls.certificateFile and tls.keyFile; the node needs no restart. Then check again:',
     command: ask('status'),
   },
   'account-hosts': {

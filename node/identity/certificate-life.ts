@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import type { Validity } from '../../base/x509.ts';
 
 const monthMs = 31 * 24 * 60 * 60 * 1000;
@@ -16,4 +17,10 @@ export function validityFrom(nowMs: number): Validity {
  */
 export function isRenewalDue(madeMs: number, nowMs: number): boolean {
   return nowMs < madeMs || nowMs >= madeMs + 2 * monthMs;
+}
+
+/** Takes the first certificate of a chain. */
+export function validityOf(pem: string): Validity {
+  const { validFromDate, validToDate } = new X509Certificate(pem);
+  return { fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() };
 }

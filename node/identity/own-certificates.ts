@@ -2,12 +2,13 @@ import { messageOf } from '../../base/errors.ts';
 import type { ReadFile } from '../../base/file-reader.ts';
 import type { Logger } from '../../base/logger.ts';
 import { poll } from '../../base/poll.ts';
+import type { Validity } from '../../base/x509.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import type { ClusterSecrets } from '../config/secret-files.ts';
 import type { World } from '../world.ts';
 import type { AdminCredentials } from './admin-access.ts';
-import { isRenewalDue } from './certificate-life.ts';
+import { isRenewalDue, validityOf } from './certificate-life.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { mayChange } from './secret-change.ts';
 import { derivePassword } from './secrets.ts';
@@ -24,6 +25,7 @@ export interface Certificates {
 /** Everything that was derived from the secrets at one time. */
 interface Made extends Certificates, ClusterSecrets {
   readonly atMs: number;
+  readonly validity: Validity | null;
   readonly secretCheck: string;
   /** Undefined unless a change of the secret is in progress. */
   readonly oldSecretCheck: string | undefined;
@@ -79,6 +81,11 @@ export class OwnCertificates implements AdminCredentials {
 
   get identity(): TlsIdentity | null {
     return this.#current.identity;
+  }
+
+  /** That of the user's own certificate. Null for the cluster's, which the node renews itself. */
+  get validity(): Validity | null {
+    return this.#current.validity;
   }
 
   get credentials(): NodeCredentials | null {
@@ -166,5 +173,6 @@ async function make(
     checkOf(secret),
     oldSecret === null ? undefined : checkOf(oldSecret),
   ]);
-  return { ...secrets, atMs, identity, credentials, secretCheck, oldSecretCheck };
+  const validity = config.tls && identity && validityOf(identity.certificate);
+  return { ...secrets, atMs, validity, identity, credentials, secretCheck, oldSecretCheck };
 }

@@ -1,3 +1,4 @@
+import type { Validity } from '../../base/x509.ts';
 import { type DatabaseMove, moveFault } from '../../cluster/status/move-status.ts';
 import type {
   CheckStatus,
@@ -29,6 +30,7 @@ import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { loginSettings } from '../config/login-settings.ts';
 import { sharedOptions } from '../config/shared-options.ts';
 import { accountProblems } from './account-problems.ts';
+import { certificateProblems } from './certificate-problems.ts';
 import { ownProblems } from './own-problems.ts';
 
 export interface StatusFacts {
@@ -59,6 +61,7 @@ export interface StatusFacts {
   readonly format: FormatStatus;
   readonly writes: WritesSeen;
   readonly secretProblem: string | null;
+  readonly certificate: Validity | null;
   readonly passwordFaults: readonly string[];
   readonly nowMs: number;
 }
@@ -100,6 +103,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
         sessionsMax: config.proxy.sessionsMax,
         isPrimary: facts.bridge.state.kind === 'primary',
       }),
+      certificateProblems(facts.certificate, facts.nowMs),
       stall === null ? [] : { code: 'move-stalled', text: stall },
     ),
     accounts,
@@ -107,6 +111,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     isTlsRequired: facts.isTlsRequired,
     format: facts.format,
     sharedOptions: sharedOptions(config.mysql.options),
+    ...(facts.certificate && { certificateExpiresMs: facts.certificate.untilMs }),
     loginSettings: loginSettings(config),
     refusedStatements: facts.refusedStatements,
     writes: facts.writes,

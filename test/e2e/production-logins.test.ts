@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { newKeys, pemOf, serverCertificate, withoutEnd } from '../../base/x509.ts';
 import {
   addressAnnouncement,
   announcerAddress,
@@ -33,6 +34,7 @@ const loginTimeoutMs = 3000;
 const scratch = temporaryDirectory();
 const has = (program: string) => spawnSync(program, ['--version']).status === 0;
 const realAddresses = { mysql: { clientAddresses: true }, proxyProtocol: { networks: [balancer] } };
+const expirySeconds = Math.floor(Date.now() / 1000) + 86_400;
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
@@ -57,6 +59,7 @@ beforeAll(async () => {
   const settings = JSON.stringify({
     ...realAddresses,
     mysql: { ...realAddresses.mysql, statistics: true, options },
+    tls: writeCertificate(),
     proxy: { loginTimeoutMs },
     snapshots: { everyLogMiB: 1 },
   });
@@ -85,6 +88,23 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
   scratch[Symbol.dispose]();
 });
+
+function writeCertificate() {
+  const { publicKey, privateKey } = newKeys();
+  const subject = { organization: 'shop', common: 'db' };
+  const validity = { ...withoutEnd, untilMs: 1000 * expirySeconds };
+  const files = {
+    certificateFile: join(scratch.path, 'tls.crt'),
+    keyFile: join(scratch.path, 'tls.key'),
+  };
+  const signer = { name: subject, publicKey, privateKey };
+  writeFileSync(
+    files.certificateFile,
+    serverCertificate({ subject, publicKey, validity }, [host], signer),
+  );
+  writeFileSync(files.keyFile, pemOf(privateKey), { mode: 0o600 });
+  return files;
+}
 
 function socketFrom(address: string, port: number) {
   if (address.startsWith('127.')) return connect({ host, port, localAddress: address });
@@ -208,6 +228,17 @@ test('every port requires TLS, and the commands use it by themselves', async () 
   expect(
     await mustSucceed(['changes', 'loaded', '--copy', '--exit', ...asAdministrator()]),
   ).toContain('"id":77');
+});
+
+test('the status and a metric say that the certificate expires tomorrow', async () => {
+  const metrics = await fetch(`http://${host}:${cluster.node('n1').adminPort}/metrics`);
+
+  expect(await metrics.text()).toContain(
+    `binraft_certificate_expiry_timestamp_seconds ${expirySeconds}`,
+  );
+  expect(await mustSucceed(['status', '--json', ...asAdministrator()])).toContain(
+    'certificate-expires',
+  );
 });
 
 test("MySQL may delay a login for longer than the proxy's timeout", async () => {
