@@ -242,6 +242,11 @@ test('the cutover refuses until a missing table is dropped and a connected clien
   await mustSucceed(cutoverArgs());
 
   expect(await following.ended).toBe(0);
+  const doctor = ['doctor', '--config', join(cluster.node('n3').directory, 'node.yaml')];
+  for (const command of [doctor, ['status', ...admin()]])
+    await expect
+      .poll(async () => (await runCommand(command)).output, patiently)
+      .toMatch(/'report'@.*mysql\.clientAddresses/s);
   const port = cluster.node('n2').readWritePort;
   using _legacy = await logIn(port, 'legacy', newPassword);
   using clerk = await logIn(port, 'clerk');

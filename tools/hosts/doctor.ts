@@ -11,11 +11,11 @@ import { ownMember } from '../../node/wiring/raft-wiring.ts';
 import { localNodeAt } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { evaluateHost } from './evaluate-host.ts';
-import { evaluateMember, evaluateOwnName } from './evaluate-members.ts';
+import { evaluateAccounts, evaluateMember, evaluateOwnName } from './evaluate-members.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { needsOf, readCapacity, readHostFacts } from './host-facts.ts';
 import { dataDirectoryName, hostSettings, withSizes } from './host-settings.ts';
-import { askOwnNode, readMemberFacts, resolveHost } from './member-facts.ts';
+import { askAllNodes, askOwnNode, readMemberFacts, resolveHost } from './member-facts.ts';
 import { sizesFor } from './sizing.ts';
 
 /**
@@ -61,6 +61,7 @@ async function examineAll(config: NodeConfig, clock: Clock): Promise<readonly Fi
   return [
     ...(await examineHost(config, { clock, isRunning: own !== null })),
     ...(await examineMembers(config, { clock, access, own })),
+    ...evaluateAccounts(own === null ? [] : await askAllNodes(config)),
   ];
 }
 

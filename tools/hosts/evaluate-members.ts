@@ -1,6 +1,7 @@
 import { isIP } from 'node:net';
 import type { PortAnswer } from '../../base/dial-port.ts';
 import { type DataSources, versionsNeeded } from '../../cluster/data-sources.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { takersText } from '../../mysql-bridge/replication/snapshot/core/data-versions.ts';
 import { ok } from './evaluate-host.ts';
 import type { Finding } from './finding.ts';
@@ -153,6 +154,20 @@ export function evaluateDataSources(
   if (needed === null) return [];
   const advice = `no member can give its data to MySQL ${version}. Install ${needed}, and put its mysqld first on the PATH`;
   return [{ check, verdict: 'failed', found: version, advice }];
+}
+
+/** Reports the accounts that the primary has found unusable. */
+export function evaluateAccounts(
+  nodes: readonly Pick<NodeStatus, 'problems'>[],
+): readonly Finding[] {
+  return nodes
+    .flatMap(({ problems = [] }) => problems.filter(({ code }) => code === 'account-hosts'))
+    .map(({ text }) => ({
+      check: 'accounts',
+      verdict: 'warning',
+      found: 'some admit nobody',
+      advice: `${text}. An account for the address or network of an application needs mysql.clientAddresses: true on all nodes`,
+    }));
 }
 
 function checkVersions(id: string, said: MemberSelfReport, own: OwnHostFacts): Finding {

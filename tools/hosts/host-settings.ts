@@ -73,6 +73,15 @@ export function withSizes(settings: HostSettings, sizes: Partial<NodeSizes>): Ho
   };
 }
 
+/** For a new cluster. MySQL's statistics take 225 MiB, which hosts from 3 GiB can spare. */
+export function withFirstSizes(settings: HostSettings, sizes: NodeSizes): HostSettings {
+  const statistics = sizes.bufferPoolMiB >= 1024;
+  return withSizes(
+    { ...settings, mysql: { ...recordOf(settings['mysql']), ...(statistics && { statistics }) } },
+    sizes,
+  );
+}
+
 /**
  * Sizes a joining host for itself. A size that differs from what `init` chooses on the inviting
  * host was set on purpose, and stays. So does a field that is absent, because version 0.2.0 and

@@ -19,7 +19,7 @@ import {
   invitationPort,
   isOwnAddress,
   listenHostOf,
-  withSizes,
+  withFirstSizes,
 } from './host-settings.ts';
 import { runInvite } from './invite.ts';
 import { resolveHost } from './member-facts.ts';
@@ -56,7 +56,7 @@ export async function runInit(
     ...(memoryMiB !== undefined && { memoryBytes: chosenMemoryBytes(memoryMiB) }),
   });
   const plan = { ...options, clusterId: randomUUID(), self: 0, listenHost };
-  const settings = withSizes(hostSettings(plan), sizes);
+  const settings = withFirstSizes(hostSettings(plan), sizes);
   const config = configOf(settings, configFile);
   const findings = await examineHost(config, { ...shell, isRunning: false });
   terminal.line(`${renderFindings(findings, { colours: terminal.hasColours })}\n`);
@@ -97,7 +97,7 @@ export function runInitInto(
       hasWitness,
       listenHost: listenHostOf(host, [], [host]),
     });
-    const settings = withSizes(unsized, sizes ?? {});
+    const settings = sizes === null ? unsized : withFirstSizes(unsized, sizes);
     configOf(settings, configFile);
     return { configFile, settings };
   });

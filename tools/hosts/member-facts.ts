@@ -40,12 +40,17 @@ export async function askOwnNode(
   return await ask<NodeStatus>(here, '/status', access).catch(() => null);
 }
 
-/** Asks this host's node. Undefined if it does not run, or knows no primary. Never rejects. */
-export async function askDataSources(config: NodeConfig): Promise<DataSources | undefined> {
+/** The nodes that this host's node reaches; none if it does not run. Never rejects. */
+export async function askAllNodes(config: NodeConfig): Promise<readonly NodeStatus[]> {
   const here = { ...ownMember(config), host: ownAddress(config.listen.host) };
-  const reached = await accessOfHost(config)
+  return await accessOfHost(config)
     .then((access) => ask<ClusterStatus>(here, '/cluster', access))
     .then(reachedOf, () => []);
+}
+
+/** Asks this host's node. Undefined if it does not run, or knows no primary. Never rejects. */
+export async function askDataSources(config: NodeConfig): Promise<DataSources | undefined> {
+  const reached = await askAllNodes(config);
   const primary = reached.find(({ mysql }) => mysql.role === 'primary');
   return primary && dataSourcesOf(primary, reached);
 }
