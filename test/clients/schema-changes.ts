@@ -42,7 +42,7 @@ export const schemaTools: readonly SchemaTool[] = [
     change: ({ port, user, password }) =>
       runProgram('pt-online-schema-change', [
         ...[change, '--execute', '--recursion-method=none', '--no-version-check'],
-        ...['--chunk-size=20', '--sleep=0.05'],
+        ...['--chunk-size=20', '--sleep=0.05', '--set-vars=explain_format=TRADITIONAL'],
         `h=${host},P=${port},u=${user},p=${password},D=changed,t=t`,
       ]),
   },
@@ -106,8 +106,18 @@ async function changeDuring(
     const first = runTool().finally(() => {
       isOver = true;
     });
-    const begun = `SELECT 1 FROM ${tool.copy} WHERE n = 0 LIMIT 1`;
-    await eventually(async () => isOver || ((await ask(begun))[0] ?? null), `${tool.name} copies`);
+    const countCopied = async () => (await ask(`SELECT id FROM ${tool.copy} WHERE n = 0`)).length;
+    const copied = await eventually(
+      async () => (isOver ? 0 : (await countCopied()) || null),
+      `${tool.name} copies`,
+    );
+    // The manual recommends these tools because they commit a few rows at a time.
+    if (copied > rowCount / 2)
+      return {
+        statement: change,
+        text: (await first) ?? `${copied} rows in its first commit`,
+        isRight: false,
+      };
     if (isOver)
       return { statement: change, text: (await first) ?? 'done too early', isRight: false };
     await strike(port);
