@@ -4,14 +4,17 @@ import { join } from 'node:path';
 import { standardError, standardOutput } from '../../cli/standard-streams.ts';
 import { defaultCacheDirectory } from '../../tools/install/find-mysql.ts';
 import { fetchedPackage, fetchPackages, installClients } from '../clients/install.ts';
+import { mysqldOfSeries } from '../run/other-mysql.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { applications, chosenApplications } from './applications.ts';
 import { runInNamespace } from './namespace.ts';
 
-const usage = `npm run test:applications -- [APPLICATION…]
+const usage = `npm run test:applications -- [APPLICATION… | --move]
 
 Installs applications from Debian's packages on a cluster, and uses them through switchovers and a
 leader kill. APPLICATION is one of ${applications.map(({ name }) => name).join(', ')}; default: all.
+
+With --move, WordPress moves from a plain MySQL 8.0 into a cluster, and back after a leader kill.
 
 It needs root on Debian 12. PHP and some libraries are installed on the machine. The applications
 exist only in a namespace without a network.
@@ -20,7 +23,9 @@ Exit status: 0 all is well; 1 something failed; 2 wrong usage, or not root.`;
 
 process.exitCode = await main(process.argv.slice(2));
 
-async function main(names: readonly string[]): Promise<number> {
+async function main(args: readonly string[]): Promise<number> {
+  const isMove = args.join() === '--move';
+  const names = isMove ? ['WordPress'] : args;
   const chosen = chosenApplications(names);
   if (chosen.length < names.length || process.getuid?.() !== 0) {
     standardError.line(usage);
@@ -28,6 +33,7 @@ async function main(names: readonly string[]): Promise<number> {
   }
   // Everything is downloaded first, because the namespace has no network.
   standardOutput.line(`MySQL ${(await testInstallation()).version}`);
+  if (isMove) mysqldOfSeries('8.0');
   const { XDG_CACHE_HOME: xdgCacheHome } = process.env;
   const cache = join(defaultCacheDirectory({ xdgCacheHome, home: homedir() }), 'clients');
   const directory = join(cache, 'packages');
@@ -40,6 +46,6 @@ async function main(names: readonly string[]): Promise<number> {
     standardOutput.line(`${name} ${found.version}`);
     return found.path;
   });
-  const trial = join(import.meta.dirname, 'trial.ts');
+  const trial = join(import.meta.dirname, isMove ? 'move.ts' : 'trial.ts');
   return await runInNamespace(files, [process.execPath, trial, ...names]);
 }

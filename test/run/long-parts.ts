@@ -41,6 +41,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   // Debian 12 has no package of these two.
   clients: script('test:clients --optional gh-ost --optional Connector/Python'),
   applications: script('test:applications'),
+  'application-move': script('test:applications --move'),
   pools: script('test:pools'),
   compose: ['node', 'test/deploy/compose.ts'],
   systemd: ['node', 'test/deploy/systemd.ts'],

@@ -26,8 +26,8 @@ export class Browser {
   readonly #origin: string;
   readonly #cookies = new Map<string, string>();
 
-  constructor(port: number) {
-    this.#origin = `http://127.0.0.1:${port}`;
+  constructor(port: number, host = '127.0.0.1') {
+    this.#origin = `http://${host}:${port}`;
   }
 
   get(path: string): Promise<Page> {

@@ -4,6 +4,12 @@ import { join } from 'node:path';
 import { eventually } from '../../support/eventually.ts';
 import { lowPort } from '../../support/low-port.ts';
 
+/** The address of a web server, and the command prefix that runs a program there. */
+export interface WebHost {
+  readonly host: string;
+  readonly launcher: readonly string[];
+}
+
 /** PHP's built-in web server for one directory. It sends no mail. */
 export class PhpServer implements AsyncDisposable {
   readonly port: number;
@@ -14,19 +20,27 @@ export class PhpServer implements AsyncDisposable {
     this.#child = child;
   }
 
-  static async start(directory: string, settings: readonly string[] = []): Promise<PhpServer> {
+  static async start(
+    directory: string,
+    settings: readonly string[] = [],
+    { host, launcher }: WebHost = { host: '127.0.0.1', launcher: [] },
+  ): Promise<PhpServer> {
     const port = await lowPort();
     const log = openSync(join(directory, 'php.log'), 'a');
     const defined = ['sendmail_path=true', ...settings].flatMap((setting) => ['-d', setting]);
-    const child = spawn('php', [...defined, '-S', `127.0.0.1:${port}`, '-t', directory], {
-      // PHP's workers outlive their parent, so they need a process group that can be killed.
-      detached: true,
-      stdio: ['ignore', log, log],
-      env: { ...process.env, PHP_CLI_SERVER_WORKERS: '3' },
-    });
+    const child = spawn(
+      'env',
+      [...launcher, 'php', ...defined, '-S', `${host}:${port}`, '-t', directory],
+      {
+        // PHP's workers outlive their parent, so they need a process group that can be killed.
+        detached: true,
+        stdio: ['ignore', log, log],
+        env: { ...process.env, PHP_CLI_SERVER_WORKERS: '3' },
+      },
+    );
     closeSync(log);
     const server = new PhpServer(port, child);
-    await eventually(() => fetch(`http://127.0.0.1:${port}/robots.txt`), 'PHP serves pages');
+    await eventually(() => fetch(`http://${host}:${port}/robots.txt`), 'PHP serves pages');
     return server;
   }
 
