@@ -3,14 +3,20 @@
 #   npm pack && docker build --tag binraft --file deploy/Dockerfile .
 #
 # It needs no root, and writes to its volume and to /tmp alone: run it with --read-only --tmpfs /tmp.
-ARG MYSQL=8.4
 
-FROM node:24-slim AS program
+# The patch release is named, so that building the image again never upgrades the data unasked.
+ARG MYSQL=8.4.11
+
+FROM node:24 AS program
 COPY binraft-*.tgz /package/
 # Without its install scripts, the package downloads no Node. The image gets the Node of this stage.
 RUN set -- /package/*.tgz \
  && { [ $# -eq 1 ] || { echo "The build context has several packages. Keep one of: $*" >&2; exit 1; }; } \
  && npm install --global --ignore-scripts --prefix /opt/binraft "$1"
+# The package may come from a machine without a compiler for this architecture.
+RUN cd /opt/binraft/lib/node_modules/binraft/dist/mysql-bridge/replication/server \
+ && library="client-address-$(node --print process.arch).so" \
+ && { [ -e "$library" ] || cc -O2 -shared -fPIC -nostdlib -o "$library" client-address.c; }
 
 # mysqlbinlog reads the transactions that a recovery saves. Only the images of MySQL 9 have it, inside MySQL Shell.
 FROM mysql:9.7 AS shell

@@ -14,7 +14,7 @@ const packagedSource = join(checkout, 'dist', relative(checkout, librarySource))
 const compilers = {
   x64: 'x86_64-linux-gnu-gcc',
   arm64: 'aarch64-linux-gnu-gcc',
-  [process.arch]: 'cc',
+  ...(process.platform === 'linux' && { [process.arch]: 'cc' }),
 };
 
 await copyFile(librarySource, packagedSource);

@@ -64,7 +64,7 @@ function checkVersions(): void {
   if (faults.length > 0) throw new OperationalError('RELEASE_VERSIONS', faults.join('\n'));
 }
 
-/** A build without a compiler succeeds, but the image could not make up for the library. */
+/** A build succeeds without a compiler, but the users of a release must not need one. */
 function checkLibrary(): void {
   const name = libraryName(process.arch);
   if (existsSync(join(checkout, 'dist', relative(checkout, dirname(librarySource)), name))) return;

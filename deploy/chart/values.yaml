@@ -44,6 +44,9 @@ config:
   mysql:
     bufferPoolMiB: 512
     timeZones: true
+    options:
+      # MySQL's default is from 1 to 4 GiB, by the memory of the host and not of the pod.
+      temptable_max_ram: 256M
   proxy:
     sessionsMax: 500
 
@@ -119,3 +122,5 @@ podAnnotations: {}
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# A monitoring agent finds its own pod's MySQL at 127.0.0.1:7106.
+extraContainers: []

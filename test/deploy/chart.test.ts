@@ -107,6 +107,26 @@ describe.skipIf(!hasHelm)('the chart', () => {
     expect(render(values)).toEqual(render(values));
   });
 
+  test('makes only generated values immutable', () => {
+    expect(render({})).toMatchObject({
+      'ConfigMap/db': { immutable: true },
+      'Secret/db': { immutable: true },
+    });
+    expect(render({ clusterId: 'shop-2026' })['ConfigMap/db']).not.toHaveProperty('immutable');
+  });
+
+  test.each([
+    [{}, true],
+    [{ resources: { limits: { memory: '2Gi' } } }, false],
+    [{ resources: { limits: { memory: '4096Mi' } } }, true],
+    [{ config: { mysql: { statistics: false } } }, false],
+  ])('with %j, bounds temporary tables and sets statistics to %s', (values, statistics) => {
+    expect(nodeConfig(render(values)).mysql).toMatchObject({
+      statistics,
+      options: { temptable_max_ram: '256M' },
+    });
+  });
+
   test('gives Prometheus the alert rules, and a job whose name they match', () => {
     const objects = render(allOptions);
     const rules = parse(readFileSync(`${chart}../prometheus-alerts.yaml`, 'utf8'));

@@ -30,7 +30,7 @@ const wrap = String.raw`wrap() {
 /** Like the real images, these have only a few of MySQL's programs on the path, and no `ps`. */
 const mysqlImages: readonly StandIn[] = [
   {
-    tag: 'mysql:8.4',
+    tag: 'mysql:8.4.11',
     from: pauseImage,
     inputs: { mysql: boxPaths.mysql },
     script: `${wrap}
@@ -42,7 +42,7 @@ const mysqlImages: readonly StandIn[] = [
   },
   {
     tag: 'mysql:9.7',
-    from: 'mysql:8.4',
+    from: 'mysql:8.4.11',
     inputs: {},
     script: `${wrap}
       mkdir -p /usr/libexec/mysqlsh; wrap /usr/libexec/mysqlsh/mysqlbinlog`,
@@ -54,7 +54,7 @@ async function nodeImage(): Promise<StandIn> {
   const npm = join(realpathSync(await run(['which', 'npm'])), '../..');
   const lock = readFileSync(join(checkout, 'package-lock.json'), 'utf8');
   return {
-    tag: 'node:24-slim',
+    tag: 'node:24',
     from: pauseImage,
     inputs: { node: process.execPath, npm, cache: boxPaths.npmCache },
     script: `# The cache holds the dependencies of the lock file ${digestOf(lock)}.

@@ -6,7 +6,18 @@
 {{- $reserved := dict "clusterId" 1 "members" 1 "node" 1 "newcomer" 1 "witnesses" 1 "backup" 1 -}}
 {{- include "binraft.refuseOverlap" (list "config" (omit $given "certificateNames") (merge $reserved $own)) -}}
 {{- $defaults := dict "admin" (dict "openReads" "loopback") -}}
+{{- if include "binraft.hasStatistics" . }}{{ $_ := set $defaults "mysql" (dict "statistics" true) }}{{ end -}}
 {{- mergeOverwrite $defaults $given $own (dict "certificateNames" $names) | toYaml -}}
+{{- end }}
+
+{{/* Not empty for a new cluster whose pods may use 3 GiB. A running cluster keeps its setting. */}}
+{{- define "binraft.hasStatistics" -}}
+{{- $running := lookup "v1" "ConfigMap" .Release.Namespace (include "binraft.name" .) -}}
+{{- $limit := .Values.resources | default dict | dig "limits" "memory" "3Gi" | toString -}}
+{{- $mebibytes := mulf (regexFind "^[0-9.]+" $limit) (get (dict "G" 1024 "M" 1) (regexFind "[GM]" $limit) | default 0) -}}
+{{- if $running -}}
+{{- if dig "data" "node.yaml" "" $running | fromYaml | dig "mysql" "statistics" false }}yes{{ end -}}
+{{- else if ge $mebibytes 3072.0 }}yes{{ end -}}
 {{- end }}
 
 {{/* Takes a path and two maps, and fails if both maps set the same field. */}}
@@ -36,7 +47,7 @@ accounts:
   {{ . }}: { user: {{ . }}, passwordFile: /etc/binraft/secrets/{{ . }}.password }
   {{- end }}
 certificateNames:
-  {{- range list $name (print $name "-read-only") }}
+  {{- range list $name (print $name "-read-only") (print $name "-stale-reads") }}
   - {{ quote . }}
   - {{ . }}.{{ $.Release.Namespace }}
   - {{ . }}.{{ $.Release.Namespace }}.svc

@@ -31,15 +31,30 @@ volume claims, so it outlives `helm uninstall` exactly as the data does.
 
 {{/*
 Not empty if the chart bootstraps the cluster. It does so only for an identity that it has just
-generated, and in an upgrade that corrects an installation whose bootstrap has not succeeded.
+generated, and in an upgrade or a new installation that corrects a failed first installation.
 */}}
 {{- define "binraft.bootstraps" -}}
 {{- if .Release.IsInstall -}}
-{{- if not (or .Values.clusterId (include "binraft.existingId" .)) }}yes{{ end -}}
+{{- $hasFailed := lookup "v1" "ConfigMap" .Release.Namespace (include "binraft.installMarker" .) -}}
+{{- if and (not .Values.clusterId) (or $hasFailed (not (include "binraft.existingId" .))) }}yes{{ end -}}
 {{- else -}}
 {{- $previous := printf "%s-bootstrap-%d" (include "binraft.name" .) (sub .Release.Revision 1) -}}
 {{- with lookup "batch/v1" "Job" .Release.Namespace $previous -}}
 {{- if not (or .status.succeeded $.Values.clusterId) }}yes{{ end -}}
 {{- end -}}
 {{- end -}}
+{{- end }}
+
+{{/* The ConfigMap that exists from the first installation until Helm reports a success. */}}
+{{- define "binraft.installMarker" -}}
+{{- printf "%s-installing-%s" (include "binraft.name" .) (include "binraft.clusterId" . | sha256sum | trunc 8) -}}
+{{- end }}
+
+{{/*
+Not empty under `helm template` and Argo CD, which generate another identity and other passwords
+each time. The objects that hold them are then immutable, so Kubernetes refuses a second rendering.
+With access to Kubernetes, even an empty list has fields.
+*/}}
+{{- define "binraft.isOffline" -}}
+{{- if not (lookup "v1" "Secret" .Release.Namespace "") }}yes{{ end -}}
 {{- end }}

@@ -5,6 +5,9 @@ metadata:
   name: {{ quote $name }}
   namespace: {{ quote $.Release.Namespace }}
   labels: {{- include "binraft.labels" . | nindent 4 }}
+{{- if and (not .Values.clusterId) (include "binraft.isOffline" .) }}
+immutable: true
+{{- end }}
 data:
   node.yaml: |
     clusterId: {{ include "binraft.clusterId" . | quote }}

@@ -10,8 +10,13 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
   labels: {{- include "binraft.labels" . | nindent 4 }}
   annotations:
+{{- if include "binraft.isOffline" . }}
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+immutable: true
+{{- else }}
     # As a hook, the Secret is left alone by upgrades, rollbacks and `helm uninstall`.
     helm.sh/hook: pre-install,pre-upgrade
+{{- end }}
 data:
   {{- range list "cluster.secret" "app.password" "administrator.password" "binlog.password" }}
   {{ . }}: {{ randAlphaNum 32 | b64enc }}

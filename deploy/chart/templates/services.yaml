@@ -30,3 +30,16 @@ spec:
   ports:
     - { name: mysql, port: {{ $.Values.service.port }}, targetPort: {{ $port }} }
 {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-stale-reads
+  namespace: {{ quote $.Release.Namespace }}
+  labels: {{- include "binraft.labels" . | nindent 4 }}
+spec:
+  # No pod is ready without a leader, but the replicas can still answer.
+  publishNotReadyAddresses: true
+  selector: {{- include "binraft.nodeLabels" . | nindent 4 }}
+  ports:
+    - { name: mysql, port: {{ .Values.service.port }}, targetPort: read-only }

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { eventually } from '../../support/eventually.ts';
-import { boxAddress, startDaemon } from '../box.ts';
+import { boxAddress, run, startDaemon } from '../box.ts';
 import { loseVolumes } from './fault-steps.ts';
 import { apply, fieldOf, kubectl } from './kubectl.ts';
-import { Release } from './release.ts';
+import { chart, Release } from './release.ts';
 import { createCertificate } from './start-kubernetes.ts';
 import type { Site, Step } from './step.ts';
 
@@ -14,6 +14,8 @@ export const lifecycleSteps: Readonly<Record<string, Step>> = {
   clients,
   spread,
   'own-secrets': ownSecrets,
+  'second-try': secondTry,
+  'rendered-twice': renderedTwice,
   'lose-all-and-restore': loseAllAndRestore,
   reinstall,
 };
@@ -71,6 +73,52 @@ async function ownSecrets(): Promise<void> {
   await own.healthy();
   await verifyCertificate(own, 'own', '/etc/binraft/tls/tls.crt');
   await own.uninstall();
+}
+
+/** A failed installation is repeated. Its pods see their clients, and serve stale reads. */
+async function secondTry(): Promise<void> {
+  const again = new Release('again');
+  await assert.rejects(
+    again.install('--set=image.tag=typo,image.pullPolicy=Never', '--wait', '--timeout=15s'),
+  );
+  await again.uninstall();
+  await again.install('--set=config.mysql.clientAddresses=true', '--wait', '--wait-for-jobs');
+  await again.healthy();
+  assert.doesNotMatch(await kubectl('get', 'configmaps'), /installing/);
+  const [own, other] = await again.podFields('.status.podIP');
+  const login = ['--user=app', `--password=${await again.password('app')}`, '--skip-column-names'];
+  for (const port of [7101, 7102]) {
+    const seen = await again.exec(
+      'mysql',
+      ...login,
+      `--host=${other}`,
+      `--port=${port}`,
+      '--execute=SELECT USER()',
+    );
+    assert.equal(seen, `app@${own}`);
+  }
+
+  // The last pod is a replica, and its peers die without a chance to leave the cluster.
+  if ((await again.healthy()) === 'again-0') await again.exec('binraft', 'transfer');
+  await kubectl('scale', 'statefulset/again', '--replicas=1');
+  await kubectl('delete', 'pods', 'again-1', 'again-2', '--grace-period=1', '--ignore-not-found');
+  await kubectl('wait', 'pod/again-0', '--for=condition=Ready=false', '--timeout=3m');
+  await eventually(() => again.query('SELECT 1', '-stale-reads'), 'a replica answers');
+  await again.uninstall();
+}
+
+/** Kubernetes refuses a second rendering with other generated values. No pod needs to run. */
+async function renderedTwice(): Promise<void> {
+  const rendering = `helm template twice ${chart} --skip-tests --set=nodeSelector.pool=none`;
+  const send = (verb: string) => run(['sh', '-c', `${rendering} | kubectl ${verb} --filename=-`]);
+  const state = () =>
+    fieldOf(".items[*]['data','spec']", 'secret/twice', 'configmap/twice', 'statefulset/twice');
+  await send('apply');
+  const before = await state();
+  assert.match(before, /cluster\.secret.*clusterId/s);
+  await assert.rejects(send('apply'), /immutable/);
+  assert.equal(await state(), before);
+  await send('delete --ignore-not-found');
 }
 
 async function verifyCertificate(release: Release, host: string, caFile: string): Promise<void> {

@@ -68,8 +68,8 @@ export class Release {
     return fieldOf('.spec.clusterIP', 'service', this.name + suffix);
   }
 
-  async query(sql: string): Promise<readonly RowDataPacket[]> {
-    const [host, password] = await Promise.all([this.address(), this.password('app')]);
+  async query(sql: string, suffix = ''): Promise<readonly RowDataPacket[]> {
+    const [host, password] = await Promise.all([this.address(suffix), this.password('app')]);
     const session = await createConnection({ host, user: 'app', password, connectTimeout: 60_000 });
     try {
       return (await session.query<RowDataPacket[]>(sql))[0];
