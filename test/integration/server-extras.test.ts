@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { startTestMySql } from '../support/mysql-server.ts';
@@ -22,4 +24,27 @@ test('a server has the plugins and components it is asked for, after every start
     await mysql.server.kill();
     if (life === 'first') await mysql.server.start();
   }
+});
+
+test.each([
+  ['a copy without the policy', 'component_validate_password', 'UNINSTALL', 1],
+  ['a copy with an unwanted policy', '', 'INSTALL', 0],
+])('%s has the configured components at its first start', async (_, wanted, change, count) => {
+  await using mysql = await startTestMySql({
+    tuning: { extraOptions: { plugin_load_add: wanted } },
+  });
+  const donor = await mysql.connect();
+  await donor.query('SET GLOBAL super_read_only = OFF');
+  await donor.query(`${change} COMPONENT 'file://component_validate_password'`);
+  await mysql.server.kill();
+  // CLONE copies only MySQL's own files.
+  rmSync(join(mysql.server.dataDirectory, 'binraft-components.json'));
+
+  await mysql.server.start();
+
+  const copy = await mysql.connect();
+  const [found] =
+    await copy.query(`SELECT COUNT(*) AS count, @@super_read_only AS fenced, @@GLOBAL.gtid_executed AS executed
+    FROM mysql.component WHERE component_urn LIKE '%validate_password'`);
+  expect(found).toEqual([{ count, fenced: 1, executed: '' }]);
 });

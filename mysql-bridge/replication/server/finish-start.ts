@@ -13,7 +13,7 @@ import type { MySqlVersion } from './mysql-version.ts';
 import type { MysqldOptions } from './mysqld-options.ts';
 import { chosenOptions } from './option-names.ts';
 import { limitRows } from './row-limit.ts';
-import { recordComponents } from './server-components.ts';
+import { installComponents } from './server-components.ts';
 import { extrasOf } from './server-config.ts';
 import type { SqlConnection } from './sql-connection.ts';
 
@@ -38,7 +38,7 @@ async function configureComponents(
 ): Promise<void> {
   const { dataDirectory, logger, tuning } = server;
   const { components } = extrasOf(server);
-  const missing = await recordComponents(connection, { dataDirectory, components });
+  const missing = await installComponents(connection, { dataDirectory, components });
   const guard = missing.find((name) => loginComponents.includes(name));
   if (guard !== undefined)
     throw new MySqlServerError(

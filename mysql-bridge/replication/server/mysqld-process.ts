@@ -55,8 +55,7 @@ import {
   writeRebuildMark,
 } from './rebuild-mark.ts';
 import { readRebuildTarget, writeRebuildTarget } from './rebuild-target.ts';
-import { writeInitFile } from './server-components.ts';
-import { extrasOf, serverConfig } from './server-config.ts';
+import { serverConfig } from './server-config.ts';
 import { makeSocketDirectory, removeSocketFiles, socketPathFor } from './socket-path.ts';
 import { SqlConnection } from './sql-connection.ts';
 import { AccountsLostError, StartProbe } from './start-probe.ts';
@@ -325,10 +324,6 @@ export class MysqldProcess implements MySqlServer {
     ];
   }
 
-  get #components(): readonly string[] {
-    return extrasOf({ tuning: this.#options.tuning, version: this.#version }).components;
-  }
-
   get #configPath(): string {
     return join(this.#options.directory, 'my.cnf');
   }
@@ -339,11 +334,6 @@ export class MysqldProcess implements MySqlServer {
 
   async #writeConfig(): Promise<void> {
     const { tuning, serverId, directory, identity = null } = this.#options;
-    const initFilePath = await writeInitFile({
-      path: join(directory, 'start.sql'),
-      dataDirectory: this.dataDirectory,
-      components: this.#components,
-    });
     const text = serverConfig({
       version: this.#version,
       dataDirectory: this.dataDirectory,
@@ -355,7 +345,6 @@ export class MysqldProcess implements MySqlServer {
       adminPort: this.adminPort,
       serverId,
       runAs: runAs(),
-      initFilePath,
       identityPath: await writeIdentity(directory, identity),
       tuning,
     });

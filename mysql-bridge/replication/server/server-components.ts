@@ -1,72 +1,71 @@
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { replaceFile } from '../../../base/durable-files.ts';
+import { MySqlServerError } from './errors.ts';
 import { loginComponents } from './login-policy.ts';
 import { allowedComponents } from './server-extras.ts';
 import { textOf } from './server-facts.ts';
 import type { SqlConnection } from './sql-connection.ts';
 
-// Installs MySQL components. INSTALL COMPONENT is not replicated, and a replica accepts it only
-// from its init file. That file stops at the first error, and installing a component twice is one.
-// So a state file records which components are installed.
+// Installs MySQL components. INSTALL COMPONENT is not replicated, but a clone or a snapshot brings
+// the components of its donor. So each start compares them with the settings.
 
 const stateSchema = z.array(z.string());
-const timeoutMs = scaledDeadline(5_000);
+const deadline = { timeoutMs: scaledDeadline(30_000) };
 
-/**
- * The state file is inside the data directory, so that it is replaced together with the components.
- */
-function statePath(dataDirectory: string): string {
-  return join(dataDirectory, 'binraft-components.json');
-}
-
-/**
- * Writes the init file that gives the server these components. Returns null if it has them already.
- */
-export async function writeInitFile(options: {
-  readonly path: string;
-  readonly dataDirectory: string;
-  readonly components: readonly string[];
-}): Promise<string | null> {
-  const installed = await readState(options.dataDirectory);
-  const surplus = installed.filter((name) => !options.components.includes(name));
-  const missing = options.components.filter((name) => !installed.includes(name));
-  const statements = [
-    ...surplus.map((name) => `UNINSTALL COMPONENT 'file://${name}';\n`),
-    ...missing.map((name) => `INSTALL COMPONENT 'file://${name}';\n`),
-  ];
-  await rm(options.path, { force: true });
-  if (statements.length === 0) return null;
-  await writeFile(options.path, statements.join(''), { mode: 0o600 });
-  return options.path;
-}
-
-/** Records the components of a started server for its next start, and returns the missing ones. */
-export async function recordComponents(
+/** Gives a server that has just started these components. Returns those that it could not load. */
+export async function installComponents(
   connection: SqlConnection,
-  options: { readonly dataDirectory: string; readonly components: readonly string[] },
+  {
+    dataDirectory,
+    components,
+  }: { readonly dataDirectory: string; readonly components: readonly string[] },
 ): Promise<readonly string[]> {
-  const rows = await connection.query('SELECT component_urn AS urn FROM mysql.component', {
-    timeoutMs,
-  });
-  const urns = new Set(rows.map((row) => textOf(row, 'urn')));
+  // This file lists what the node has installed. A new copy of the data has none.
+  const statePath = join(dataDirectory, 'binraft-components.json');
+  const recorded = (await readState(statePath)) ?? allowedComponents;
   // A login policy that root has installed by hand is not the node's to uninstall.
-  const own = [...options.components, ...(await readState(options.dataDirectory))];
-  const installed = allowedComponents
-    .filter((name) => urns.has(`file://${name}`))
-    .filter((name) => own.includes(name) || !loginComponents.includes(name));
-  await replaceFile(statePath(options.dataDirectory), JSON.stringify(installed));
-  return options.components.filter((name) => !installed.includes(name));
+  const managed = allowedComponents.filter(
+    (name) => !loginComponents.includes(name) || [...recorded, ...components].includes(name),
+  );
+  const before = await installedOf(managed, connection);
+  const statements = managed
+    .filter((name) => before.includes(name) !== components.includes(name))
+    .map((name) => `${before.includes(name) ? 'UNINSTALL' : 'INSTALL'} COMPONENT 'file://${name}'`);
+  if (statements.length > 0) await runUnprotected(statements, connection);
+  const installed = await installedOf(managed, connection);
+  await replaceFile(statePath, JSON.stringify(installed));
+  return components.filter((name) => !installed.includes(name));
 }
 
-/** An unreadable file counts as empty, and is rewritten after the start. */
-async function readState(dataDirectory: string): Promise<readonly string[]> {
+/** `read_only` stays on, and no client is here yet. If this rejects, the server is killed. */
+async function runUnprotected(
+  statements: readonly string[],
+  connection: SqlConnection,
+): Promise<void> {
+  await connection.query('SET GLOBAL super_read_only = OFF', deadline);
+  for (const sql of statements) {
+    await connection.query(sql, deadline).catch((thrown: unknown) => {
+      if (!(thrown instanceof MySqlServerError) || thrown.serverErrorNumber === null) throw thrown;
+    });
+  }
+  await connection.query('SET GLOBAL super_read_only = ON', deadline);
+}
+
+async function installedOf(
+  names: readonly string[],
+  connection: SqlConnection,
+): Promise<readonly string[]> {
+  const rows = await connection.query('SELECT component_urn AS urn FROM mysql.component', deadline);
+  return names.filter((name) => rows.some((row) => textOf(row, 'urn') === `file://${name}`));
+}
+
+async function readState(path: string): Promise<readonly string[] | null> {
   try {
-    const text = await readFile(statePath(dataDirectory), 'utf8');
-    return stateSchema.parse(JSON.parse(text)).filter((name) => allowedComponents.includes(name));
+    return stateSchema.parse(JSON.parse(await readFile(path, 'utf8')));
   } catch {
-    return [];
+    return null;
   }
 }

@@ -46,8 +46,6 @@ export interface ServerConfigOptions {
   readonly serverId: number;
   /** Set only if the node runs as root, because mysqld refuses to do so unless told to. */
   readonly runAs: 'root' | null;
-  /** Statements that the server runs before it lets anybody in; null for none. */
-  readonly initFilePath?: string | null;
   /** Certificate, key, and the authority of clients in one file; null: no TLS. */
   readonly identityPath?: string | null;
   readonly tuning: ServerTuning;
@@ -72,7 +70,6 @@ export function serverConfig(options: ServerConfigOptions): string {
 
 /** The server's id, paths and ports. */
 function identity(options: ServerConfigOptions): readonly Option[] {
-  const { initFilePath = null } = options;
   return [
     ['datadir', options.dataDirectory],
     ['log_error', options.errorLogPath],
@@ -82,7 +79,6 @@ function identity(options: ServerConfigOptions): readonly Option[] {
     ['admin_port', options.adminPort],
     ['server_id', options.serverId],
     ...(options.runAs === null ? [] : [['user', options.runAs] as const]),
-    ...(initFilePath === null ? [] : [['init_file', initFilePath] as const]),
   ];
 }
 

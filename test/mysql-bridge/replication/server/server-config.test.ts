@@ -200,7 +200,7 @@ test('each required setting refuses something, in the role of a replica', () => 
   }
 });
 
-test('allowed plugins can be loaded, and components are installed by an init file', () => {
+test('allowed plugins can be loaded, and components are listed for the start', () => {
   const asked = optionsWith({
     'plugin-load-add': 'x=ddl_rewriter.so;component_query_attributes',
   });
