@@ -29,6 +29,7 @@ const tuning = [
   '--innodb-ft-min-token-size=2',
   '--group-concat-max-len=100000',
   '--transaction-isolation=READ-COMMITTED',
+  '--character-set-server=utf8mb4',
   '--collation-server=utf8mb4_unicode_ci',
   '--sql-mode=NO_ENGINE_SUBSTITUTION',
   '--wait-timeout=600',

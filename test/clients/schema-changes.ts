@@ -93,6 +93,8 @@ async function changeDuring(
       `CREATE TABLE changed.${table} (id INT PRIMARY KEY, n INT)`,
       `INSERT INTO changed.${table} VALUES ${rows}`,
     ]),
+    // A table whose statistics say that it is empty would be copied in one statement.
+    'ANALYZE TABLE changed.t',
   ]);
   const login = await site.toolLogin();
   const { port, user, password } = login;
