@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
+import { reachedOf } from '../../../cluster/status/node-status.ts';
 import { eventually } from '../../support/eventually.ts';
 import { boxAddress, run, startDaemon } from '../box.ts';
 import { loseVolumes } from './fault-steps.ts';
@@ -98,12 +99,19 @@ async function secondTry(): Promise<void> {
     assert.equal(seen, `app@${own}`);
   }
 
-  // The last pod is a replica, and its peers die without a chance to leave the cluster.
+  // Two nodes hang, and a replica remains.
   if ((await again.healthy()) === 'again-0') await again.exec('binraft', 'transfer');
-  await kubectl('scale', 'statefulset/again', '--replicas=1');
-  await kubectl('delete', 'pods', 'again-1', 'again-2', '--grace-period=1', '--ignore-not-found');
-  await kubectl('wait', 'pod/again-0', '--for=condition=Ready=false', '--timeout=3m');
-  await eventually(() => again.query('SELECT 1', '-stale-reads'), 'a replica answers');
+  const peers = reachedOf(await again.status()).filter(({ node }) => node !== 'again-0');
+  const signal = (name: string) =>
+    Promise.all(
+      peers.map(({ node, pid }) => kubectl('exec', node, '--', 'sh', '-c', `kill -${name} ${pid}`)),
+    );
+  await signal('STOP');
+  await kubectl('wait', 'pods', again.selector, '--for=condition=Ready=false', '--timeout=3m');
+  const attempt = () =>
+    Promise.any(Array.from({ length: 20 }, () => again.query('SELECT 1', '-stale-reads')));
+  await eventually(attempt, 'a replica answers');
+  await signal('CONT');
   await again.uninstall();
 }
 
