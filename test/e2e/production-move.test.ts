@@ -46,6 +46,7 @@ beforeAll(async () => {
   const accounts = [
     "clerk@'app.example.com'",
     "report@'10.0.1.7'",
+    'app',
     'tenants',
     'root',
     'rdsadmin@localhost',
@@ -223,6 +224,7 @@ test('patterns cover the imported schemas, and an account with a lost password k
 
 test('the cutover refuses until a missing table is dropped and a connected client could log in', async () => {
   using _client = await logIn(source.port, 'legacy');
+  using _namesake = await logIn(source.port, 'app');
   await ask('source', 'CREATE TABLE shop.sink (n INT) ENGINE = BLACKHOLE');
   await following.says('table shop.sink is not imported');
   expect((await runCommand(cutoverArgs('--no-way-back'))).output).toMatch(
@@ -230,10 +232,15 @@ test('the cutover refuses until a missing table is dropped and a connected clien
   );
   await ask('source', 'DROP TABLE shop.sink');
   expect((await runCommand(cutoverArgs())).output).toMatch(
-    /Cannot log in:\n {2}legacy: .*CUTOVER_REFUSED/s,
+    /Cannot log in:(?=.*\n {2}legacy: )(?=.*\n {2}app: ).*CUTOVER_REFUSED/s,
   );
   await mustSucceed(cutoverArgs('--dry-run', '--ignore-accounts'));
 
+  writeFileSync(join(cluster.directory, 'app.password'), password);
+  using _app = await eventually(
+    () => logIn(cluster.node('n1').readWritePort, 'app'),
+    'app has its password',
+  );
   await ask(
     'cluster',
     `ALTER USER legacy IDENTIFIED BY '${newPassword}'`,

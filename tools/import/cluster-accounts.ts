@@ -22,8 +22,10 @@ export async function readClusterAccounts(
   );
   const grants = await session.run('SHOW GRANTS');
   const plugins = await session.run(
-    "SELECT plugin_name AS name FROM information_schema.plugins WHERE plugin_type = 'AUTHENTICATION' AND plugin_status = 'ACTIVE'",
+    "SELECT plugin_name AS name, plugin_status AS state FROM information_schema.plugins WHERE plugin_type = 'AUTHENTICATION'",
   );
+  const pluginsIn = (wanted: string): ReadonlySet<string> =>
+    new Set(plugins.filter(({ state }) => state === wanted).map(({ name }) => String(name)));
   const policy = await session.run("SHOW GLOBAL VARIABLES LIKE 'validate_password.length'");
   const names = accounts.map(({ name }) => String(name));
   const owners = accounts.filter(({ is_system: isSystem }) => Number(isSystem) === 0);
@@ -32,7 +34,8 @@ export async function readClusterAccounts(
     owners: new Set(owners.map(({ name }) => String(name))),
     grantable: grantablePrivileges(grants.flatMap((row) => Object.values(row).map(String))),
     validatesPasswords: policy.length > 0,
-    plugins: new Set(plugins.map(({ name }) => String(name))),
+    plugins: pluginsIn('ACTIVE'),
+    disabledPlugins: pluginsIn('DISABLED'),
   };
 }
 

@@ -16,6 +16,8 @@ export interface ImportTarget {
   readonly password: string;
   /** The CA certificate, as PEM, that verifies the node. Null: the node is not verified. */
   readonly authority: string | null;
+  /** The node's `node.yaml`, if it is on this machine. */
+  readonly configFile?: string | null;
   /** The admin ports of the nodes. */
   readonly admins?: readonly AdminAddress[];
   /** The read-write ports of the other nodes, for when this one is down. */

@@ -43,6 +43,8 @@ export interface AccountFacts {
   readonly cluster: readonly AccountState[];
   /** The accounts that the cutover unlocks. */
   readonly toUnlock: readonly string[];
+  /** The accounts that are known to have another password than at the source. */
+  readonly withOtherPassword?: readonly string[];
   readonly rules: LoginRules;
   /** The source runs on a node's host, so its local clients are local to the cluster too. */
   readonly isSameHost: boolean;
@@ -102,7 +104,10 @@ function obstacleOf({ user, address, lacksTls }: SourceClient, facts: AccountFac
   return faults.includes(null) ? null : (faults[0] ?? null);
 }
 
-function faultOf(account: AccountState, { source, toUnlock, rules }: AccountFacts): string | null {
+function faultOf(
+  account: AccountState,
+  { source, toUnlock, rules, withOtherPassword }: AccountFacts,
+): string | null {
   const { name, needs } = account;
   const original = source.find((one) => one.name === name);
   // An account that is locked on both sides admits nobody at the source either.
@@ -111,6 +116,8 @@ function faultOf(account: AccountState, { source, toUnlock, rules }: AccountFact
   if (needs === 'cipher') return `${name} has REQUIRE CIPHER; change that to REQUIRE SSL`;
   if (needs === 'certificate' && !rules.takesCertificates)
     return `${name} needs a client certificate; set clientAuthorityFile on all nodes`;
+  if (withOtherPassword?.includes(name))
+    return `the cluster's own account ${name} has another password; write the application's into its password file on every host`;
   const isOutdated =
     original !== undefined &&
     original.passwordHash !== account.passwordHash &&

@@ -1,5 +1,6 @@
 import { escape as quote } from 'mysql2';
 import { stringify } from 'yaml';
+import { initialOptionNames } from '../../mysql-bridge/replication/server/initial-options.ts';
 import { secureTransport } from '../../mysql-bridge/replication/server/login-policy.ts';
 import { oldestSupportedVersion } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import { checkOption } from '../../mysql-bridge/replication/server/server-config.ts';
@@ -56,6 +57,10 @@ export async function printSettingDifferences(
         .trimEnd()
         .split('\n')
         .map((line) => `  ${line}`),
+    );
+  for (const { name } of differences.filter((one) => initialOptionNames.includes(one.name)))
+    lines.push(
+      `A restart cannot change ${name}: set up a new cluster, with these lines before its first start`,
     );
   if (differences.some(({ name }) => name === timeZone)) {
     const { usual } = await findZones(server, { run });

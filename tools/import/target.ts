@@ -28,7 +28,9 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
   const asked = nodes.find(({ id }) => id === askedNode);
   if (asked?.kind !== 'reached') throw new UnauthorizedError('the node does not report its ports');
   const { ports, files } = asked.status;
+  const configFile = (await isThisMachine(admin.host)) ? (files?.config ?? null) : null;
   const target = {
+    configFile,
     host: admin.host,
     port: ports.readWrite,
     user,
@@ -47,8 +49,7 @@ export async function findTarget(options: TargetOptions): Promise<ImportTarget> 
       })),
   };
   if (passwordFile !== '') return { ...target, password: readExactPassword(passwordFile) };
-  const config = (await isThisMachine(admin.host)) ? files?.config : null;
-  return { ...target, ...administratorOf(config ?? null) };
+  return { ...target, ...administratorOf(configFile) };
 }
 
 /** Whom the nodes admit now. A node of version 0.3.0 or earlier does not report its settings. */
@@ -80,6 +81,21 @@ async function readNodes([admin, ...others]: readonly AdminAddress[]): Promise<
 async function addressesOf({ host }: ImportTarget): Promise<readonly string[]> {
   if (await isThisMachine(host)) return ownAddresses();
   return (await lookup(host, { all: true })).map(({ address }) => address);
+}
+
+/** The passwords of the cluster's own accounts, as far as this process can read them. */
+export function ownPasswordsOf({
+  configFile,
+  user,
+  password,
+}: ImportTarget): ReadonlyMap<string, string> {
+  const known = new Map([[user, password]]);
+  try {
+    const app = configFile ? readNodeConfig(configFile).accounts.app : null;
+    return app === null ? known : known.set(app.user, readExactPassword(app.passwordFile));
+  } catch {
+    return known;
+  }
 }
 
 function administratorOf(config: string | null): Pick<ImportTarget, 'user' | 'password'> {

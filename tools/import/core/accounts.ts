@@ -18,6 +18,7 @@ export interface ClusterAccounts extends GrantTargets {
   readonly existing: ReadonlySet<string>;
   /** The authentication plugins that the cluster's servers have. */
   readonly plugins: ReadonlySet<string>;
+  readonly disabledPlugins?: ReadonlySet<string>;
   /** The cluster has a password policy, which refuses an account without a password. */
   readonly validatesPasswords?: boolean;
   /** A cutover will unlock the accounts, and until then they must stay locked. */
@@ -96,7 +97,7 @@ export function planAccounts(
 
 function creationOf(
   { name, definition }: OldAccount,
-  { plugins, isFollowing, validatesPasswords }: ClusterAccounts,
+  { plugins, disabledPlugins, isFollowing, validatesPasswords }: ClusterAccounts,
   findings: ImportFinding[],
 ): readonly string[] {
   const quoted = quotedAccount(name);
@@ -123,6 +124,12 @@ function creationOf(
     what: name,
     why: `locked, because ${cause}; run ALTER USER … IDENTIFIED BY '…' ${isFollowing ? 'before the cutover, which unlocks it' : 'ACCOUNT UNLOCK'}`,
   });
+  if (disabledPlugins?.has(plugin) && hash !== undefined)
+    findings.push({
+      kind: 'note',
+      what: name,
+      why: `to keep its password, add ${plugin}: ON to mysql.options before the import`,
+    });
   const { limits, lifetime, later } = keptOptions(options);
   // The expiry shows that nobody has set a password yet. One statement cannot also set a lifetime.
   const expiry = isFollowing ? 'PASSWORD EXPIRE ' : '';

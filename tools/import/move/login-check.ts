@@ -1,6 +1,8 @@
 import { lookup } from 'node:dns/promises';
 import { isLoopbackAddress, plainAddress } from '../../../base/ip-address.ts';
+import { isHashOf } from '../../../mysql-bridge/replication/server/stored-password.ts';
 import { isThisMachine } from '../../client/administrator.ts';
+import type { ImportTarget } from '../cluster-connection.ts';
 import { isServerAccount } from '../core/accounts.ts';
 import type { ImportFinding } from '../core/findings.ts';
 import {
@@ -10,6 +12,7 @@ import {
   type SourceClient,
 } from '../login-obstacles.ts';
 import type { OldServer } from '../old-server.ts';
+import { ownPasswordsOf } from '../target.ts';
 import type { FollowingOptions } from './following.ts';
 import type { RunSql } from './sql.ts';
 
@@ -45,7 +48,7 @@ export async function checkLogins(
   const { host } = server.address;
   const isSourceHere = host.startsWith('/') || (await isThisMachine(host));
   const isSameHost = host === target.host || (isSourceHere && (await isThisMachine(target.host)));
-  const facts = { ...known, isSameHost };
+  const facts = { ...known, isSameHost, withOtherPassword: await withOtherPassword(known, target) };
   const sessions = await readSessions(server);
   const concerned = (sessions ?? []).filter(
     ({ db }) => named.length === 0 || named.includes(String(db)),
@@ -68,6 +71,26 @@ export async function checkLogins(
       ? [{ kind: 'note', what: "the source's sessions", why: unseen } as const]
       : [];
   return [...present, ...earlier, ...unknown];
+}
+
+/** Hashes are salted, so two can be compared only by a password that one of them has. */
+async function withOtherPassword(
+  { source, cluster }: Pick<AccountFacts, 'source' | 'cluster'>,
+  target: ImportTarget,
+): Promise<readonly string[]> {
+  const names: string[] = [];
+  for (const [user, password] of ownPasswordsOf(target)) {
+    const name = `${user}@%`;
+    const hasIt = async (accounts: readonly AccountState[]): Promise<boolean | undefined> => {
+      const found = accounts.find((one) => one.name === name);
+      return (
+        found &&
+        (await isHashOf(Buffer.from(found.passwordHash, 'hex').toString(), Buffer.from(password)))
+      );
+    };
+    if ((await hasIt(source)) === false && (await hasIt(cluster))) names.push(name);
+  }
+  return names;
 }
 
 type Rows = Awaited<ReturnType<OldServer['query']>>;
