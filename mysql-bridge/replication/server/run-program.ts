@@ -39,11 +39,14 @@ export function runProgram(
   return new Promise((resolve) => {
     const child = spawn(program, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
-      timeout: clock === undefined ? timeoutMs : undefined,
       killSignal: 'SIGKILL',
       ...(options.signal === undefined ? {} : { signal: options.signal }),
     });
-    if (clock !== undefined) {
+    if (clock === undefined) {
+      // The timer of spawn's own option would keep this process alive after a failed start.
+      const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
+      child.once('close', () => clearTimeout(timer));
+    } else {
       const closed = new Promise((settle) => child.once('close', settle));
       void whileActive(closed, { pid: child.pid, stallMs: timeoutMs, clock }).then(
         (isDone) => isDone || child.kill('SIGKILL'),
