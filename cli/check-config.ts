@@ -70,7 +70,8 @@ async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<rea
   const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
   const known = await initialOptionFaults(serverData, options);
   const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
-  if (Object.keys(options).length === 0 && addressKey === undefined) return known;
+  // No trial is needed if the data directory has refused every option.
+  if (Object.keys(options).length <= known.length && addressKey === undefined) return known;
   const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
   if (installation === null) {
     terminal.line(

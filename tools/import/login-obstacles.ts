@@ -38,7 +38,7 @@ export interface SourceClient {
   readonly lacksTls: boolean;
 }
 
-export interface AccountFacts {
+export interface AccountsAtCutover {
   readonly source: readonly AccountState[];
   readonly cluster: readonly AccountState[];
   /** The accounts that the cutover unlocks. */
@@ -69,7 +69,7 @@ export function hostFindings(
 
 export function loginObstacles(
   clients: readonly SourceClient[],
-  facts: AccountFacts,
+  facts: AccountsAtCutover,
 ): readonly ImportFinding[] {
   return clients.flatMap((client) => {
     const why = obstacleOf(client, facts);
@@ -78,7 +78,10 @@ export function loginObstacles(
   });
 }
 
-function obstacleOf({ user, address, lacksTls }: SourceClient, facts: AccountFacts): string | null {
+function obstacleOf(
+  { user, address, lacksTls }: SourceClient,
+  facts: AccountsAtCutover,
+): string | null {
   const { cluster, rules, isSameHost } = facts;
   const own =
     address === null
@@ -106,7 +109,7 @@ function obstacleOf({ user, address, lacksTls }: SourceClient, facts: AccountFac
 
 function faultOf(
   account: AccountState,
-  { source, toUnlock, rules, withOtherPassword }: AccountFacts,
+  { source, toUnlock, rules, withOtherPassword }: AccountsAtCutover,
 ): string | null {
   const { name, needs } = account;
   const original = source.find((one) => one.name === name);
@@ -137,7 +140,7 @@ function isLocal(host: string): boolean {
  */
 export function renamedAccounts(
   imported: readonly string[],
-  { source, cluster }: Pick<AccountFacts, 'source' | 'cluster'>,
+  { source, cluster }: Pick<AccountsAtCutover, 'source' | 'cluster'>,
 ): ReadonlyMap<string, string> {
   const known = new Set([...imported, ...source.map(({ name }) => name)]);
   const present = new Set(cluster.map(({ name }) => name));

@@ -6,8 +6,8 @@ import {
   settingDifferences,
 } from '../../../tools/import/core/setting-differences.ts';
 import {
-  type AccountFacts,
   type AccountState,
+  type AccountsAtCutover,
   loginObstacles,
   renamedAccounts,
 } from '../../../tools/import/login-obstacles.ts';
@@ -57,7 +57,7 @@ function account(host: string, more: Partial<AccountState> = {}): AccountState {
 
 const rules = { addresses: ['10.0.0.1'], requiresTls: false, takesCertificates: false };
 
-test.each<[string, Partial<AccountFacts>]>([
+test.each<[string, Partial<AccountsAtCutover>]>([
   ['^$', {}],
   ['^$', { cluster: [account('10.%', { isLocked: true })], toUnlock: ['u@10.%'] }],
   ['^$', { cluster: [account('10.0.1.7')], rules: { ...rules, addresses: 'any' } }],

@@ -6,8 +6,8 @@ import type { ImportTarget } from '../cluster-connection.ts';
 import { isServerAccount } from '../core/accounts.ts';
 import type { ImportFinding } from '../core/findings.ts';
 import {
-  type AccountFacts,
   type AccountState,
+  type AccountsAtCutover,
   loginObstacles,
   type SourceClient,
 } from '../login-obstacles.ts';
@@ -43,7 +43,7 @@ export async function readAccountStates(run: RunSql): Promise<readonly AccountSt
 export async function checkLogins(
   server: OldServer,
   { named, target }: Pick<FollowingOptions, 'named' | 'target'>,
-  known: Omit<AccountFacts, 'isSameHost'>,
+  known: Omit<AccountsAtCutover, 'isSameHost'>,
 ): Promise<readonly ImportFinding[]> {
   const { host } = server.address;
   const isSourceHere = host.startsWith('/') || (await isThisMachine(host));
@@ -75,7 +75,7 @@ export async function checkLogins(
 
 /** Hashes are salted, so two can be compared only by a password that one of them has. */
 async function withOtherPassword(
-  { source, cluster }: Pick<AccountFacts, 'source' | 'cluster'>,
+  { source, cluster }: Pick<AccountsAtCutover, 'source' | 'cluster'>,
   target: ImportTarget,
 ): Promise<readonly string[]> {
   const names: string[] = [];
