@@ -8,9 +8,10 @@ import { tlsRequired } from '../../mysql-bridge/formats/protocol/tls-request.ts'
 export async function connectToSqlPort(
   options: ConnectionOptions & { readonly host: string },
   authority: string | null,
+  isLoopback: boolean = /^(?:127(?:\.\d+){3}|::1)$/.test(options.host),
 ): Promise<Connection> {
   if (authority !== null) return await createConnection({ ssl: { ca: authority }, ...options });
-  if (/^(?:127(?:\.\d+){3}|::1|localhost)$/.test(options.host)) {
+  if (isLoopback) {
     try {
       return await createConnection(options);
     } catch (thrown) {

@@ -29,6 +29,7 @@ export async function connectTo(
   { user, password, authority }: SqlLogin,
   options: ConnectionOptions = {},
 ): Promise<Connection> {
+  const isLoopback = /^(?:127(?:\.\d+){3}|::1|localhost)$/.test(host);
   const connection = await connectToSqlPort(
     {
       host,
@@ -41,6 +42,7 @@ export async function connectTo(
       ...options,
     },
     authority,
+    isLoopback,
   );
   // Without a listener, an error on an idle connection would end the process.
   connection.on('error', () => undefined);

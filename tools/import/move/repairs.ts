@@ -5,7 +5,7 @@ import { listObjects } from '../stored-objects.ts';
 import type { Following } from './following.ts';
 import type { RunSql } from './sql.ts';
 
-const aboutAccount = /^(?:account|privileges of|default roles of) (.*)$/s;
+const aboutAccount = /^(?:account|privileges of) (.*)$/s;
 const aboutObject = /^(?:table|view|trigger|procedure|function|event) /;
 
 /**
