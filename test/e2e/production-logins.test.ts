@@ -20,7 +20,7 @@ import { eventually } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
-import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
+import { allNodesBack, failOver, strikeLeader } from '../support/strike-leader.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // A cluster with the login rules and the monitoring of a production server. All connections stay on
@@ -322,13 +322,7 @@ test('a session keeps its address in a switchover, and the rules hold after a fa
 
   expect(await session.ask(identitySql)).toEqual(before);
   await expectRulesToHold();
-  const { raft } = await cluster.leader();
-  await strikeLeader(cluster, 'both');
-  await eventually(
-    async () => (await cluster.leader()).raft.term > raft.term || null,
-    'a new leader serves',
-  );
-  await allNodesBack(cluster);
+  await failOver(cluster);
   await expectRulesToHold();
 });
 

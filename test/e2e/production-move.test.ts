@@ -13,7 +13,7 @@ import { testInstallation } from '../support/mysql-server.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
 import { sourcePassword as password, startSource } from '../support/source-server.ts';
 import type { StockMySql } from '../support/stock-mysql.ts';
-import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
+import { failOver } from '../support/strike-leader.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // A tuned MySQL 8.0 in Berlin time, without time zone tables, moves in and back as the manual says.
@@ -268,13 +268,7 @@ test('the way back survives time zones, events, a failover and a restored table'
     "SET time_zone = 'Asia/Kolkata'",
     'INSERT INTO shop.ticks (at) VALUES (NOW())',
   );
-  const { raft } = await cluster.leader();
-  await strikeLeader(cluster, 'both');
-  await eventually(
-    async () => (await cluster.leader()).raft.term > raft.term || null,
-    'a new leader serves',
-  );
-  await allNodesBack(cluster);
+  await failOver(cluster);
   await copyBack('shop.items');
   const written = await ticks('cluster');
   await expect.poll(() => ticks('source'), patiently).toBeGreaterThan(written);

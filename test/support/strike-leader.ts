@@ -55,3 +55,14 @@ export async function allNodesBack(cluster: BinraftCluster): Promise<void> {
     return isWhole ? true : null;
   }, 'all nodes are back');
 }
+
+/** Kills the leader and its server, and waits for a new leader and for all nodes. */
+export async function failOver(cluster: BinraftCluster): Promise<void> {
+  const { raft } = await cluster.leader();
+  await strikeLeader(cluster, 'both');
+  await eventually(
+    async () => (await cluster.leader()).raft.term > raft.term || null,
+    'a new leader serves',
+  );
+  await allNodesBack(cluster);
+}

@@ -1,6 +1,6 @@
 import { spanText } from '../../base/span-text.ts';
+import { isLike } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
 import type { FindingList } from './core/findings.ts';
-import { matchesSchema } from './core/grants.ts';
 import { objectLabel } from './core/statement-target.ts';
 import type { OldServer } from './old-server.ts';
 
@@ -31,7 +31,7 @@ export async function checkPrivileges(
 function privilegesOn(schema: string, grant: string): readonly string[] {
   const [, list = '', scope = ''] = /^GRANT (.*?) ON (\S.*)\.\* TO /s.exec(grant) ?? [];
   const pattern = scope.replaceAll(/^[`"]|[`"]$/g, '').replaceAll('``', '`');
-  const isMatch = scope === '*' || matchesSchema(pattern.toLowerCase(), schema.toLowerCase());
+  const isMatch = scope === '*' || isLike(schema.toLowerCase(), pattern.toLowerCase());
   return isMatch ? list.split(/, ?/) : [];
 }
 

@@ -118,7 +118,7 @@ function isPrefix(mask: number): boolean {
  * Matches like SQL's LIKE: `%` is any text, `_` is any character, and a backslash escapes them. The
  * number of steps is at most the product of both lengths.
  */
-function isLike(text: string, pattern: string): boolean {
+export function isLike(text: string, pattern: string): boolean {
   const parts = pattern.match(/\\?[\s\S]/g) ?? [];
   let [at, partAt] = [0, 0];
   /** The position to backtrack to if the pattern after the latest `%` does not match. */

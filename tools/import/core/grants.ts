@@ -1,4 +1,5 @@
 import { quoteName } from '../../../base/quote-name.ts';
+import { isLike } from '../../../mysql-bridge/formats/protocol/account-hosts.ts';
 
 // Turns the lines of a source's SHOW GRANTS into statements that the cluster accepts.
 
@@ -47,15 +48,6 @@ export function changeGrants(
   });
 }
 
-/** Whether the name of a schema matches a pattern of GRANT, which is one of LIKE. */
-export function matchesSchema(pattern: string, schema: string): boolean {
-  const source = pattern.replaceAll(/\\?./gs, (part) => {
-    if (part === '%' || part === '_') return part === '%' ? '.*' : '.';
-    return part.slice(-1).replace(/\W/, '\\$&');
-  });
-  return new RegExp(`^${source}$`, 's').test(schema);
-}
-
 function globalGrant(grant: string, { grantable }: GrantTargets): ChangedGrant | null {
   const [, list, receiver] = /^GRANT (.*) ON \*\.\* (TO .*)$/is.exec(grant) ?? [];
   if (list === undefined) return null;
@@ -85,7 +77,7 @@ function schemaGrant(
   const ordered = patterns.toSorted((left, right) => specificity(right) - specificity(left));
   const literal = /(?<!\\)%/.test(pattern) ? [] : [pattern.replaceAll(/\\(.)/gs, '$1')];
   const schemas = [...new Set([...literal, ...patternSchemas])].filter(
-    (schema) => ordered.find((one) => matchesSchema(one, schema)) === pattern,
+    (schema) => isLike(schema, pattern) && ordered.find((one) => isLike(schema, one)) === pattern,
   );
   const statements = schemas.map((schema) => `GRANT ${list} ON ${quoteName(schema)}.* ${receiver}`);
   if (literal.length > 0 && schemas.every((schema) => literal.includes(schema)))
