@@ -39,6 +39,8 @@ export const networkDays: readonly Day[] = [
   {
     name: 'lossy-replica',
     story: 'The links of one replica lose 55% of their packets for 8 s ([Galera][galera-loss])',
+    // After an outage, a reader can remain on any replica, and so behind one of these links.
+    setup: {},
     trouble: onCluster(({ hosts, farReplica }, cluster) => {
       const lossy = bothWays(farReplica, hosts).map((link) => ({ ...link, lostPermille: 550 }));
       return drop(cluster, lossy, 8000);
