@@ -135,7 +135,7 @@ export class NodeParts {
       },
       onStatement: (event) => this.#statements.receive(event),
     });
-    raft.onChange(({ commitIndex }) => this.proxy.setCommitIndex(commitIndex));
+    raft.onChange((status) => this.proxy.followRaft(status));
     this.#gate = this.#buildGate();
     this.#repairFiles = repairFiles(world, config.dataDirectory);
     this.flow = this.#buildFlow();

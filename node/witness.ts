@@ -79,7 +79,10 @@ class Witness {
     // Raft makes a witness hand over as soon as it is elected.
     this.#shell.openDrain(this.#proxy, () => Promise.resolve(null));
     await this.#shell.openAdminPort(this.#control, { entries: store.repairer });
-    raft.onChange(() => this.#publishView());
+    raft.onChange((status) => {
+      this.#proxy.followRaft(status);
+      this.#publishView();
+    });
     await raft.open();
     this.#shell.startPolling(this.#control);
   }

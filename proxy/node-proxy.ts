@@ -25,7 +25,7 @@ import {
 } from './proxy-api.ts';
 import { SessionDrain } from './session-drain.ts';
 import { SessionLists } from './session-lists.ts';
-import { SharedGate } from './shared-gate.ts';
+import { type RaftPosition, SharedGate } from './shared-gate.ts';
 import { SharedMovedIds } from './shared-moved-ids.ts';
 import { SharedTimings } from './shared-timings.ts';
 import { StatementHold } from './statement-hold.ts';
@@ -225,9 +225,14 @@ export class NodeProxy implements ProxyContract {
     if (isChanged || opens) this.#pool?.postAll({ kind: 'view', view });
   }
 
-  /** A recent commit index shortens the search of the log for the outcome of a command. */
-  setCommitIndex(index: number): void {
-    this.#gate.setCommitIndex(index);
+  /**
+   * Call this in the turn in which Raft's status changes: a vote of a new term must not leave while
+   * the workers still report the old one. A recent commit index shortens the search of the log for
+   * the outcome of a command.
+   */
+  followRaft(status: RaftPosition & { readonly commitIndex: number }): void {
+    this.#gate.setRaftPosition(status);
+    this.#gate.setCommitIndex(status.commitIndex);
   }
 
   openGate(term: number): void {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
 import type { AccountSettings } from './core/admission/account-settings.ts';
 import type { RefusalCause } from './core/admission/admission-step.ts';
@@ -30,6 +31,24 @@ export interface ReplicaTarget extends ReplicaCandidate {
  */
 export type LeaderLoss = 'lost' | 'isolated';
 
+/** A voter that the leader's workers may ask for its term, at its forwarding port. */
+export interface ProbedVoter {
+  readonly nodeId: NodeId;
+  /** Another process of that node may have lost its votes, so its answers do not count. */
+  readonly incarnation: number;
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Whose answers confirm leadership, as long as Raft has this term and this configuration. */
+export interface ProbeQuorum {
+  readonly term: number;
+  readonly membershipIndex: number;
+  /** This many of `voters` are a majority with the leader. */
+  readonly needed: number;
+  readonly voters: readonly ProbedVoter[];
+}
+
 /**
  * The proxy's view of the cluster, which is replaced as a whole. A null target means that no server
  * is available, so new sessions wait.
@@ -39,6 +58,8 @@ export interface ProxyView {
   readonly readOnly: ProxyTarget | null;
   /** All replicas that the read-only port chooses from. Without any, it leads to `readOnly`. */
   readonly replicas?: readonly ReplicaTarget[];
+  /** Without it, only Raft's own rounds confirm leadership. */
+  readonly probeQuorum?: ProbeQuorum;
   readonly leaderLoss?: LeaderLoss;
   /** The network may only be disturbed, so forwarded sessions stay in spite of `leaderLoss`. */
   readonly isPatient?: boolean;
@@ -58,6 +79,7 @@ export function isSameView(left: ProxyView, right: ProxyView): boolean {
     String(left.removedNodes ?? []) === String(right.removedNodes ?? []) &&
     left.leaderLoss === right.leaderLoss &&
     left.isPatient === right.isPatient &&
+    isDeepStrictEqual(left.probeQuorum, right.probeQuorum) &&
     areSameReplicas(left.replicas ?? [], right.replicas ?? []) &&
     isSameTarget(left.readWrite, right.readWrite) &&
     isSameTarget(left.readOnly, right.readOnly)

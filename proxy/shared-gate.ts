@@ -11,7 +11,7 @@ import type { MoveCounts } from './proxy-api.ts';
  * ```text
  * byte 0    lease: until when responses may leave without a round, in ns of CLOCK_MONOTONIC
  * byte 8    as of when the local replica is fresh, in the same unit; -1 if that is not known
- * byte 16   the term in which the gate was last opened; then this node's commit index
+ * byte 16   the term in which the gate was last opened, and the rest of `Log`
  * byte 64   64-bit numbers of rounds, in the order of `Round`
  * byte 128  32-bit cells, in the order of `Cell`
  * then      one cell per worker: responses wait in it for a round
@@ -23,7 +23,14 @@ import type { MoveCounts } from './proxy-api.ts';
  */
 const Round = { requested: 0, started: 1, confirmed: 2 } as const;
 
-const Log = { term: 0, commitIndex: 1 } as const;
+const Log = { term: 0, commitIndex: 1, raftTerm: 2, membershipIndex: 3, incarnation: 4 } as const;
+
+/** The part of Raft's status on which term probes rest. */
+export interface RaftPosition {
+  readonly term: number;
+  readonly membershipIndex: number;
+  readonly incarnation?: number | undefined;
+}
 
 const Cell = {
   /** 0 while the gate is closed. Otherwise a number that no earlier opening had. */
@@ -151,6 +158,22 @@ export class SharedGate {
     Atomics.store(this.#log, Log.commitIndex, BigInt(index));
   }
 
+  /** All numbers are 0 on a node whose Raft has not started. No leader has that term. */
+  get raftPosition(): RaftPosition & { readonly incarnation: number } {
+    return {
+      term: Number(Atomics.load(this.#log, Log.raftTerm)),
+      membershipIndex: Number(Atomics.load(this.#log, Log.membershipIndex)),
+      incarnation: Number(Atomics.load(this.#log, Log.incarnation)),
+    };
+  }
+
+  /** Main thread only. */
+  setRaftPosition({ term, membershipIndex, incarnation = -1 }: RaftPosition): void {
+    Atomics.store(this.#log, Log.incarnation, BigInt(incarnation));
+    Atomics.store(this.#log, Log.membershipIndex, BigInt(membershipIndex));
+    Atomics.store(this.#log, Log.raftTerm, BigInt(term));
+  }
+
   // Leadership.
 
   setLease(untilNs: bigint): void {
@@ -171,14 +194,8 @@ export class SharedGate {
 
   /** Worker: requests `nextRound`. If `mustWake` is true, the caller must wake the main thread. */
   requestRound(): { readonly round: bigint; readonly mustWake: boolean } {
-    const rounds = this.#rounds;
     const round = this.nextRound;
-    let requested = Atomics.load(rounds, Round.requested);
-    while (requested < round) {
-      const found = Atomics.compareExchange(rounds, Round.requested, requested, round);
-      if (found === requested) break;
-      requested = found;
-    }
+    this.#raise(Round.requested, round);
     return { round, mustWake: Atomics.exchange(this.#cells, Cell.isWakePosted, 1) === 0 };
   }
 
@@ -200,17 +217,24 @@ export class SharedGate {
     return this.#readRound;
   }
 
-  /** Main thread: returns the number for a round that begins after this call, requested or not. */
+  /** Returns the number for a round that begins after this call, requested or not. */
   beginRound(): bigint {
-    const round = this.nextRound;
-    Atomics.store(this.#rounds, Round.started, round);
-    return round;
+    return Atomics.add(this.#rounds, Round.started, 1n) + 1n;
   }
 
-  /** Main thread: confirms this round, and with it all earlier ones. */
+  /** Confirms this round, and with it all earlier ones. */
   confirmRound(round: bigint): void {
-    const confirmed = Atomics.load(this.#rounds, Round.confirmed);
-    if (confirmed < round) Atomics.store(this.#rounds, Round.confirmed, round);
+    this.#raise(Round.confirmed, round);
+  }
+
+  /** An atomic maximum. */
+  #raise(counter: number, round: bigint): void {
+    let known = Atomics.load(this.#rounds, counter);
+    while (known < round) {
+      const found = Atomics.compareExchange(this.#rounds, counter, known, round);
+      if (found === known) return;
+      known = found;
+    }
   }
 
   /** Main thread: not every round that was started for a request is confirmed. */

@@ -8,6 +8,7 @@ export function raftStatusOf(machine: MachineStatus, connected: ReadonlySet<Node
     id: machine.id,
     role: machine.role,
     term: machine.term,
+    incarnation: machine.incarnation,
     leaderId: machine.leaderId,
     firstIndex: machine.firstIndex,
     lastIndex: machine.lastIndex,
@@ -24,6 +25,7 @@ export function raftStatusOf(machine: MachineStatus, connected: ReadonlySet<Node
       isCaughtUp: peer.isCaughtUp,
       matchIndex: peer.matchIndex,
       appliedIndex: peer.appliedIndex,
+      trustedIncarnation: peer.trustedIncarnation,
       isConnected: connected.has(peer.id),
     })),
     membership: machine.membership,
@@ -69,6 +71,7 @@ function isSameView(left: MemberView, right: MemberView): boolean {
   return (
     left.role === right.role &&
     left.term === right.term &&
+    left.incarnation === right.incarnation &&
     left.leaderId === right.leaderId &&
     left.firstIndex === right.firstIndex &&
     left.lastIndex === right.lastIndex &&
@@ -92,6 +95,7 @@ function isSameProgress(left: PeerProgress, right: PeerProgress | undefined): bo
     left.id === right?.id &&
     left.kind === right.kind &&
     left.isCaughtUp === right.isCaughtUp &&
+    left.trustedIncarnation === right.trustedIncarnation &&
     left.matchIndex === right.matchIndex &&
     left.appliedIndex === right.appliedIndex
   );

@@ -138,8 +138,11 @@ export function withAddresses(
       : member;
   };
   const { incoming, outgoing } = status.membership;
+  // Only the proxy needs the incarnations.
+  const { incarnation: _own, ...shown } = status;
   return {
-    ...status,
+    ...shown,
+    peers: status.peers.map(({ trustedIncarnation: _trusted, ...peer }) => peer),
     membership: { incoming: incoming.map(placed), outgoing: outgoing.map(placed) },
   };
 }

@@ -2,6 +2,7 @@ import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { isOutOfService } from '../../cluster/status/rank.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { LeaderLoss, ProxyTarget, ProxyView, ReplicaTarget } from '../../proxy/proxy-api.ts';
+import { isJoint } from '../../raft/core/membership.ts';
 import { isCutOffLeader } from '../../raft/core/status.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
@@ -34,6 +35,7 @@ export function proxyView(facts: {
     readWrite: readWriteTarget(facts),
     readOnly: raft.isRemoved ? { kind: 'removed' } : (replicas[0]?.target ?? null),
     replicas,
+    ...probeQuorumOf(facts),
     ...(reason !== null && { reason }),
     ...(leaderLoss !== null && { leaderLoss }),
     ...(facts.isPatient === true && !raft.isRemoved && { isPatient: true }),
@@ -66,6 +68,25 @@ function readWriteTarget({ self, members, mysqlPort, raft, role }: Facts): Proxy
   // A witness leads only until it has transferred leadership.
   if (leader === undefined || peer === undefined || peer.kind === 'witness') return null;
   return { kind: 'remote', nodeId: peer.id, host: leader.host, port: leader.forwardReadWritePort };
+}
+
+/**
+ * The voters that the leader's workers may ask for their term. There are none while the members
+ * change, because a majority of one configuration then proves nothing.
+ */
+function probeQuorumOf({ members, raft }: Facts): Pick<ProxyView, 'probeQuorum'> {
+  const { membership, membershipIndex, term } = raft;
+  if (raft.role !== 'leader' || isCutOffLeader(raft) || raft.memberKind !== 'voter') return {};
+  if (isJoint(membership) || membershipIndex > raft.commitIndex) return {};
+  const others = raft.peers.filter(({ kind }) => kind !== 'learner');
+  const voters = others.flatMap(({ id: nodeId, trustedIncarnation: incarnation }) => {
+    const member = members.find(({ id }) => id === nodeId);
+    if (member === undefined || incarnation === undefined) return [];
+    return [{ nodeId, incarnation, host: member.host, port: member.forwardReadWritePort }];
+  });
+  const needed = Math.ceil(others.length / 2);
+  if (needed === 0 || voters.length < needed) return {};
+  return { probeQuorum: { term, membershipIndex, needed, voters } };
 }
 
 /** The local replica comes first, and learners come last. */
@@ -101,6 +122,10 @@ export function isOnlyProgress(before: RaftStatus, now: RaftStatus): boolean {
     before.membershipIndex === now.membershipIndex &&
     before.commitIndex >= before.membershipIndex &&
     before.peers.length === now.peers.length &&
-    before.peers.every(({ isConnected }, at) => isConnected === now.peers[at]?.isConnected)
+    before.peers.every(
+      ({ isConnected, trustedIncarnation }, at) =>
+        isConnected === now.peers[at]?.isConnected &&
+        trustedIncarnation === now.peers[at].trustedIncarnation,
+    )
   );
 }

@@ -7,6 +7,7 @@ import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { framedLinkProtocol } from '../core/wire/link-frames.ts';
 import { readHeader } from './header-reader.ts';
+import { probeProtocol } from './probe-link.ts';
 import type { ServerAddress, SessionSocket } from './session-socket.ts';
 
 /**
@@ -15,6 +16,8 @@ import type { ServerAddress, SessionSocket } from './session-socket.ts';
  */
 const silenceMs = 100;
 const protocols = { ALPNProtocols: [framedLinkProtocol] };
+/** Version 0.3.0 would log a failed handshake if it were offered no protocol that it knows. */
+const allProtocols = { ALPNProtocols: [probeProtocol, framedLinkProtocol] };
 
 export interface Forwarded {
   readonly socket: SessionSocket;
@@ -22,6 +25,8 @@ export interface Forwarded {
   readonly origin: ClientOrigin | null;
   /** See `link-frames.ts`. Version 0.1.0 reads no frames. */
   readonly readsFrames?: boolean;
+  /** The connection carries term probes instead of a session. */
+  readonly isForProbes?: boolean;
 }
 
 export interface NodeLinksOptions {
@@ -44,7 +49,7 @@ export class NodeLinks {
   constructor(options: NodeLinksOptions) {
     this.#options = options;
     this.#credentials = options.credentials;
-    const tls = { ...acceptOptions(() => this.#credentials), ...protocols };
+    const tls = { ...acceptOptions(() => this.#credentials), ...allProtocols };
     this.#acceptor = new TlsAcceptor(tls, (error, socket) => {
       socket.destroy();
       if (codeOf(error) !== 'ECONNRESET')
@@ -69,6 +74,15 @@ export class NodeLinks {
     socket.setNoDelay(true);
     socket.write(writeProxyHeader(origin));
     return socket;
+  }
+
+  /** Connects to a voter for term probes. The connection closes if that node knows none. */
+  dialForProbes(address: ServerAddress, nodeId: string): SessionSocket {
+    const tls = { ...dialOptions(this.#credentials, nodeId), ...allProtocols };
+    const socket = connect({ ...address, ...tls }, () => {
+      if (socket.alpnProtocol !== probeProtocol) socket.end();
+    });
+    return socket.setNoDelay(true);
   }
 
   /**
@@ -102,7 +116,9 @@ export class NodeLinks {
         secured.on('error', () => secured.destroy());
         if (!this.#admit(secured)) return;
         const readsFrames = secured.alpnProtocol === framedLinkProtocol;
-        readHeader(secured, (origin) => settle({ socket: secured, origin, readsFrames }));
+        if (secured.alpnProtocol === probeProtocol)
+          settle({ socket: secured, origin: null, isForProbes: true });
+        else readHeader(secured, (origin) => settle({ socket: secured, origin, readsFrames }));
       });
     };
     socket.on('data', onFirst).on('error', destroy).on('end', destroy).once('close', forget);

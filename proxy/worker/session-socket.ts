@@ -51,12 +51,16 @@ export interface ServerAddress {
   /** The server's Unix socket, which is used in place of the port. */
   readonly path?: string;
   readonly lookup?: LookupFunction;
+  /** The connection carries term probes instead of a session. */
+  readonly isForProbes?: boolean;
 }
 
 /** A worker's environment, which the simulation replaces: clock, network and commit forecasts. */
 export interface SessionWorld {
   /** CLOCK_MONOTONIC, as `SharedGate.setLease` counts it. */
   monotonicNs(): bigint;
+  /** Returns the function that stops the timer. */
+  every(ms: number, callback: () => void): () => void;
   connect(address: ServerAddress): SessionSocket;
   /** See `Surroundings.ownAddresses`. */
   ownAddresses(): readonly string[];

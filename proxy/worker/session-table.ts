@@ -1,5 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
 import { assertNever } from '../../base/assert.ts';
-import { lookupBy } from '../../base/host-resolver.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
@@ -10,7 +10,7 @@ import { ReplicaChoice } from '../core/replica-choice.ts';
 import { SuspectStatements } from '../core/suspect-statements.ts';
 import type { Survey } from '../holdings-service.ts';
 import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
-import type { ProxyView, SessionList } from '../proxy-api.ts';
+import type { ProbeQuorum, ProxyView, SessionList } from '../proxy-api.ts';
 import { sessionsToList } from '../session-lists.ts';
 import { SharedGate } from '../shared-gate.ts';
 import { SharedMovedIds } from '../shared-moved-ids.ts';
@@ -18,19 +18,18 @@ import { SharedTimings } from '../shared-timings.ts';
 import { AbandonedStatements } from './abandoned-statements.ts';
 import { AdministratorReserve } from './administrator-reserve.ts';
 import { type Binding, bind, isStillWanted, refusalOf } from './binding.ts';
+import { Dialer } from './dialer.ts';
 import { IdleWatch } from './idle-watch.ts';
-import { LocalServer } from './local-server.ts';
 import { MainRequests } from './main-requests.ts';
 import { NodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
 import { refuseClient } from './refuse-client.ts';
 import { RoundQueue, type RoundWaiter } from './round-queue.ts';
-import { ServerTls } from './server-tls.ts';
 import { Session } from './session.ts';
 import type { Arrival, SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
-import { SourceHosts } from './source-hosts.ts';
+import { TermProbes } from './term-probes.ts';
 import { UnfinishedLogins } from './unfinished-logins.ts';
 import { WorkerAdmission } from './worker-admission.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts';
@@ -74,15 +73,14 @@ export class SessionTable implements SessionHost {
   /** The TLS links to and from other nodes; null if nodes forward without TLS. */
   readonly links: NodeLinks | null;
   readonly #rounds: RoundQueue;
-  readonly #serverTls: ServerTls | null;
+  readonly #dialer: Dialer;
   readonly #timings: SharedTimings;
   readonly #readNowMs: () => number;
   readonly #readOnlyServers: ReadOnlyServers;
-  readonly #sourceHosts: SourceHosts;
-  readonly #lookup = lookupBy((host) => this.main.ask('resolveHost', host));
   readonly #replicas = new ReplicaChoice();
   readonly #reserves: ReadonlyMap<PortName, AdministratorReserve>;
   #view: ProxyView = { readWrite: null, readOnly: null };
+  #probes: TermProbes | null = null;
   #passwords: ReadonlyMap<string, string>;
   #nowMs: number;
   #sessionsEver = 0;
@@ -128,9 +126,8 @@ export class SessionTable implements SessionHost {
     this.administrator = settings.administrator;
     this.serverSettings = settings.serverSettings;
     this.links = nodeLinks(settings, (event, fields) => this.log(event, fields));
-    this.#serverTls = settings.serverTrust === null ? null : new ServerTls(settings.serverTrust);
+    this.#dialer = new Dialer(settings, this, this.links);
     this.#rounds = new RoundQueue(this.gate, settings.worker);
-    this.#sourceHosts = new SourceHosts(world, settings);
     const reserved = settings.administrator === undefined ? [] : portsWithReserve;
     this.#reserves = new Map(reserved.map((port) => [port, this.#newReserve(port)]));
     this.#readOnlyServers = new ReadOnlyServers(() => this.#checkReadOnlyEnded());
@@ -231,6 +228,7 @@ export class SessionTable implements SessionHost {
         break;
       case 'view':
         this.#view = message.view;
+        this.#probeWith(message.view.probeQuorum);
         this.links?.shutOut(message.view.removedNodes ?? []);
         this.#forEach((session) => session.reconsider());
         break;
@@ -264,7 +262,7 @@ export class SessionTable implements SessionHost {
         this.admission.receive(message.event);
         break;
       case 'account-hosts':
-        this.#sourceHosts.accountHosts = message.hosts;
+        this.#dialer.sourceHosts.accountHosts = message.hosts;
         break;
       case 'passwords':
         this.#passwords = message.passwords;
@@ -312,6 +310,7 @@ export class SessionTable implements SessionHost {
     for (const reserve of this.#reserves.values()) reserve.sweep(Number.POSITIVE_INFINITY);
     this.#forEach((session) => session.end('closing'));
     this.abandoned.close();
+    this.#probeWith(undefined);
   }
 
   // The methods of `SessionHost`.
@@ -330,23 +329,8 @@ export class SessionTable implements SessionHost {
     return this.#replicas.failed(nodeId, this.#view.replicas ?? [], this.#nowMs);
   }
 
-  connect({ host, port, nodeId, isPlain }: Binding, { origin, tls }: SessionClient): SessionSocket {
-    const node = { host, port, lookup: this.#lookup };
-    // Version 0.1.0a neither sends nor accepts the client's address.
-    if (origin === null || isPlain === true) return this.world.connect(node);
-    if (nodeId !== null) return this.links?.dial(node, nodeId, origin) ?? this.world.connect(node);
-    const { address } = origin;
-    const { serverSocket: path, requiresTls = false } = this.#settings;
-    const sourceHosts = this.#sourceHosts.of(address, this.#nowMs);
-    const connectFrom = (sourceHost: string): SessionSocket =>
-      this.#sourceHosts.connect({ host, port }, sourceHost, origin.port);
-    const isDirect =
-      path === undefined && sourceHosts[0] === address && this.#settings.tls === null;
-    if (isDirect) return connectFrom(address);
-    return new LocalServer(
-      { address, sourceHosts, connectFrom, tls, requiresTls, serverTls: this.#serverTls },
-      this,
-    );
+  connect(binding: Binding, client: SessionClient): SessionSocket {
+    return this.#dialer.forSession(binding, client);
   }
 
   /** Other nodes may forward sessions without TLS. */
@@ -392,6 +376,27 @@ export class SessionTable implements SessionHost {
   }
 
   requestRound(): bigint {
+    if (this.#probes === null) return this.#requestOfRaft();
+    const round = this.gate.nextRound;
+    this.#probes.request(this.isCrowded);
+    return round;
+  }
+
+  #probeWith(quorum: ProbeQuorum | undefined): void {
+    if (isDeepStrictEqual(quorum, this.#probes?.quorum)) return;
+    this.#probes?.close();
+    this.#probes = null;
+    if (quorum === undefined) return;
+    this.#probes = new TermProbes(quorum, {
+      gate: this.gate,
+      world: this.world,
+      connect: (voter) => this.#dialer.forProbes(voter),
+      onConfirmed: () => this.#rounds.releaseConfirmed(),
+      fallBack: () => this.#requestOfRaft(),
+    });
+  }
+
+  #requestOfRaft(): bigint {
     const { round, mustWake } = this.gate.requestRound();
     if (mustWake) this.#post({ kind: 'round-wanted' });
     return round;

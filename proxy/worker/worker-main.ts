@@ -12,6 +12,7 @@ import { readHeader } from './header-reader.ts';
 import { Listeners } from './listeners.ts';
 import { Networks } from './networks.ts';
 import type { Forwarded } from './node-links.ts';
+import { answerProbes } from './probe-link.ts';
 import type { SessionSocket } from './session-socket.ts';
 import { SessionTable, sweepMs } from './session-table.ts';
 import { systemWorld } from './system-world.ts';
@@ -102,10 +103,11 @@ class ProxyWorker {
   #acceptForwarded(socket: Socket, name: PortName, pending: PendingLogins): void {
     pending.add(socket);
     const { links } = this.#table;
-    const accept = ({ socket: client, origin, readsFrames }: Forwarded): void => {
+    const accept = ({ socket: client, origin, readsFrames, isForProbes }: Forwarded): void => {
       pending.loggedIn(socket);
       this.#keepSweeping();
-      this.#table.accept(client, name, origin, readsFrames);
+      if (isForProbes) answerProbes(client, this.#table.gate);
+      else this.#table.accept(client, name, origin, readsFrames);
     };
     if (links === null) accept({ socket, origin: null });
     else links.accept(socket, () => this.#table.hasPlainNodes, accept);

@@ -253,6 +253,11 @@ export class RaftState {
     return this.hasOtherDisk(id) || this.disks.get(id)?.hasForgotten === true;
   }
 
+  /** Absent until a peer has been told it. */
+  get announcedIncarnation(): number | undefined {
+    return this.#incarnation ?? undefined;
+  }
+
   isMember(id: NodeId): boolean {
     return id === this.config.self ? this.memberKind !== null : this.#peers.includes(id);
   }

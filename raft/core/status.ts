@@ -16,6 +16,11 @@ export interface PeerProgress {
   readonly isCaughtUp: boolean | null;
   readonly matchIndex: LogIndex | null;
   readonly appliedIndex: LogIndex | null;
+  /**
+   * On the leader: the process of this peer that is known to remember its votes. Only that process
+   * can confirm leadership outside Raft's own rounds.
+   */
+  readonly trustedIncarnation?: number | undefined;
 }
 
 /** The public state of a member, consistent as of its latest step. */
@@ -23,6 +28,8 @@ export interface MemberView {
   readonly id: NodeId;
   readonly role: Role;
   readonly term: Term;
+  /** Identifies this process among all that have run as this node. */
+  readonly incarnation?: number | undefined;
   /** Null also on a leader that waits for its majority, because another one may exist. */
   readonly leaderId: NodeId | null;
   readonly firstIndex: LogIndex;
@@ -100,6 +107,7 @@ export function statusOf(state: RaftState): MachineStatus {
     id: state.config.self,
     role: state.role.kind,
     term,
+    incarnation: state.announcedIncarnation,
     leaderId: leader?.isCutOff === true ? null : leaderId,
     firstIndex: log.firstIndex,
     lastIndex: log.lastIndex,
@@ -118,6 +126,7 @@ export function statusOf(state: RaftState): MachineStatus {
         isCaughtUp: leader?.catchUps.has(id) === true ? isCaughtUp(state, leader, id) : null,
         matchIndex: progress?.matchIndex ?? null,
         appliedIndex: progress?.appliedIndex ?? null,
+        trustedIncarnation: leader === null ? undefined : trustedIncarnation(state, id),
       };
     }),
     membership,
@@ -131,4 +140,8 @@ export function statusOf(state: RaftState): MachineStatus {
     refusedMessages: state.refusedMessages,
     overload: state.overload.status,
   };
+}
+
+function trustedIncarnation(state: RaftState, id: NodeId): number | undefined {
+  return state.hasForgotten(id) ? undefined : state.disks.get(id)?.incarnation;
 }

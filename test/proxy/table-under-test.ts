@@ -97,6 +97,7 @@ export class TableUnderTest {
     };
     this.table = new SessionTable(settings, (message) => this.posted.push(message), {
       monotonicNs: () => BigInt(this.#nowMs * 1e6),
+      every: () => () => undefined,
       connect: () => {
         const server = new FakeSocket();
         this.#servers.push(server);

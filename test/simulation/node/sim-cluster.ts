@@ -369,6 +369,7 @@ function wiresOf(network: Network): Wires {
     proxy: {
       ports: { readWrite, readOnly, forwardReadWrite, forwardReadOnly },
       mysql: bytes('mysql'),
+      probes: bytes('probe'),
     },
   };
 }

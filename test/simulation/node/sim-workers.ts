@@ -3,6 +3,9 @@ import type { Random } from '../../../base/random.ts';
 import type { CommitForecast } from '../../../proxy/core/commit-forecast.ts';
 import type { ProxyPlatform } from '../../../proxy/node-proxy.ts';
 import { type PortName, portNames } from '../../../proxy/options.ts';
+import { SharedGate } from '../../../proxy/shared-gate.ts';
+import { answerProbes } from '../../../proxy/worker/probe-link.ts';
+import type { ServerAddress } from '../../../proxy/worker/session-socket.ts';
 import { SessionTable, sweepMs } from '../../../proxy/worker/session-table.ts';
 import type { FromWorker, ToWorker } from '../../../proxy/worker/worker-messages.ts';
 import type { WorkerPoolOptions, Workers } from '../../../proxy/worker-pool.ts';
@@ -16,6 +19,8 @@ import { type ByteConnections, ByteSocket } from './byte-socket.ts';
 export interface ProxyWires {
   readonly ports: Readonly<Record<PortName, ByteConnections>>;
   readonly mysql: ByteConnections;
+  /** Real nodes tell these from sessions in the TLS handshake. */
+  readonly probes: ByteConnections;
 }
 
 /** Numbers of ports, the same on every host. */
@@ -80,6 +85,7 @@ class SimWorkers implements Workers {
         (message) => this.#toMain(worker, message),
         {
           monotonicNs: () => BigInt(Math.floor(this.#process.clock.monotonicMs() * 1e6)),
+          every: (ms, callback) => this.#process.clock.every(ms, callback),
           connect: (address) => this.#connect(address),
           ownAddresses: () => [],
           whenRead: (callback) => void after(this.#process.clock, 0, callback),
@@ -97,6 +103,12 @@ class SimWorkers implements Workers {
       });
       this.#stops.push(stop);
     }
+    const gate = new SharedGate(settings.gateBuffer);
+    this.#stops.push(
+      this.#wires.probes.listen(this.#process, (transport) =>
+        answerProbes(ByteSocket.accepted(this.#process, transport, { allowHalfOpen: true }), gate),
+      ),
+    );
     return Promise.resolve();
   }
 
@@ -133,11 +145,11 @@ class SimWorkers implements Workers {
     simulation.at(arrivesUs, () => this.#process.enter(arrive));
   }
 
-  #connect({ host, port }: { readonly host: string; readonly port: number }): ByteSocket {
+  #connect({ host, port, isForProbes }: ServerAddress): ByteSocket {
     const isLocal = port === portNumbers.mysql;
     const to = isLocal ? `${this.#process.host.name}/mysqld` : `${host}/sidecar`;
     const name = portNames.find((candidate) => portNumbers[candidate] === port);
     const wire = isLocal || name === undefined ? this.#wires.mysql : this.#wires.ports[name];
-    return ByteSocket.connecting(this.#process, wire, to);
+    return ByteSocket.connecting(this.#process, isForProbes ? this.#wires.probes : wire, to);
   }
 }
