@@ -1,4 +1,4 @@
-import { OperationalError } from '../base/errors.ts';
+import { codeOf, messageOf, OperationalError } from '../base/errors.ts';
 
 /** The error codes of the benchmark. Each has a row in bench/README.md. */
 export const benchErrorCodes = [
@@ -21,4 +21,10 @@ export class BenchError extends OperationalError {
   constructor(code: BenchErrorCode, message: string, options: { readonly cause?: unknown } = {}) {
     super(code, message, options);
   }
+}
+
+/** An error as the results name it. */
+export function failureText(thrown: unknown): string {
+  const code = codeOf(thrown);
+  return code === undefined ? messageOf(thrown) : `${code}: ${messageOf(thrown)}`;
 }

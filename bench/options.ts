@@ -56,14 +56,14 @@ What to measure:
 How much:
   --threads 1,16,64       sessions of each load
   --clients 1,16,64,256   clients of each load on Raft alone
-  --seconds 2             length of each load
+  --seconds 2             length of each load in each round
   --warm-up 20            seconds for which binraft works in commit before it is measured
-  --rounds 3              turns of each contender
+  --rounds 3              how often each contender is measured
   --faults 15             how often each kind of failover is measured, over all rounds
 
 Where:
   --out FOLDER            results (default: bench/results, which also updates the manual;
-                          with --quick or --cluster: bench/work/results)
+                          for release, --quick and --cluster: bench/work/results)
   --data-dir FOLDER       the servers' data; its disk is what is measured (default: bench/work)
   --base-port ${defaultBasePort}       the first of ${portsUsed} ports on loopback
   --mysqld PATH           the server that everybody runs (default: as binraft up finds it)
@@ -85,7 +85,7 @@ export function readOptions(
   }
   const cluster = clusterOf(values);
   const isCommitOnly = values.quick || cluster !== null;
-  const out = resolve(values.out ?? (isCommitOnly ? ownOut : defaultOut));
+  const out = resolve(values.out ?? usualOut(isCommitOnly, positionals));
   if (isCommitOnly) checkCommitOnly(positionals, out);
   const named = isCommitOnly ? ['commit'] : positionals.flatMap(withParts);
   const usual = values.quick ? defaults.quick : defaults.whole;
@@ -118,6 +118,10 @@ export function readOptions(
     }),
     mysqld: values.mysqld ?? mysqldOfUser ?? null,
   };
+}
+
+function usualOut(isCommitOnly: boolean, named: readonly string[]): string {
+  return isCommitOnly || named.join() === 'release' ? ownOut : defaultOut;
 }
 
 /** `growth` includes `data-growth`, which has results of its own. */

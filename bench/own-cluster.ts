@@ -11,8 +11,8 @@ import type { ComparisonOptions } from './comparisons/comparison.ts';
 import type { ComparisonPlan } from './core/comparison.ts';
 import type { TurnSample } from './core/sample.ts';
 import { BenchError } from './errors.ts';
-import { loadsOf } from './load-turn.ts';
 import type { ComparisonResult } from './runner.ts';
+import { loadsOf } from './slices/loads.ts';
 import { statementTimeoutMs } from './sql.ts';
 import { type LoadEndpoint, prepareTables, runLoad, type SysbenchHost } from './sysbench.ts';
 

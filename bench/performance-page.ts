@@ -37,6 +37,7 @@ const storedSchema = z.object({
       x: z.number(),
       metrics: z.partialRecord(z.enum(metricNames), z.number()),
       distribution: z.array(z.tuple([z.number(), z.number()])),
+      slices: z.array(z.partialRecord(z.enum(metricNames), z.number())).optional(),
     }),
   ),
 });

@@ -23,21 +23,24 @@ export interface ServerPorts {
 export const defaultBasePort = 20_000;
 /** Leaves space for the ports of seven binraft nodes. */
 const serversOffset = 800;
-const frontEndOffset = 850;
+/** Up to ten systems run side by side. Each has a slot of this many ports in every hundred. */
+const slotPorts = 10;
 /** How many ports are used from the base on. */
 export const portsUsed = 900;
 
-export function benchPorts(basePort: number): BenchPorts {
+export function benchPorts(basePort: number, slot = 0): BenchPorts {
+  const binraftBase = basePort + slot * slotPorts;
   const server = (number: number): ServerPorts => {
-    const first = basePort + serversOffset + number * 10;
+    const first = binraftBase + serversOffset + number * 3 - 2;
     return { mysql: first, admin: first + 1, group: first + 2 };
   };
   return {
-    binraftBase: basePort,
+    binraftBase,
     server,
-    frontEnd: basePort + frontEndOffset,
+    frontEnd: binraftBase + serversOffset,
     betweenNodes: [1, 2, 3].flatMap((number) => [
-      localPorts(basePort, number).raft,
+      localPorts(binraftBase, number).raft,
+      localPorts(binraftBase, number).forwardReadWrite,
       server(number).group,
       server(number).admin,
     ]),

@@ -12,7 +12,7 @@ import { renderTable } from '../tools/text/table.ts';
 import { createTerminal, type Terminal } from '../tools/text/terminal.ts';
 import type { Comparison } from './comparisons/comparison.ts';
 import { comparisons } from './comparisons/registry.ts';
-import type { Verdict } from './core/bars.ts';
+import { isSurelyMissed, type Verdict } from './core/bars.ts';
 import type { ComparisonPlan } from './core/comparison.ts';
 import { latencyChart } from './core/latency-chart.ts';
 import { barTable, resultTable } from './core/report.ts';
@@ -150,8 +150,10 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
       signal,
       onProgress: (progress) => showProgress(comparison, own, progress),
     });
-    await publish(own, { comparison, result, machine });
-    isComplete &&= result.failures.length === 0;
+    const verdicts = await publish(own, { comparison, result, machine });
+    const losses = comparison.hasBindingBars === true ? verdicts.filter(isSurelyMissed) : [];
+    for (const { bar } of losses) terminal.line(`failed: a real loss in ${bar.title}`);
+    isComplete &&= result.failures.length === 0 && losses.length === 0;
   }
   terminal.line(`Samples and charts are in ${options.out}`);
   return isComplete ? 0 : exitFailed;
@@ -160,7 +162,7 @@ async function run(options: BenchOptions, chosen: readonly Comparison[]): Promis
 async function publish(
   options: BenchOptions,
   measured: Pick<ResultFile, 'comparison' | 'machine' | 'result'>,
-): Promise<void> {
+): Promise<readonly Verdict[]> {
   const { threads, clients, seconds, warmUpSeconds, rounds, faults } = options;
   const verdicts = await writeResults(options.out, {
     ...measured,
@@ -170,6 +172,7 @@ async function publish(
   if (options.updatesPage) await updatePages(options.out);
   // One round of a few seconds is too little to judge a target by.
   print(measured.comparison, measured.result, options.isQuick ? [] : verdicts);
+  return verdicts;
 }
 
 /** Refuses a peer name that no comparison has, because it is probably a typing error. */

@@ -1,11 +1,11 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { codeOf, messageOf } from '../base/errors.ts';
-import type { Comparison, Contender } from './comparisons/comparison.ts';
+import type { Comparison, TurnContender } from './comparisons/comparison.ts';
 import type { TurnSample } from './core/sample.ts';
 import type { Settings } from './core/settings.ts';
 import type { Environment } from './environment.ts';
-import { BenchError } from './errors.ts';
+import { BenchError, failureText } from './errors.ts';
+import { SliceRun } from './slices/slice-run.ts';
 import { removeDirectory } from './work-directory.ts';
 
 export interface RunOptions {
@@ -39,15 +39,34 @@ export interface ComparisonResult {
 const timeoutFactor = 4;
 const timeoutExtraMs = 60_000;
 
-/**
- * Runs the contenders in the same order in each round (A B A B), so that drift of the machine
- * affects all alike. Rejects only when aborted.
- */
+/** Rejects only when aborted. */
 export async function runComparison(
-  comparison: Comparison,
+  { contenders }: Comparison,
   options: RunOptions,
 ): Promise<ComparisonResult> {
-  const { contenders } = comparison;
+  const results = [
+    await runTurns(
+      contenders.filter((contender) => 'run' in contender),
+      options,
+    ),
+    await new SliceRun(
+      contenders.filter((contender) => 'slices' in contender),
+      options,
+    ).run(),
+  ];
+  return {
+    samples: results.flatMap(({ samples }) => samples),
+    settings: new Map(results.flatMap(({ settings }) => [...settings])),
+    notes: results.flatMap(({ notes }) => notes),
+    failures: results.flatMap(({ failures }) => failures),
+  };
+}
+
+/** The order is the same in each round (A B A B), so that drift of the machine affects all alike. */
+async function runTurns(
+  contenders: readonly TurnContender[],
+  options: RunOptions,
+): Promise<ComparisonResult> {
   const samples: TurnSample[] = [];
   const settings = new Map<string, Settings>();
   const notes = new Set<string>();
@@ -69,7 +88,7 @@ export async function runComparison(
         samples.push(...measured);
       } catch (thrown) {
         options.signal.throwIfAborted();
-        failures.push(`round ${round}, ${contender.name}: ${describe(thrown)}`);
+        failures.push(`round ${round}, ${contender.name}: ${failureText(thrown)}`);
       }
       pace.end(contender);
     }
@@ -78,7 +97,7 @@ export async function runComparison(
 }
 
 async function runTurn(
-  contender: Contender,
+  contender: TurnContender,
   round: number,
   options: RunOptions & {
     record(sample: TurnSample): void;
@@ -116,20 +135,20 @@ async function runTurn(
 
 /** Estimates the remaining time, at first from the plan and then from the completed turns. */
 class Pace {
-  readonly #contenders: readonly Contender[];
+  readonly #contenders: readonly TurnContender[];
   readonly #options: RunOptions;
   readonly #took = new Map<string, number>();
   #round = 1;
-  #contender: Contender | null = null;
+  #contender: TurnContender | null = null;
   #turns = 0;
   #beganMs = 0;
 
-  constructor(contenders: readonly Contender[], options: RunOptions) {
+  constructor(contenders: readonly TurnContender[], options: RunOptions) {
     this.#contenders = contenders;
     this.#options = options;
   }
 
-  begin(round: number, contender: Contender): void {
+  begin(round: number, contender: TurnContender): void {
     this.#round = round;
     this.#contender = contender;
     this.#beganMs = this.#options.environment.clock.monotonicMs();
@@ -146,14 +165,14 @@ class Pace {
     });
   }
 
-  end(contender: Contender): void {
+  end(contender: TurnContender): void {
     const { clock } = this.#options.environment;
     this.#turns += 1;
     this.#took.set(contender.name, (clock.monotonicMs() - this.#beganMs) / 1000);
   }
 
   #secondsLeft(): number {
-    const each = (contender: Contender): number =>
+    const each = (contender: TurnContender): number =>
       this.#took.get(contender.name) ?? contender.turnSeconds;
     const round = this.#contenders.reduce((sum, contender) => sum + each(contender), 0);
     const done = this.#contenders
@@ -162,9 +181,4 @@ class Pace {
     const roundsLeft = this.#options.rounds - Math.floor(this.#turns / this.#contenders.length);
     return roundsLeft * round - done;
   }
-}
-
-function describe(thrown: unknown): string {
-  const code = codeOf(thrown);
-  return code === undefined ? messageOf(thrown) : `${code}: ${messageOf(thrown)}`;
 }

@@ -52,14 +52,12 @@ export async function runLoad(
     readonly test: SysbenchTest;
     readonly threads: number;
     readonly seconds: number;
-    readonly link?: Link;
   },
 ): Promise<SysbenchReport> {
   const args = [
     `--threads=${load.threads}`,
     `--time=${load.seconds}`,
     '--histogram=on',
-    ...(load.link === 'tls' ? ['--mysql-ssl=on'] : []),
     load.test,
     'run',
   ];
@@ -71,16 +69,16 @@ export async function runLoad(
   throw new BenchError('BENCH_LOAD_FAILED', message);
 }
 
-async function sysbench(
+/** The command line of sysbench for this target, without the test. */
+export async function sysbenchCommand(
   turn: SysbenchHost,
   { endpoints, database }: LoadTarget,
-  run: { readonly args: readonly string[]; readonly timeoutMs: number },
-): Promise<string> {
+): Promise<readonly string[]> {
   const [{ host = '127.0.0.1', user, password }] = endpoints;
   // Every user of the machine can read a command line.
   const secrets = join(turn.directory, 'sysbench.conf');
   await writeFile(secrets, `mysql-password=${quoted(password)}\n`, { mode: 0o600 });
-  const command = [
+  return [
     // sysbench reads its TLS files from its working directory.
     ...['env', `--chdir=${turn.directory}`],
     ...turn.launcher,
@@ -93,8 +91,15 @@ async function sysbench(
     `--mysql-db=${database}`,
     `--tables=${tables}`,
     `--table-size=${rowsPerTable}`,
-    ...run.args,
   ];
+}
+
+async function sysbench(
+  turn: SysbenchHost,
+  target: LoadTarget,
+  run: { readonly args: readonly string[]; readonly timeoutMs: number },
+): Promise<string> {
+  const command = [...(await sysbenchCommand(turn, target)), ...run.args];
   const result = await runProgram(command, { timeoutMs: run.timeoutMs, signal: turn.signal });
   turn.signal.throwIfAborted();
   if (result.status === 0) return result.stdout;

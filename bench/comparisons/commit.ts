@@ -10,16 +10,15 @@ import {
   type Profile,
 } from '../core/profiles.ts';
 import { metric } from '../core/sample.ts';
-import { isSlowed, type Load, loadsOf, loadTurn } from '../load-turn.ts';
+import { inSlices, isSlowed, type Load, type LoadPlan, loadsOf } from '../slices/loads.ts';
 import type { SysbenchTest } from '../sysbench.ts';
-import { startBinraft, startLastRelease } from '../systems/binraft.ts';
+import { startLastRelease, startThreeNodes } from '../systems/binraft.ts';
 import { startGroupBehindRouter } from '../systems/front-ends.ts';
-import { startGroupReplication } from '../systems/group-replication.ts';
+import { consistentReadsSql, startGroupReplication } from '../systems/group-replication.ts';
 import { startCommitHops } from '../systems/hops.ts';
 import { startSemisync } from '../systems/semisync.ts';
 import { startSingle } from '../systems/single.ts';
-import type { StartSystem } from '../systems/system.ts';
-import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
+import type { Comparison, ComparisonOptions, SliceContender } from './comparison.ts';
 
 const insert = 'oltp_insert';
 const readWrite = 'oltp_read_write';
@@ -30,84 +29,24 @@ const durable = 'semisync-durable';
 const hops = 'node-hops';
 const hopsTitle =
   'limit: one MySQL, acknowledged when two of three processes of Node have synced its binlog; no Raft, proxy or replica';
-/** The time to start the servers and create the tables. */
-const overheadSeconds = 8;
+const usualThreads = 16;
 /** The peers compile nothing while they run, and only have caches to fill. */
 const peerWarmUpSecondsMax = 2;
 
 /** Compares quorum commits with MySQL's own kinds of replication, and with a single server. */
 export function commitComparison(options: ComparisonOptions): Comparison {
-  const { threads, seconds } = options;
+  const { threads } = options;
   const tests = commitTests(options);
-  const local = loadsOf(tests, threads);
-  const all = options.isLoopbackOnly ? local : [...local, ...slowedLoads(threads)];
-  const contender = (
-    name: string,
-    title: string,
-    start: StartSystem,
-    loads: readonly Load[],
-  ): Contender => {
-    const isOurs = name === ours;
-    const isJavaScript = isOurs || name === hops || name === lastRelease.name;
-    const warmUpSeconds = isJavaScript
-      ? options.warmUpSeconds
-      : Math.min(options.warmUpSeconds, peerWarmUpSecondsMax);
-    return {
-      name,
-      title,
-      isOurs,
-      isLimit: name === hops,
-      isOnRequest: name === lastRelease.name,
-      tools: [
-        ...(name === routed ? ['mysqlrouter' as const] : []),
-        ...(loads.some(isSlowed) ? ['cc' as const] : []),
-      ],
-      turnSeconds: overheadSeconds + warmUpSeconds + loads.length * (seconds + 0.5),
-      run: (turn) =>
-        loadTurn(turn, start, { loads, seconds, warmUpSeconds, awaitsFollowers: true }),
-    };
-  };
   return {
     name: 'commit',
     title: 'commits of small transactions, three nodes on one machine',
     tools: ['sysbench'],
-    contenders: [
-      contender(
-        ours,
-        'binraft, 3 nodes, read-write port of the leader',
-        (turn) => startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'writes' }),
-        all,
-      ),
-      contender(
-        lastRelease.name,
-        `binraft ${lastRelease.version}, from the history of this checkout`,
-        startLastRelease,
-        local,
-      ),
-      contender(group, 'Group Replication, 3 members, single primary', startGroupReplication, all),
-      contender(routed, 'the same behind MySQL Router', startGroupBehindRouter, local),
-      contender(
-        durable,
-        'lossless semi-sync, 2 replicas, sync_relay_log=1',
-        (turn) => startSemisync(turn, true),
-        all,
-      ),
-      contender(
-        'semisync',
-        'lossless semi-sync, 2 replicas, relay log not synced',
-        (turn) => startSemisync(turn, false),
-        local,
-      ),
-      contender('single', 'one MySQL without replication', startSingle, local),
-      ...(threads.includes(1)
-        ? [contender(hops, hopsTitle, startCommitHops, loadsOf([insert], [1]))]
-        : []),
-    ],
+    contenders: contenders(options),
     bars: [
       ...bars(insert, loopback, group, { 1: 0.7, 16: 1, 64: 1 }),
       ...bars(insert, near, group, { 1: 1.15, 16: 1.15, 64: 1.1 }),
       ...bars(insert, loopback, durable, { 1: 1.2, 16: 2, 64: 2.2 }),
-      ...bars(readWrite, loopback, routed, { 1: 0.8, 16: 0.95, 64: 0.95 }),
+      ...bars(readWrite, loopback, routed, { 1: 0.8, 16: 0.8, 64: 0.8 }),
       ...bars(insert, loopback, lastRelease.name, { 1: 1, 16: 1, 64: 1 }),
       ...bars(readWrite, far, group, { 1: 0.65 }),
       ...bars(readWrite, farWithOwnDisk, group, { 1: 0.65 }),
@@ -128,6 +67,86 @@ export function commitComparison(options: ComparisonOptions): Comparison {
     ],
     table: { x: 'threads', distribution: 'latency', ratioOf: metric('throughput') },
     headline: { title: 'Commit latency of one INSERT', measure: insert },
+  };
+}
+
+function contenders(options: ComparisonOptions): Comparison['contenders'] {
+  const { threads } = options;
+  const local = loadsOf(commitTests(options), threads);
+  const slowed = options.isLoopbackOnly ? [] : slowedLoads(threads);
+  // The other ways in which applications connect are measured with the usual number of sessions.
+  const usual = local.filter((load) => load.test === readWrite && load.threads === usualThreads);
+  const varied = usual.flatMap((load): Load[] => [
+    { ...load, isolation: 'READ COMMITTED' },
+    { ...load, link: 'tls' },
+  ]);
+  const one = contenderOf.bind(null, options);
+  const others = [
+    one('binraft-forwarded', 'the same, read-write port of a follower', {
+      start: startThreeNodes,
+      loads: usual,
+      route: 'forwarded',
+    }),
+    one(lastRelease.name, `binraft ${lastRelease.version}, from the history of this checkout`, {
+      start: startLastRelease,
+      loads: local,
+    }),
+    one(group, 'Group Replication, 3 members, single primary', {
+      start: startGroupReplication,
+      loads: [...local, ...slowed],
+    }),
+    one(routed, 'the same behind MySQL Router', {
+      start: startGroupBehindRouter,
+      loads: [...local, ...varied],
+    }),
+    one('group-consistent', 'the same with group_replication_consistency = BEFORE', {
+      start: startGroupBehindRouter,
+      loads: usual,
+      sessionSql: consistentReadsSql,
+    }),
+    one(durable, 'lossless semi-sync, 2 replicas, sync_relay_log=1', {
+      start: (turn) => startSemisync(turn, true),
+      loads: [...local, ...slowed],
+    }),
+    one('semisync', 'lossless semi-sync, 2 replicas, relay log not synced', {
+      start: (turn) => startSemisync(turn, false),
+      loads: local,
+    }),
+    one('single', 'one MySQL without replication', { start: startSingle, loads: local }),
+    one(hops, hopsTitle, {
+      start: startCommitHops,
+      loads: loadsOf([insert], threads.includes(1) ? [1] : []),
+    }),
+  ];
+  return [
+    one(ours, 'binraft, 3 nodes, read-write port of the leader', {
+      start: startThreeNodes,
+      loads: [...local, ...varied, ...slowed],
+    }),
+    ...others.filter(({ slices }) => slices.loads.length > 0),
+  ];
+}
+
+function contenderOf(
+  { rounds, seconds, warmUpSeconds: longest }: ComparisonOptions,
+  name: string,
+  title: string,
+  plan: Omit<LoadPlan, 'seconds' | 'warmUpSeconds'>,
+): SliceContender {
+  const isOurs = name.startsWith(ours);
+  const isJavaScript = isOurs || name === hops || name === lastRelease.name;
+  const warmUpSeconds = isJavaScript ? longest : Math.min(longest, peerWarmUpSecondsMax);
+  return {
+    name,
+    title,
+    isOurs,
+    isLimit: name === hops,
+    isOnRequest: name === lastRelease.name,
+    tools: [
+      ...(plan.start === startGroupBehindRouter ? ['mysqlrouter' as const] : []),
+      ...(plan.loads.some(isSlowed) ? ['cc' as const] : []),
+    ],
+    ...inSlices({ ...plan, seconds, warmUpSeconds }, rounds),
   };
 }
 

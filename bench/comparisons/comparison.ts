@@ -1,24 +1,25 @@
 import type { ComparisonPlan, ContenderPlan } from '../core/comparison.ts';
 import type { Turn } from '../environment.ts';
+import type { LoadPlan } from '../slices/loads.ts';
 import type { ToolName } from '../tools.ts';
 
-/**
- * A set of contenders that are measured alternately (A B A B) for several rounds. Each turn starts
- * one contender on fresh data, measures it and stops it, so that contenders never run at the same
- * time and all start from the same state.
- */
+/** A set of contenders that are measured alternately for several rounds. */
 export interface Comparison extends ComparisonPlan {
   readonly contenders: readonly [Contender, ...Contender[]];
   /** Programs besides MySQL, found before anything is started. */
   readonly tools: readonly ToolName[];
   /** More rounds than this would say nothing new. */
   readonly roundsMax?: number;
+  /** The run fails if the whole interval of a value misses its bar. */
+  readonly hasBindingBars?: boolean;
 }
 
-export interface Contender extends ContenderPlan {
+export type Contender = TurnContender | SliceContender;
+
+interface ContenderNeeds extends ContenderPlan {
   /** Programs that only this contender needs. */
   readonly tools?: readonly ToolName[];
-  /** About how long a turn takes, for the first guess of the time left. */
+  /** About how long it takes in each round, for the first guess of the time left. */
   readonly turnSeconds: number;
   /**
    * Marks a minimal program that shows the best possible speed of a design. It runs only on
@@ -27,6 +28,15 @@ export interface Contender extends ContenderPlan {
   readonly isLimit?: boolean;
   /** Runs only if `--peers` names it. */
   readonly isOnRequest?: boolean;
+}
+
+/** Its system keeps running beside the others, and gets loads of sysbench in short slices. */
+export interface SliceContender extends ContenderNeeds {
+  readonly slices: LoadPlan;
+}
+
+/** For faults and long actions. Each turn starts on fresh data, and has the machine to itself. */
+export interface TurnContender extends ContenderNeeds {
   /** Records samples in the turn. An error ends only this turn, and is reported in the results. */
   run(turn: Turn): Promise<void>;
 }

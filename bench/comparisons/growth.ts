@@ -1,9 +1,9 @@
 import type { Bar } from '../core/bars.ts';
 import { metric } from '../core/sample.ts';
 import { grownMeasure, grownTurn, grownWarmUp, payloadSizes, payloadTurn } from '../growth-turn.ts';
-import { type LoadPlan, loadTurn } from '../load-turn.ts';
+import { inSlices, type LoadPlan } from '../slices/loads.ts';
 import { startBinraft } from '../systems/binraft.ts';
-import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
+import type { Comparison, ComparisonOptions, Contender, TurnContender } from './comparison.ts';
 
 const entries = 1_000_000;
 const valueBytes = 512;
@@ -16,8 +16,6 @@ const startsSeconds = 9;
 const fillSeconds = 12;
 /** The time to finish the largest puts that are still in flight when a load ends. */
 const largestSeconds = 2;
-/** The time to start the nodes with MySQL and create the tables, by cluster size. */
-const clusterSeconds = { 3: 13, 5: 17 } as const;
 const warmUpSeconds = 2;
 
 const [grown, empty, payloads] = ['raft-million', 'raft-empty', 'raft-payloads'] as const;
@@ -41,35 +39,33 @@ export function growthComparison(options: ComparisonOptions): Comparison {
     name: 'growth',
     title: 'longer logs, larger entries, more nodes; all on one machine',
     tools: ['sysbench'],
-    contenders: contenders(options.seconds),
+    contenders: contenders(options),
     bars: [memoryBar],
     charts: [],
     table: { x: 'clients', distribution: 'latency', ratioOf: metric('throughput') },
   };
 }
 
-function contenders(seconds: number): Comparison['contenders'] {
+function contenders({ rounds, seconds }: ComparisonOptions): Comparison['contenders'] {
   const ours = (
     name: string,
     title: string,
-    how: Pick<Contender, 'turnSeconds' | 'run'>,
+    how: Pick<TurnContender, 'turnSeconds' | 'run'> | ReturnType<typeof inSlices>,
   ): Contender => ({ name, title, isOurs: true, ...how });
-  const plan: LoadPlan = {
+  const plan: Omit<LoadPlan, 'start'> = {
     loads: [{ test: insert, threads: insertThreads }],
     seconds,
     warmUpSeconds,
-    awaitsFollowers: true,
   };
   const cluster = (name: string, nodes: 3 | 5): Contender =>
-    ours(name, `binraft, ${nodes} nodes, with MySQL`, {
-      turnSeconds: clusterSeconds[nodes] + warmUpSeconds + seconds,
-      run: (turn) =>
-        loadTurn(
-          turn,
-          (at) => startBinraft(at, { nodes, reads: 'read-index', load: 'writes' }),
-          plan,
-        ),
-    });
+    ours(
+      name,
+      `binraft, ${nodes} nodes, with MySQL`,
+      inSlices(
+        { ...plan, start: (turn) => startBinraft(turn, { nodes, reads: 'read-index' }) },
+        rounds,
+      ),
+    );
   const put = { seconds, valueBytes, warmUp: grownWarmUp };
   return [
     ours(grown, 'Raft of this project, 3 members, a log of 1,000,000 entries of 100 bytes', {

@@ -1,15 +1,14 @@
 import { metric } from '../core/sample.ts';
-import { loadsOf, loadTurn } from '../load-turn.ts';
-import { startBinraft } from '../systems/binraft.ts';
-import { startBehind } from '../systems/front-ends.ts';
+import { inSlices, type LoadPlan, loadsOf } from '../slices/loads.ts';
+import { startBinraft, startThreeNodes } from '../systems/binraft.ts';
+import { startBehind, startGroupBehindRouter } from '../systems/front-ends.ts';
+import { consistentReadsSql } from '../systems/group-replication.ts';
 import { startSingle } from '../systems/single.ts';
 import type { StartSystem } from '../systems/system.ts';
 import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
 
 const pointSelect = 'oltp_point_select';
-/** The time to start the servers and create the tables. */
-const overheadSeconds = 4.3;
-const warmUpSeconds = 2;
+const warmUpSeconds = 4;
 const lease = 'binraft-lease';
 const readIndex = 'binraft-read-index';
 const followers = 'binraft-followers';
@@ -18,46 +17,11 @@ const passTitle = 'limit: one MySQL behind some lines of Node that pass bytes an
 
 /** Compares point reads through binraft's ports, through other proxies, and without a proxy. */
 export function readsComparison(options: ComparisonOptions): Comparison {
-  const plan = { seconds: options.seconds, warmUpSeconds, awaitsFollowers: false };
-  const contender = (
-    name: string,
-    title: string,
-    start: StartSystem,
-    threads = options.threads,
-  ): Contender => ({
-    name,
-    title,
-    isOurs: name.startsWith('binraft'),
-    isLimit: name === pass,
-    turnSeconds: overheadSeconds + warmUpSeconds + threads.length * (options.seconds + 0.5),
-    run: (turn) => loadTurn(turn, start, { ...plan, loads: loadsOf([pointSelect], threads) }),
-  });
-  const many = options.threads.filter((threads) => threads > 1);
   return {
     name: 'reads',
     title: 'point selects, directly and through proxies',
     tools: ['sysbench', 'haproxy', 'mysqlrouter'],
-    contenders: [
-      contender(lease, 'read-write port of the leader, reads confirmed by lease', (turn) =>
-        startBinraft(turn, { nodes: 3, reads: 'lease', load: 'writes' }),
-      ),
-      contender(
-        readIndex,
-        'read-write port of the leader, each read confirmed by a quorum',
-        (turn) => startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'writes' }),
-      ),
-      contender(followers, 'read-only ports of both followers, half of the sessions each', (turn) =>
-        startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'follower reads' }),
-      ),
-      contender('direct', 'one MySQL without replication, no proxy', startSingle),
-      contender('haproxy', 'one MySQL behind HAProxy', (turn) => startBehind(turn, 'haproxy')),
-      contender('mysql-router', 'one MySQL behind MySQL Router', (turn) =>
-        startBehind(turn, 'mysqlrouter'),
-      ),
-      ...(many.length === 0
-        ? []
-        : [contender(pass, passTitle, (turn) => startBehind(turn, 'node'), many)]),
-    ],
+    contenders: contenders(options),
     bars: [],
     charts: [
       {
@@ -75,4 +39,52 @@ export function readsComparison(options: ComparisonOptions): Comparison {
     ],
     table: { x: 'threads', distribution: 'latency', ratioOf: metric('throughput') },
   };
+}
+
+function contenders({ rounds, seconds, threads }: ComparisonOptions): Comparison['contenders'] {
+  const loads = loadsOf([pointSelect], threads);
+  const one = (
+    name: string,
+    title: string,
+    start: StartSystem,
+    plan: Partial<LoadPlan> = {},
+  ): Contender => ({
+    name,
+    title,
+    isOurs: name.startsWith('binraft'),
+    isLimit: name === pass,
+    ...inSlices({ start, loads, seconds, warmUpSeconds, ...plan }, rounds),
+  });
+  return [
+    one(lease, 'read-write port of the leader, reads confirmed by lease', (turn) =>
+      startBinraft(turn, { nodes: 3, reads: 'lease' }),
+    ),
+    one(
+      readIndex,
+      'read-write port of the leader, each read confirmed by a quorum',
+      startThreeNodes,
+      { measuresIdle: true },
+    ),
+    one('binraft-forwarded', 'the same, read-write port of a follower', startThreeNodes, {
+      route: 'forwarded',
+    }),
+    one(
+      followers,
+      'read-only ports of both followers, half of the sessions each',
+      startThreeNodes,
+      { route: 'follower reads' },
+    ),
+    one('direct', 'one MySQL without replication, no proxy', startSingle),
+    one('haproxy', 'one MySQL behind HAProxy', (turn) => startBehind(turn, 'haproxy')),
+    one('mysql-router', 'one MySQL behind MySQL Router', (turn) =>
+      startBehind(turn, 'mysqlrouter'),
+    ),
+    one(
+      'group-consistent',
+      'Group Replication behind MySQL Router, group_replication_consistency = BEFORE',
+      startGroupBehindRouter,
+      { sessionSql: consistentReadsSql, measuresIdle: true },
+    ),
+    one(pass, passTitle, (turn) => startBehind(turn, 'node')),
+  ];
 }

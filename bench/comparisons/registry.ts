@@ -11,6 +11,7 @@ import { growthComparison } from './growth.ts';
 import { neighboursComparison } from './neighbours.ts';
 import { raftComparison } from './raft.ts';
 import { readsComparison } from './reads.ts';
+import { releaseComparison } from './release.ts';
 import { switchoverComparison } from './switchover.ts';
 import { tlsComparison } from './tls.ts';
 
@@ -30,9 +31,10 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['changes', changesComparison],
   ['follow', followComparison],
   ['cutover', cutoverComparison],
+  ['release', releaseComparison],
 ]);
 
 /** A run that names none has these, and takes an hour. The others run only if they are named. */
 export const usualComparisons: readonly string[] = [...comparisons.keys()].filter(
-  (name) => !['bulk', 'follow', 'cutover'].includes(name),
+  (name) => !['bulk', 'follow', 'cutover', 'release'].includes(name),
 );

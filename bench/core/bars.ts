@@ -1,4 +1,10 @@
-import { roundValues, type Series, type Statistic, type TurnSample } from './sample.ts';
+import {
+  ratioBetween,
+  roundValues,
+  type Series,
+  type Statistic,
+  type TurnSample,
+} from './sample.ts';
 import { pairByRound, type Spread, spreadOf } from './statistics.ts';
 
 /** A performance target: a limit that one measured value must meet. */
@@ -12,8 +18,8 @@ export interface Bar {
 }
 
 /**
- * The value that a target applies to. `ratio` compares two contenders round by round, and takes the
- * median. `worst` takes the worst round.
+ * The value that a target applies to. `ratio` compares two contenders, as `ratioBetween` does.
+ * `worst` takes the worst round.
  */
 export type BarSubject =
   | {
@@ -43,13 +49,19 @@ export function evaluateBars(
 ): readonly Verdict[] {
   return bars.map((bar) => {
     const values = valuesOf(bar.subject, samples);
-    const value = spreadOf(values);
+    const value =
+      bar.subject.kind === 'ratio' ? ratioBetween(samples, bar.subject) : spreadOf(values);
     if (value === null) return { bar, outcome: 'not measured', value, count: 0 };
     const deciding = bar.subject.kind === 'worst' ? worst(bar, value) : value.median;
     const isMet = isWithin(deciding, bar.limit);
     const count = values.length;
     return { bar, outcome: isMet ? 'met' : 'missed', value: { ...value, median: deciding }, count };
   });
+}
+
+/** Whether even the best end of the interval misses the target, so that chance is no explanation. */
+export function isSurelyMissed({ bar, value }: Verdict): boolean {
+  return value !== null && !isWithin(value.min, bar.limit) && !isWithin(value.max, bar.limit);
 }
 
 function valuesOf(subject: BarSubject, samples: readonly TurnSample[]): readonly number[] {

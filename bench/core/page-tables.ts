@@ -19,12 +19,13 @@ import {
   type Metric,
   metric,
   pooledDistribution,
+  ratioBetween,
   roundValues,
   type Series,
   samplesOf,
   type TurnSample,
 } from './sample.ts';
-import { pairByRound, spreadOf } from './statistics.ts';
+import { spreadOf } from './statistics.ts';
 
 // The tables of the manual and the README. They use the manual's words, and show no targets.
 
@@ -158,10 +159,9 @@ function headline(samples: Samples): Table {
 function ratios(samples: Samples): Table {
   const xs = sessionCounts(samples, insert);
   const cell = (measure: string, peer: string, x: number): string => {
-    const [ours = [], theirs = []] = ['binraft', peer].map((contender) =>
-      roundValues(samples, { contender, measure, x }, metric('throughput')),
-    );
-    const spread = spreadOf(pairByRound(ours, theirs, (our, their) => our / their));
+    const ours = { contender: 'binraft', measure, x };
+    const theirs = { ...ours, contender: peer };
+    const spread = ratioBetween(samples, { ours, theirs, statistic: metric('throughput') });
     if (spread === null) return '-';
     return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
   };

@@ -10,12 +10,13 @@ import {
   p50,
   p99,
   pooledDistribution,
+  ratioBetween,
   roundValues,
   type Series,
   type Statistic,
   type TurnSample,
 } from './sample.ts';
-import { median, pairByRound, type Spread, spreadOf } from './statistics.ts';
+import { median, type Spread, spreadOf } from './statistics.ts';
 
 /** The content of a table, independent of its output format. */
 export interface Table {
@@ -162,9 +163,8 @@ function ratioCell(
   const { reference, series } = pair;
   if (series.contender === reference.name) return nothing;
   const statistic: Statistic = plan.table.ratioOf;
-  const ours = roundValues(samples, { ...series, contender: reference.name }, statistic);
-  const theirs = roundValues(samples, series, statistic);
-  const spread = spreadOf(pairByRound(ours, theirs, (our, their) => our / their));
+  const ours = { ...series, contender: reference.name };
+  const spread = ratioBetween(samples, { ours, theirs: series, statistic });
   if (spread === null) return nothing;
   return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
 }

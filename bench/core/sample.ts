@@ -1,6 +1,12 @@
 import { type Distribution, pooled } from '../../base/distribution.ts';
 import { nearestRank } from '../../base/nearest-rank.ts';
-import type { RoundValue } from './statistics.ts';
+import {
+  pairByRound,
+  type RoundValue,
+  ratioInterval,
+  type Spread,
+  spreadOf,
+} from './statistics.ts';
 
 /** The result of one measure for one contender in one round. */
 export interface Sample {
@@ -13,7 +19,12 @@ export interface Sample {
   readonly distribution: Distribution;
   /** The metrics second by second, for measures that are charted over time. */
   readonly timeline?: readonly TimelinePoint[];
+  /** The metrics of each slice. Those at the same position of a round were measured side by side. */
+  readonly slices?: readonly Sample['metrics'][] | undefined;
 }
+
+/** The measure of a system without any load. */
+export const idleMeasure = 'idle';
 
 /** The metrics of one second, counted from the start of a measure. */
 export interface TimelinePoint {
@@ -24,6 +35,7 @@ export interface TimelinePoint {
 /** The metrics that a sample can have. Each also needs an entry in `metricFormats`. */
 export const metricNames = [
   'throughput',
+  'overhead',
   'sustained',
   'catchUpMs',
   'ignoredErrors',
@@ -34,6 +46,7 @@ export const metricNames = [
   'memoryRiseMiB',
   'cpuMicroseconds',
   'leaderCpuMicroseconds',
+  'cpuPercent',
   'diskKiB',
   'writtenKiB',
   'writtenMiB',
@@ -54,6 +67,8 @@ export interface MetricFormat {
 
 export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   throughput: { title: 'throughput', unit: '/s', digits: 0 },
+  /** The processor time of the leader's host, divided by that of its mysqld. */
+  overhead: { title: 'overhead', unit: '', digits: 2 },
   /** The throughput when the followers' catch-up time is included, so that deferred work counts. */
   sustained: { title: 'with catch-up', unit: '/s', digits: 0 },
   /** The time from the end of a load until all followers have applied it. */
@@ -76,6 +91,7 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   cpuMicroseconds: { title: 'CPU of members', unit: 'µs each', digits: 0 },
   /** The part of that time which the primary's host would bear. */
   leaderCpuMicroseconds: { title: 'CPU of leader', unit: 'µs each', digits: 0 },
+  cpuPercent: { title: 'CPU of members', unit: '% of a core', digits: 1 },
   /** Sent to the disk by all members, in whole pages. */
   diskKiB: { title: 'disk', unit: 'KiB each', digits: 1 },
   /** Written to files and sockets by all members. */
@@ -150,4 +166,35 @@ export function roundValues(
 /** The distributions of all rounds as one. */
 export function pooledDistribution(samples: readonly TurnSample[], series: Series): Distribution {
   return pooled(samplesOf(samples, series).map(({ distribution }) => distribution));
+}
+
+/**
+ * Our statistic divided by theirs. For slices, that is the mean ratio with its 95% interval. For
+ * turns, it is the median round with the range. Null if the two were never measured side by side.
+ */
+export function ratioBetween(
+  samples: readonly TurnSample[],
+  pair: { readonly ours: Series; readonly theirs: Series; readonly statistic: Statistic },
+): Spread | null {
+  const { ours, theirs, statistic } = pair;
+  const ratios = (values: typeof roundValues): readonly number[] =>
+    pairByRound(
+      values(samples, ours, statistic),
+      values(samples, theirs, statistic),
+      (our, their) => our / their,
+    );
+  return ratioInterval(ratios(sliceValues)) ?? spreadOf(ratios(roundValues));
+}
+
+/** Numbers the slices of all rounds as rounds of their own. A slice without any work has no ratio. */
+function sliceValues(
+  samples: readonly TurnSample[],
+  series: Series,
+  statistic: Statistic,
+): readonly RoundValue[] {
+  if (statistic.kind !== 'metric') return [];
+  return samplesOf(samples, series)
+    .flatMap(({ slices = [] }) => slices)
+    .map((slice, round) => ({ round, value: slice[statistic.name] ?? 0 }))
+    .filter(({ value }) => value > 0);
 }

@@ -1,4 +1,4 @@
-/** The median and the range of some values. */
+/** The median and the range of some values, or an estimate and its interval. */
 export interface Spread {
   readonly median: number;
   readonly min: number;
@@ -18,6 +18,22 @@ export function spreadOf(values: readonly number[]): Spread | null {
   const middle = median(values);
   if (middle === null) return null;
   return { median: middle, min: Math.min(...values), max: Math.max(...values) };
+}
+
+/** The geometric mean of ratios, and its 95% confidence interval. Null for fewer than two. */
+export function ratioInterval(ratios: readonly number[]): Spread | null {
+  const count = ratios.length;
+  if (count < 2) return null;
+  const logs = ratios.map(Math.log);
+  const mean = logs.reduce((sum, each) => sum + each) / count;
+  const variance = logs.reduce((sum, each) => sum + (each - mean) ** 2, 0) / (count - 1);
+  const margin = studentQuantile(count - 1) * Math.sqrt(variance / count);
+  return { median: Math.exp(mean), min: Math.exp(mean - margin), max: Math.exp(mean + margin) };
+}
+
+/** The 97.5% quantile of Student's t distribution, to within 1%. */
+function studentQuantile(degrees: number): number {
+  return [12.71, 4.3, 3.18, 2.78][degrees - 1] ?? 1.96 + 2.37 / degrees + 3.3 / degrees ** 2;
 }
 
 /** One value of one contender in one round. */

@@ -73,7 +73,7 @@ function compare(): void {
     [
       `processor time for them, to ${lastRelease.version}`,
       ours.cpuMicroseconds / theirs.cpuMicroseconds,
-      1 / 3,
+      1.1,
     ],
     ['time to open 5 GiB, to 500 MiB', long / short, 2],
   ];

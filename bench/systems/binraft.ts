@@ -14,11 +14,6 @@ import { type RunningSystem, requireGlobals } from './system.ts';
 export interface BinraftOptions {
   readonly nodes: number;
   readonly reads: 'read-index' | 'lease';
-  /**
-   * `writes`: the read-write port of the leader. `follower reads`: the read-only ports of all
-   * followers.
-   */
-  readonly load: 'writes' | 'follower reads';
   /** The `main.ts` of another release. */
   readonly main?: string;
 }
@@ -42,9 +37,22 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
     const others = all.filter(({ node }) => node !== leader.node);
     const primary: SqlEndpoint = { ...app, port: leader.ports.readWrite };
     const readers = others.map(({ ports }): SqlEndpoint => ({ ...app, port: ports.readOnly }));
-    const [first = primary, ...rest] = options.load === 'writes' ? [primary] : readers;
+    const [first = primary, ...rest] = readers;
+    const leaderPids = [leader.mysql.pid, leader.pid];
     return {
-      endpoints: [first, ...rest],
+      endpoints: [primary],
+      routes: {
+        forwarded: {
+          endpoints: [{ ...app, port: (others[0] ?? leader).ports.readWrite }],
+          hostPids: leaderPids,
+          serverPids: [leader.mysql.pid],
+        },
+        'follower reads': {
+          endpoints: [first, ...rest],
+          hostPids: others.flatMap(({ pid, mysql }) => [mysql.pid ?? [], pid].flat()),
+          serverPids: others.flatMap(({ mysql }) => mysql.pid ?? []),
+        },
+      },
       primary,
       writeClientFiles: async (target) =>
         await writeClientFiles(target, {
@@ -52,11 +60,11 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
           client: newAuthority('benchmark'),
         }),
       followers: others.map(({ ports }): SqlEndpoint => ({ ...app, port: ports.mysql })),
-      leaderPids: [leader.pid, leader.mysql.pid],
+      leaderPids,
       nodePids: all.map(({ pid }) => pid),
       check: async () => {
         await check({ turn, cluster, options, leader: leader.node, primary });
-        if (options.load === 'follower reads') await requireReplicas(turn, readers);
+        await requireReplicas(turn, readers);
       },
       [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
     };
@@ -66,13 +74,16 @@ export async function startBinraft(turn: Turn, options: BinraftOptions): Promise
   }
 }
 
+/** Three nodes with their defaults. */
+export function startThreeNodes(turn: Turn): Promise<RunningSystem> {
+  return startBinraft(turn, { nodes: 3, reads: 'read-index' });
+}
+
 /** Three nodes of the last release, taken from the history of this checkout. */
 export async function startLastRelease(turn: Turn): Promise<RunningSystem> {
   await using started = new AsyncDisposableStack();
   const { main } = started.use(new ReleasedProgram(lastRelease.commit));
-  const system = started.use(
-    await startBinraft(turn, { nodes: 3, reads: 'read-index', load: 'writes', main }),
-  );
+  const system = started.use(await startBinraft(turn, { nodes: 3, reads: 'read-index', main }));
   const kept = started.move();
   return { ...system, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }

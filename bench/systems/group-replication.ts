@@ -12,6 +12,9 @@ const joinTimeoutMs = 60_000;
 const readyTimeoutMs = 60_000;
 const readyPollMs = 100;
 
+/** With this setting, a member reads nothing before the group has confirmed that it is current. */
+export const consistentReadsSql = "SET SESSION group_replication_consistency = 'BEFORE'";
+
 /**
  * Group Replication as MySQL sets it up by itself: three members, a single primary, everything else
  * at its default.
@@ -41,6 +44,7 @@ export async function startGroupReplication(turn: Turn): Promise<RunningSystem> 
     endpoints: [primary],
     primary,
     followers,
+    writeClientFiles: (directory) => first.writeClientFiles(directory),
     leaderPids: [first.pid],
     check: () => check(turn, primary, followers),
     [Symbol.asyncDispose]: () => servers.disposeAsync(),

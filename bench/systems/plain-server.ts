@@ -3,7 +3,7 @@ import { cp, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { newAuthority, type Signer } from '../../base/x509.ts';
+import { authorityCertificate, newAuthority, type Signer } from '../../base/x509.ts';
 import { createDataDirectory } from '../../mysql-bridge/replication/server/data-directory.ts';
 import { writeIdentity } from '../../mysql-bridge/replication/server/identity-file.ts';
 import { dataDirectoryArgument } from '../../mysql-bridge/replication/server/left-behind.ts';
@@ -20,6 +20,7 @@ import { makeServerIdentity } from '../../node/identity/server-identity.ts';
 import type { Environment, Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
+import { writeClientFiles } from '../tls-files.ts';
 import { durableSettings } from './system.ts';
 
 /** Has all privileges on every server of a peer; made with the template. */
@@ -122,6 +123,12 @@ export class PlainServer implements AsyncDisposable {
       throw thrown;
     }
     return server;
+  }
+
+  /** Writes the files that sysbench needs for TLS. */
+  writeClientFiles(directory: string): Promise<void> {
+    const server = authorityCertificate(this.authority);
+    return writeClientFiles(directory, { server, client: this.authority });
   }
 
   get pid(): number {

@@ -1,7 +1,5 @@
-import { authorityCertificate } from '../../base/x509.ts';
 import type { Turn } from '../environment.ts';
 import { withSql } from '../sql.ts';
-import { writeClientFiles } from '../tls-files.ts';
 import { PlainServer } from './plain-server.ts';
 import { durableSettings, type RunningSystem, requireGlobals } from './system.ts';
 
@@ -12,11 +10,7 @@ export async function startSingle(turn: Turn): Promise<RunningSystem> {
   return {
     endpoints: [endpoint],
     primary: endpoint,
-    writeClientFiles: (directory) =>
-      writeClientFiles(directory, {
-        server: authorityCertificate(server.authority),
-        client: server.authority,
-      }),
+    writeClientFiles: (directory) => server.writeClientFiles(directory),
     followers: [],
     leaderPids: [server.pid],
     async check() {

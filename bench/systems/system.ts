@@ -2,6 +2,16 @@ import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type Query, readGlobals, type SqlEndpoint, withSql } from '../sql.ts';
 
+/** `forwarded`: a follower's read-write port. `follower reads`: all followers' read-only ports. */
+export type RouteName = 'forwarded' | 'follower reads';
+
+/** Where a load enters, and the processes of the host whose MySQL runs it. */
+export interface Route {
+  readonly endpoints: readonly [SqlEndpoint, ...SqlEndpoint[]];
+  readonly hostPids: readonly number[];
+  readonly serverPids: readonly number[];
+}
+
 /** Servers that together take a load: one MySQL, a group of them, or a cluster of this project. */
 export interface RunningSystem extends AsyncDisposable {
   /** The targets of the load. Threads are assigned to them round-robin. */
@@ -9,8 +19,10 @@ export interface RunningSystem extends AsyncDisposable {
   /** The server on which tables are created, and whose GTIDs the followers must reach. */
   readonly primary: SqlEndpoint;
   readonly followers: readonly SqlEndpoint[];
-  /** The processes that would run on the primary's host: its server and any proxy. */
+  /** The processes that would run on the primary's host: first its server, then any proxy. */
   readonly leaderPids: readonly number[];
+  /** For binraft only: the other ways into the cluster. */
+  readonly routes?: Readonly<Record<RouteName, Route>>;
   /** For binraft only: the node processes, without their MySQL servers. */
   readonly nodePids?: readonly number[];
   /** Writes the files that sysbench needs for TLS. Only systems with a TLS load need this. */

@@ -8,7 +8,9 @@ import { benchPorts, portsUsed } from '../../bench/ports.ts';
 
 test('without arguments everything is compared, with 1, 16 and 64 threads in three rounds', () => {
   expect(readOptions([], undefined)).toMatchObject({
-    chosen: [...comparisons.keys()].filter((name) => !['bulk', 'follow', 'cutover'].includes(name)),
+    chosen: [...comparisons.keys()].filter(
+      (name) => !['bulk', 'follow', 'cutover', 'release'].includes(name),
+    ),
     threads: [1, 16, 64],
     rounds: 3,
     peers: null,

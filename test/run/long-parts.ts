@@ -38,6 +38,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'five-nodes': faults('--rounds 1 --nodes 5'),
   'leader-kills': faults('--rounds 4 --nemesis kills'),
   'bad-days': script('test:bad-days --no-table'),
+  speed: script('bench release'),
   // Debian 12 has no package of these two.
   clients: script('test:clients --optional gh-ost --optional Connector/Python'),
   applications: script('test:applications'),
