@@ -2,7 +2,13 @@ import { Worker } from 'node:worker_threads';
 import type { Logger } from '../base/logger.ts';
 import { portTaken } from './claim-ports.ts';
 import { portNames } from './options.ts';
-import type { FromWorker, ToWorker, WorkerSettings } from './worker/worker-messages.ts';
+import { createSpreadLinks, type SpreadLinks } from './worker/connection-spread.ts';
+import type {
+  FromWorker,
+  ToWorker,
+  WorkerSettings,
+  WorkerStart,
+} from './worker/worker-messages.ts';
 
 /** The threads that carry sessions, as the main thread uses them. */
 export interface Workers {
@@ -35,7 +41,8 @@ export class WorkerPool implements Workers {
   }
 
   async open(): Promise<void> {
-    for (let index = 0; index < this.#options.workers; index += 1) this.#start(index);
+    for (const [index, links] of createSpreadLinks(this.#options.workers).entries())
+      this.#start(index, links);
     await Promise.all(this.#opened.map(({ promise }) => promise));
   }
 
@@ -59,10 +66,12 @@ export class WorkerPool implements Workers {
     await Promise.all(this.#workers.map((worker) => worker.terminate()));
   }
 
-  #start(index: number): void {
+  #start(index: number, spreadLinks: SpreadLinks): void {
+    const settings = { ...this.#options.settings, worker: index };
     const worker = new Worker(workerFile(), {
       name: `proxy-${index}`,
-      workerData: { ...this.#options.settings, worker: index } satisfies WorkerSettings,
+      workerData: { settings, spreadLinks } satisfies WorkerStart,
+      transferList: spreadLinks.channels.filter((channel) => channel !== null),
     });
     const opened = Promise.withResolvers<void>();
     const closed = Promise.withResolvers<void>();

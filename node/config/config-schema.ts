@@ -2,17 +2,23 @@ import { availableParallelism } from 'node:os';
 import { z } from 'zod';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { isHost } from '../../base/host.ts';
+import { usableMemoryBytes } from '../../base/memory-limit.ts';
 import { defaultPriority } from '../../cluster/status/rank.ts';
 import { isNetwork } from '../../proxy/worker/networks.ts';
 import { isNodeId } from '../../raft/core/types.ts';
 import { membersMax } from './member-issues.ts';
 
+const proxyWorkersMax = 64;
+/** A busy worker takes about 50 MiB, so all together take at most a tenth of the memory. */
+const memoryBytesPerWorker = 512 * 1024 * 1024;
+
 /**
  * The default number of proxy threads. mysqld and the node's main thread need processors too, and
  * one thread with many sessions makes fewer system calls than two with half as many.
  */
-export function proxyWorkersOf(processors: number): number {
-  return Math.min(4, Math.max(1, Math.floor(processors / 2)));
+export function proxyWorkersOf(processors: number, memoryBytes: number): number {
+  const fitting = Math.min(processors / 2, memoryBytes / memoryBytesPerWorker, proxyWorkersMax);
+  return Math.max(1, Math.floor(fitting));
 }
 
 export const tickMsMin = 5;
@@ -216,7 +222,11 @@ export const nodeSchema = z
     proxy: z
       .strictObject({
         /** Threads that carry client traffic. */
-        workers: z.int().min(1).max(64).default(proxyWorkersOf(availableParallelism())),
+        workers: z
+          .int()
+          .min(1)
+          .max(proxyWorkersMax)
+          .default(proxyWorkersOf(availableParallelism(), usableMemoryBytes())),
         sessionsMax: z.int().min(1).max(65_536).default(1000),
         /** A new connection waits this long for a primary before it gets an error. */
         failoverWaitMs: z.int().min(0).max(600_000).default(scaledDeadline(10_000)),

@@ -1,4 +1,4 @@
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { SystemClock } from '../../base/clock.ts';
@@ -8,6 +8,7 @@ import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { balancedOrigin, type ClientOrigin } from '../core/login/proxy-header.ts';
 import type { PortName, ProxyCertificates } from '../options.ts';
 import { isForwarding } from './binding.ts';
+import { ConnectionSpread } from './connection-spread.ts';
 import { readHeader } from './header-reader.ts';
 import { Listeners } from './listeners.ts';
 import { Networks } from './networks.ts';
@@ -17,7 +18,7 @@ import type { SessionSocket } from './session-socket.ts';
 import { SessionTable, sweepMs } from './session-table.ts';
 import { systemWorld } from './system-world.ts';
 import { TlsClient, tlsForClients } from './tls-client.ts';
-import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts';
+import type { FromWorker, ToWorker, WorkerSettings, WorkerStart } from './worker-messages.ts';
 
 /** How long clients may take to read the last error when the node closes. */
 const closeMs = 500;
@@ -33,15 +34,19 @@ class ProxyWorker {
   #tls: TlsAcceptor | null;
   readonly #balancers: Networks;
   readonly #listeners: Listeners;
+  readonly #pending = new Map<PortName, PendingLogins>();
   #sweep: NodeJS.Timeout | null = null;
 
-  constructor(settings: WorkerSettings, post: (message: FromWorker) => void) {
+  constructor({ settings, spreadLinks }: WorkerStart, post: (message: FromWorker) => void) {
     this.#settings = settings;
     this.#post = post;
     this.#balancers = new Networks(settings.balancers);
     this.#table = new SessionTable(settings, post, systemWorld);
     this.#tls = this.#acceptorFor(settings);
-    this.#listeners = new Listeners(settings.addresses, (name) => this.#createServer(name));
+    const spread = new ConnectionSpread(spreadLinks, (socket, name) => this.#accept(socket, name));
+    this.#listeners = new Listeners(settings.addresses, (name) =>
+      createServer({ allowHalfOpen: true, noDelay: true }, (socket) => spread.accept(socket, name)),
+    );
   }
 
   async open(): Promise<void> {
@@ -82,22 +87,25 @@ class ProxyWorker {
     this.#sweep = null;
   }
 
-  #createServer(name: PortName): Server {
-    const { loginTimeoutMs, sessionsMax } = this.#settings.limits;
-    // Limits the connections that still wait for the first bytes of a node or a load balancer.
-    const pending = new PendingLogins(new SystemClock(), {
-      deadlineMs: loginTimeoutMs,
-      connectionsMax: Math.max(sessionsMax, defaultPendingLimits.connectionsMax),
-    });
-    return createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-      // The default of ten probes would end idle sessions in a disturbance of ten seconds.
-      socket.setKeepAlive(true, 30_000, 1000, 20);
-      this.#keepSweeping();
-      if (isForwarding(name)) this.#acceptForwarded(socket, name, pending);
-      else if (this.#balancers.has(originOf(socket).address))
-        this.#acceptBalanced(socket, name, pending);
-      else this.#table.accept(this.#client(socket), name, originOf(socket));
-    });
+  #accept(socket: Socket, name: PortName): void {
+    // The default of ten probes would end idle sessions in a disturbance of ten seconds.
+    socket.setKeepAlive(true, 30_000, 1000, 20);
+    this.#keepSweeping();
+    if (isForwarding(name)) this.#acceptForwarded(socket, name, this.#pendingAt(name));
+    else if (this.#balancers.has(originOf(socket).address))
+      this.#acceptBalanced(socket, name, this.#pendingAt(name));
+    else this.#table.accept(this.#client(socket), name, originOf(socket));
+  }
+
+  /** Limits the connections that still wait for the first bytes of a node or a load balancer. */
+  #pendingAt(name: PortName): PendingLogins {
+    const { loginTimeoutMs: deadlineMs, sessionsMax } = this.#settings.limits;
+    const connectionsMax = Math.max(sessionsMax, defaultPendingLimits.connectionsMax);
+    const pending =
+      this.#pending.get(name) ??
+      new PendingLogins(new SystemClock(), { deadlineMs, connectionsMax });
+    this.#pending.set(name, pending);
+    return pending;
   }
 
   #acceptForwarded(socket: Socket, name: PortName, pending: PendingLogins): void {
@@ -152,8 +160,6 @@ const port = parentPort;
 assert(port !== null, 'this file is run as a worker thread');
 // The main thread is the only one that starts this file, with settings of this type.
 // A message wakes it as soon as `Atomics.waitAsync` would, which needs more care.
-const worker = new ProxyWorker(workerData as WorkerSettings, (message) =>
-  port.postMessage(message),
-);
+const worker = new ProxyWorker(workerData as WorkerStart, (message) => port.postMessage(message));
 port.on('message', (message: ToWorker) => worker.receive(message));
 await worker.open();

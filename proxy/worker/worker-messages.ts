@@ -14,6 +14,7 @@ import type {
   ServerTrust,
 } from '../options.ts';
 import type { BlockingSession, ProxyView, SessionList } from '../proxy-api.ts';
+import type { SpreadLinks } from './connection-spread.ts';
 import type { MainAnswer, MainRequest } from './main-requests.ts';
 
 /** The settings with which a worker is started. */
@@ -37,6 +38,12 @@ export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   readonly hasAdmission?: boolean;
   readonly administrator?: string | undefined;
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The data with which a worker's thread is started. */
+export interface WorkerStart {
+  readonly settings: WorkerSettings;
+  readonly spreadLinks: SpreadLinks;
 }
 
 /**

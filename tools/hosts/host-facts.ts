@@ -11,6 +11,7 @@ import {
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { usableMemoryBytes } from '../../base/memory-limit.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { freeBytesMin } from '../../node/directory/data-directory.ts';
 import { checkPortsFree, portsOf } from '../../node/ports.ts';
@@ -18,7 +19,6 @@ import { packageVersion } from '../../node/version.ts';
 import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { findPresentMySql } from '../install/locate-mysql.ts';
 import type { DiskFact, HostFacts, HostNeeds, MySqlFact, PortsFact } from './evaluate-host.ts';
-import { usableMemoryBytes } from './memory-limit.ts';
 import { type HostCapacity, sizesOf } from './sizing.ts';
 
 const syncsMax = 30;

@@ -94,8 +94,11 @@ test('members that differ do not change the fingerprint of the settings: they ma
   expect(otherMembers).not.toBe(members);
 });
 
-test('half of the processors carry client traffic, at least one and at most four', () => {
-  expect([1, 2, 4, 7, 64].map(proxyWorkersOf)).toEqual([1, 1, 2, 3, 4]);
+test('half of the processors carry client traffic, as far as the memory allows', () => {
+  const gibibyte = 1024 ** 3;
+  const byProcessors = [1, 2, 4, 7, 64, 256].map((count) => proxyWorkersOf(count, 64 * gibibyte));
+  expect(byProcessors).toEqual([1, 1, 2, 3, 32, 64]);
+  expect([0.25, 2, 8].map((size) => proxyWorkersOf(64, size * gibibyte))).toEqual([1, 4, 16]);
 });
 
 test('a table lines up, with numbers to the right and no colours unless asked for', () => {

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { cgroupMemoryLimit } from '../../../base/memory-limit.ts';
 import { configOf } from '../../../node/config/config.ts';
 import { hostSettings, resizedSettings, withSizes } from '../../../tools/hosts/host-settings.ts';
 import { runInitInto } from '../../../tools/hosts/init.ts';
-import { cgroupMemoryLimit } from '../../../tools/hosts/memory-limit.ts';
 import { openFilesFor, sizesFor, sizesOf } from '../../../tools/hosts/sizing.ts';
 
 const gibibyte = 1024 ** 3;
