@@ -97,12 +97,14 @@ test('the help names every comparison and every option', () => {
 });
 
 test('no two things listen on one port, and all ports are among those that are checked first', () => {
-  const ports = benchPorts(20_000);
-  const peers = [1, 2, 3].flatMap((number) => Object.values(ports.server(number)));
-  const nodes = [1, 2, 3, 4, 5, 6, 7].flatMap((node) =>
-    [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((offset) => ports.binraftBase + node * 100 + offset),
-  );
-  const all = [...peers, ports.frontEnd, ...nodes];
+  const all = [...Array(10).keys()].flatMap((slot) => {
+    const ports = benchPorts(20_000, slot);
+    const peers = [1, 2, 3].flatMap((number) => Object.values(ports.server(number)));
+    const nodes = [1, 2, 3, 4, 5, ...(slot === 0 ? [6, 7] : [])].flatMap((node) =>
+      [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((offset) => ports.binraftBase + node * 100 + offset),
+    );
+    return [...peers, ports.frontEnd, ...nodes];
+  });
 
   expect(new Set(all).size).toBe(all.length);
   expect(Math.max(...all)).toBeLessThan(20_000 + portsUsed);

@@ -14,6 +14,7 @@ import { reactionMutations } from './catalogue/reactions.ts';
 import { recoveryMutations } from './catalogue/recovery.ts';
 import { repairMutations } from './catalogue/repair.ts';
 import { snapshotMutations } from './catalogue/snapshots.ts';
+import { termProbeMutations } from './catalogue/term-probes.ts';
 import { trustMutations } from './catalogue/trust.ts';
 import { wiringMutations } from './catalogue/wiring.ts';
 import type { Mutation } from './mutation.ts';
@@ -28,6 +29,7 @@ export const mutations: readonly Mutation[] = [
   ...bridgeMutations,
   ...recoveryMutations,
   ...proxyMutations,
+  ...termProbeMutations,
   ...wiringMutations,
   ...clusterMutations,
   ...peopleMutations,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { median, pairByRound, spreadOf } from '../../../bench/core/statistics.ts';
+import { median, pairByRound, ratioInterval, spreadOf } from '../../../bench/core/statistics.ts';
 
 test.each([
   [[3], 3],
@@ -27,4 +27,15 @@ test('rounds are paired by their number, and one that a side has not measured is
   ];
 
   expect(pairByRound(ours, theirs, (our, their) => our / their)).toEqual([2, 5]);
+});
+
+test('the interval of ratios is that of their logarithms, by the t distribution', () => {
+  // The logarithms have the mean 0 and the standard error 1/30. With 9 degrees, t is 2.262.
+  const interval = ratioInterval(
+    Array.from({ length: 10 }, (_, at) => Math.exp(at % 2 ? 0.1 : -0.1)),
+  );
+  expect(interval?.median).toBeCloseTo(1, 6);
+  expect(interval?.min).toBeCloseTo(Math.exp(-2.262 / 30), 3);
+  expect(interval?.max).toBeCloseTo(Math.exp(2.262 / 30), 3);
+  expect(ratioInterval([1.1])).toBeNull();
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import { isOnlyProgress, proxyView } from '../../../node/status/proxy-view.ts';
 import type { ProxyView } from '../../../proxy/proxy-api.ts';
-import type { MemberKind } from '../../../raft/core/membership.ts';
+import { type MemberKind, voterMember } from '../../../raft/core/membership.ts';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
 import { raftStatus } from '../../support/node-status.ts';
@@ -141,4 +141,38 @@ test.each<[string, Partial<RaftStatus>, boolean]>([
   const before = raftStatus({ role: 'follower', leaderId: nodeId('n1'), commitIndex: logIndex(9) });
 
   expect(isOnlyProgress(before, { ...before, ...change })).toBe(isSame);
+});
+
+function trusted(id: string, kind: MemberKind = 'voter'): RaftStatus['peers'][number] {
+  return { ...peer(id, true, kind), trustedIncarnation: 5 };
+}
+
+function probed(raft: Partial<RaftStatus>): ProxyView['probeQuorum'] {
+  const leading = { role: 'leader', leaderId: nodeId('n2'), memberKind: 'voter' } as const;
+  const peers = [trusted('n1'), trusted('n3')];
+  return view({ kind: 'primary', term: 3 }, { ...leading, peers, ...raft }).probeQuorum;
+}
+
+test('witnesses confirm reads, but neither learners nor voters that have lost data', () => {
+  const only = { needed: 1, voters: [{ nodeId: 'n1', incarnation: 5, port: 7108 }] };
+  expect(probed({ peers: [trusted('n1', 'witness'), trusted('n3', 'learner')] })).toMatchObject(
+    only,
+  );
+  expect(probed({ peers: [trusted('n1'), peer('n3', true)] })).toMatchObject(only);
+});
+
+test('voters that cannot be probed still count for the size of the majority', () => {
+  const peers = [trusted('n1'), trusted('n3'), peer('n4', true), peer('n5', true)];
+  expect(probed({ peers })?.needed).toBe(2);
+  expect(probed({ peers: peers.slice(0, 3) })?.needed).toBe(2);
+  expect(probed({ peers: peers.slice(1) })).toBeUndefined();
+});
+
+test('nobody is probed while the members change, or the leader is cut off or removed', () => {
+  const incoming = [voterMember(nodeId('n2'), { host: '10.0.0.2', port: 1 })];
+  expect(probed({})).toBeDefined();
+  expect(probed({ membership: { incoming, outgoing: incoming } })).toBeUndefined();
+  expect(probed({ membershipIndex: logIndex(9), commitIndex: logIndex(8) })).toBeUndefined();
+  expect(probed({ leaderId: null })).toBeUndefined();
+  expect(probed({ memberKind: null })).toBeUndefined();
 });

@@ -245,6 +245,9 @@ test.each([
   n1.leadReady(['n2']);
   n1.receive('n2', introduction(digit, { stage: 'born' }));
   const { quorumRound } = n1.status;
+  n1.receive('n3', introduction('3', { stage: 'born' }));
+  const trusted = n1.status.peers.filter((peer) => peer.trustedIncarnation !== undefined);
+  expect(trusted.map(({ id }) => id)).toEqual(['n3']);
 
   for (let tick = 0; tick < 100 && n1.status.role === 'leader'; tick += 1) {
     n1.acknowledge('n2', n1.status.lastIndex, n1.status.readRound);

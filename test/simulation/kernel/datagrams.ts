@@ -46,6 +46,7 @@ export class Datagrams<Message> {
   readonly #eras = new Map<string, number>();
   /** The newest repeated message of each link, until it has arrived. */
   readonly #repeated = new Map<Link, Parcel<Message>>();
+  readonly #blocked: string[] = [];
 
   constructor(network: Network, options: DatagramsOptions<Message>) {
     this.#network = network;
@@ -70,6 +71,12 @@ export class Datagrams<Message> {
     this.#eras.set(name, (this.#eras.get(name) ?? 0) + 1);
   }
 
+  /** Drops this protocol alone from and to a process, until the returned function is called. */
+  block(name: string): () => void {
+    this.#blocked.push(name);
+    return () => void this.#blocked.splice(this.#blocked.indexOf(name), 1);
+  }
+
   /** `to` is the name of a process; nothing says whether it exists. */
   send(from: SimProcess, to: string, message: Message): void {
     if (!from.act()) return;
@@ -81,7 +88,10 @@ export class Datagrams<Message> {
     const repeatedBefore = isRepeated ? message : this.#repeated.get(link)?.message;
     const parcel = { from: from.name, to, message, link, text, sender: from, era, repeatedBefore };
     if (isRepeated) this.#repeated.set(link, parcel);
-    if (network.isLinkBlocked(link)) {
+    if (
+      network.isLinkBlocked(link) ||
+      this.#blocked.some((name) => name === from.name || name === to)
+    ) {
       this.#log('cut', parcel);
       this.#repeat(parcel);
     } else if (network.drawsLossOn(link)) {

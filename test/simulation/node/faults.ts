@@ -128,6 +128,8 @@ const stagedByKind: Readonly<Record<string, Fault>> = {
   /** Needs a server that leads in its first life, after another leader. */
   'reset-and-replay': (faults, { machine }) => faults.resetAndReplay(machine),
   'gtid-reused-in-term': (faults, context) => faults.reuseGtidInTerm(context),
+  'block-raft-and-pause': (faults, context) => faults.blockRaftAndPause(context),
+  'minority-and-pause': (faults, context) => faults.pauseInMinority(context),
   'lone-server-lost': (faults) => loseLoneServer(faults.cluster),
 };
 
@@ -247,6 +249,27 @@ export class ClusterFaults {
     const pauseUs = random.below(1_000_000, 4_000_000);
     const shape = PartitionShape.isolate;
     this.cut(partition({ shape, hosts, focus: machine.id, random }), pauseUs + forUs);
+    this.pause(machine.node?.process ?? null, pauseUs);
+  }
+
+  /** The same, but only Raft's port is blocked. So term probes reach voters of a later term. */
+  blockRaftAndPause({ machine, random }: FaultContext): void {
+    const pauseUs = random.below(1_500_000, 3_000_000);
+    this.later(pauseUs + 1_000_000, this.cluster.wires.raft.block(`${machine.id}/sidecar`));
+    this.pause(machine.node?.process ?? null, pauseUs);
+  }
+
+  /** The same for five nodes, of which one follower stays with the leader, and in its term. */
+  pauseInMinority({ machine, random }: FaultContext): void {
+    const [loyal = machine.id, ...majority] = this.cluster.ids.filter((id) => id !== machine.id);
+    const pauseUs = random.below(1_500_000, 3_000_000);
+    const links = [machine.id, loyal].flatMap((one) =>
+      majority.flatMap((other) => [
+        { from: one, to: other },
+        { from: other, to: one },
+      ]),
+    );
+    this.cut(links, pauseUs + 1_000_000);
     this.pause(machine.node?.process ?? null, pauseUs);
   }
 
