@@ -134,6 +134,16 @@ export function needsRollback(sent: readonly Statement[], { outcome }: Answer): 
   return outcome !== 'OK' && sent.some(({ sql }) => /^CREATE TRIGGER .*ROLLBACK TO/.test(sql));
 }
 
+/**
+ * On MySQL 8, a cascade to a child whose indexed expression fails changes the rows, but logs none.
+ * They stay changed if a handler hides the error. The manual advises against that handler.
+ */
+export function hidesFailedCascade({ sql }: Statement, catalog: Catalog): boolean {
+  const canFail = ({ references, indexedExpressions }: Table): boolean =>
+    references.length > 0 && indexedExpressions.some((expression) => expression.includes(' / `'));
+  return /(?:FUNCTION|TRIGGER) .*HANDLER FOR SQLEXCEPTION/.test(sql) && catalog.some(canFail);
+}
+
 /** Settings that every node has, and that the plain server is given too. */
 export const globalSettings: readonly string[] = ['--log-bin-trust-function-creators=ON'];
 

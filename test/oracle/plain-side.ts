@@ -6,6 +6,7 @@ import {
   asTheProxySends,
   endangersIndex,
   globalSettings,
+  hidesFailedCascade,
   needsRollback,
   withoutHostNames,
 } from './documented.ts';
@@ -78,7 +79,13 @@ export class PlainSide implements AsyncDisposable {
     };
     for (const step of steps) {
       const written = step(catalog);
-      if (written.some((statement) => endangersIndex(statement, catalog))) continue;
+      if (
+        written.some(
+          (statement) =>
+            endangersIndex(statement, catalog) || hidesFailedCascade(statement, catalog),
+        )
+      )
+        continue;
       for (const statement of written) {
         const answer = await send(statement);
         if (needsRollback(statements, answer))
