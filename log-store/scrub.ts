@@ -15,8 +15,8 @@ const idlePauseFactor = 9;
 const busyPauseFactor = 99;
 const pauseMsMin = 1;
 const pauseMsMax = 5000;
-/** The pause after a pass keeps the average rate below this, which is about 1 GiB in an hour. */
-const averageBytesPerMs = 300;
+/** The pause after a pass keeps the average rate below this, which is about 1 GiB in six hours. */
+const averageBytesPerMs = 50;
 const passPauseMsMin = 30_000;
 const passPauseMsMax = 24 * 3_600_000;
 

@@ -3,6 +3,7 @@ import { type AccessReport, requestAccess } from '../admin/consumer-routes.ts';
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import { endOnAssertion } from '../base/fatal.ts';
+import { IdleBackoff } from '../base/idle-backoff.ts';
 import type { Logger } from '../base/logger.ts';
 import { poll } from '../base/poll.ts';
 import type { ClusterWatch } from '../cluster/cluster-watch.ts';
@@ -12,6 +13,7 @@ import type {
   ConsumerIdentity,
 } from '../mysql-bridge/replication/consumers/consumer-access.ts';
 import { ConsumerList } from '../mysql-bridge/replication/consumers/consumer-list.ts';
+import type { Raft } from '../raft/raft-api.ts';
 import type { AccountFiles, NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig } from './config/config-schema.ts';
 import type { FlagFile } from './directory/flag-file.ts';
@@ -26,6 +28,7 @@ export interface AccessWatchOptions {
 }
 
 const everyMs = 1000;
+const idlePolls = 10;
 
 /**
  * Keeps asking the primary whether the administrator and this node's consumers still have access.
@@ -69,7 +72,11 @@ export class AccessWatch {
   }
 
   /** Watches until the returned function is called. */
-  start(watch: Pick<ClusterWatch, 'subscribe'>, access: PeerAccess): () => void {
+  start(
+    watch: Pick<ClusterWatch, 'subscribe'>,
+    access: PeerAccess,
+    raft: Pick<Raft, 'status'> | null,
+  ): () => void {
     const { clock, mark } = this.#options;
     if (mark === undefined) return () => undefined;
     this.#access = access;
@@ -77,8 +84,18 @@ export class AccessWatch {
       this.#leaderId = newestLeaderOf(cluster);
     });
     const stopSweeps = clock.every(everyMs, () => this.#sweep());
-    // The status explains why no primary answers, and the next poll asks again.
-    const stopPolls = poll(clock, { everyMs }, () => this.#review(mark).catch(endOnAssertion));
+    const backoff = new IdleBackoff(idlePolls);
+    const stopPolls = poll(clock, { everyMs }, async () => {
+      // Accounts change through the log. Consumers need their confirmation in any case.
+      const { commitIndex = null, leaderId = null } = raft?.status ?? {};
+      const mayRest = leaderId !== null && this.consumers.listed.length === 0;
+      if (!backoff.isDue(mayRest ? commitIndex : null)) return;
+      await this.#review(mark).catch((thrown: unknown) => {
+        endOnAssertion(thrown);
+        // The status explains why no primary answers, and the next poll asks again.
+        backoff.reset();
+      });
+    });
     return () => {
       stopSweeps();
       stopPolls();

@@ -59,7 +59,7 @@ export async function startDegradedMode(
   );
   await shell.openClientPorts(proxy);
   await shell.openAdminPort(control);
-  shell.startPolling(control);
+  shell.startPolling(control, null);
   return control;
 }
 

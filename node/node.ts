@@ -64,7 +64,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   await parts.zoneLag.load();
   const isNew = !world.exists(server.dataDirectory);
   await raft.open();
-  shell.startPolling(control);
+  shell.startPolling(control, raft);
 
   lifetime.own(bridge);
   lifetime.own(parts.flow.control).open();

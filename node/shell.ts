@@ -19,7 +19,7 @@ import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { CommitTimings } from '../mysql-bridge/replication/intake/commit-timings.ts';
 import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
-import type { RaftStatus } from '../raft/raft-api.ts';
+import type { Raft, RaftStatus } from '../raft/raft-api.ts';
 import { AccessWatch } from './access-watch.ts';
 import { AccountFiles, type NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
@@ -255,8 +255,8 @@ export class NodeShell {
   }
 
   /** Starts polling the status of all members, and the primary for the access of accounts. */
-  startPolling({ watch, access }: ControlPlane): void {
-    this.lifetime.defer(this.accessWatch.start(watch, access));
+  startPolling({ watch, access }: ControlPlane, raft: Pick<Raft, 'status'> | null): void {
+    this.lifetime.defer(this.accessWatch.start(watch, access, raft));
     watch.subscribe((cluster) => void this.#halfOpen.update(cluster));
     watch.subscribe((cluster) => this.#dns.check(cluster));
     watch.subscribe((cluster) => this.#monitor?.update(cluster));

@@ -84,7 +84,7 @@ class Witness {
       this.#publishView();
     });
     await raft.open();
-    this.#shell.startPolling(this.#control);
+    this.#shell.startPolling(this.#control, raft);
   }
 
   /** Drops the part of the log that no member can need from this witness any more. */

@@ -87,8 +87,10 @@ test('of five nodes two others must agree, and the next probe asks only the quic
   expect(isConfirmed()).toBe(true);
 
   for (const voter of [0, 2]) leader.answer(voter);
-  leader.read();
+  const next = leader.read();
   expect(leader.asked()).toEqual([1, 3]);
+  leader.answer(1);
+  expect(next(), 'answers to the first probe do not count again').toBe(false);
   expect(leader.fallBacks).toBe(0);
 });
 

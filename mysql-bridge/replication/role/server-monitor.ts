@@ -17,7 +17,9 @@ export interface MonitorEvents {
   onUnresponsive(reason: string): void;
   /** The server needs a restart or a rebuild. This ends the poll. */
   onUntrusted(trust: Trust): Promise<void>;
-  /** Called in every poll, to check for errant transactions and to measure progress. */
+  /** Asks the server one cheap question. True ends the poll, because nothing has happened. */
+  isAtRest(): Promise<boolean>;
+  /** Called in every other case, to check for errant transactions and to measure progress. */
   onPoll(): Promise<void>;
   onReplicaFaults(faults: readonly string[]): void;
   /** Receives the findings that leave the server running, such as a check that failed. */
@@ -91,22 +93,26 @@ export class ServerMonitor {
   async #poll(server: PolledServer): Promise<void> {
     const askedMs = this.#clock.monotonicMs();
     const { admin } = server;
-    const asked = admin.bypasses();
+    const asked = this.#ask(admin);
     if (this.#silence?.admin !== admin) this.#silence = { admin, sinceMs: askedMs };
     if (!(await this.#isAnsweredSoon(asked)) && !(await this.#answers(admin))) {
       if (server.isCurrent()) this.#events.onUnresponsive(this.#silenceText(askedMs));
       return;
     }
     this.#silence = null;
-    if (await this.#isSemisyncBroken(server, asked)) return;
+    const found = await this.#check('semisync', server, () => asked);
+    if (found === 'at-rest') return;
+    if (found !== null && (await this.#isSemisyncBroken(server, found))) return;
     await this.#check('GTIDs', server, () => this.#events.onPoll());
   }
 
+  async #ask(admin: ServerAdmin): Promise<Bypasses | 'at-rest'> {
+    return (await this.#events.isAtRest()) ? 'at-rest' : await admin.bypasses();
+  }
+
   /** Returns true if the server was reported as untrusted. */
-  async #isSemisyncBroken(server: PolledServer, asked: Promise<Bypasses>): Promise<boolean> {
+  async #isSemisyncBroken(server: PolledServer, found: Bypasses): Promise<boolean> {
     const { admin } = server;
-    const found = await this.#check('semisync', server, () => asked);
-    if (found === null) return false;
     const restore = (): Promise<Bypasses> => admin.restoreSemisync().then(() => admin.bypasses());
     const left = mayRestoreSemisync(found) ? await this.#check('semisync', server, restore) : null;
     const trust = classifyBypasses(left ?? found);

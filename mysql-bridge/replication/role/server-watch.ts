@@ -1,4 +1,5 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { IdleBackoff } from '../../../base/idle-backoff.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
@@ -19,6 +20,8 @@ import { ServerMonitor } from './server-monitor.ts';
 /** A wait of this length is the first sign of a fault. */
 const overdueMs = scaledDeadline(1000);
 const commitsStuckMs = scaledDeadline(5000);
+/** A server at rest gets all checks in one of this many polls. */
+const restPolls = 10;
 
 interface WatchContext {
   readonly parts: BridgeParts;
@@ -45,6 +48,9 @@ export class ServerWatch {
   readonly #applier: ApplierManager;
   readonly #missing = new MissingPolls();
   readonly #stopPolls = new ReplicationStopPolls();
+  readonly #backoff = new IdleBackoff(restPolls);
+  /** The `gtid_executed` of the last poll with all checks; null unless that found no fault. */
+  #checkedGtids: string | null = null;
   #replicaFaults: readonly string[] = [];
   #diskFault: string | null = null;
   /** Set when a probe has gone unanswered. See `#silence`. */
@@ -71,6 +77,7 @@ export class ServerWatch {
         onUnresponsive: (reason) => this.#onUnresponsive(reason),
         onUntrusted: (trust) => this.#onUntrusted(trust),
         onReplicaFaults: (faults) => this.#onReplicaFaults(faults),
+        isAtRest: () => this.#isAtRest(),
         onPoll: () => this.#onPoll(),
         report,
       },
@@ -149,6 +156,7 @@ export class ServerWatch {
 
   /** Forgets the replication errors of the previous role. */
   roleChanged(): void {
+    this.#backoff.reset();
     this.#replicaFaults = [];
     this.#stopPolls.forget();
     if (!this.#isWritable()) this.#commits.progress.forget();
@@ -221,6 +229,26 @@ export class ServerWatch {
     onChange();
   }
 
+  /**
+   * Whether the server has the whole log, and its most urgent check finds nothing new: that of
+   * semisync on a primary, whose commits show in the log, and that of the GTIDs on a replica.
+   */
+  async #isAtRest(): Promise<boolean> {
+    const { currentAppliedIndex: index, applier, running } = this.#server;
+    const checked = this.#checkedGtids;
+    this.#checkedGtids = null;
+    const isComplete = checked !== null && index === this.#context.parts.raft.status.lastIndex;
+    if (this.#backoff.isDue(isComplete && this.#unanswered === null ? index : null)) return false;
+    const isUnchanged = this.#isWritable()
+      ? (await running.bypasses()).semisync.length === 0
+      : (await running.executedGtids()) === checked;
+    if (!isUnchanged) return false;
+    this.#checkedGtids = checked;
+    applier.recordApplied(index);
+    this.#trustedPolls += 1;
+    return true;
+  }
+
   async #onPoll(): Promise<void> {
     this.#setUnanswered(null);
     const { executed, errant, vanished } = await this.#server.findErrant();
@@ -244,6 +272,7 @@ export class ServerWatch {
     const isBehind = appliedIndex < this.#context.parts.raft.status.commitIndex;
     if (isBehind && appliedIndex === appliedBefore) await this.#applier.stalled();
     await this.#checkMissing(executed);
+    this.#checkedGtids = executed.toString().replaceAll('\n', '');
     this.#trustedPolls += 1;
   }
 

@@ -62,7 +62,7 @@ import { AccountsLostError, StartProbe } from './start-probe.ts';
 import { checkTmpdir, removeTemporaryTables } from './temporary-files.ts';
 
 const readyPollMs = 20;
-const crashPollMs = 20;
+const crashPollMs = 25;
 const trimEveryMs = 60_000;
 const repairStopMs = 60_000;
 

@@ -5,12 +5,14 @@ import type { SqlRow } from './sql-session.ts';
 /** A hint for periodic queries: they fail after a second if a user's lock is in the way. */
 export const briefWait = '/*+ SET_VAR(lock_wait_timeout = 1) */';
 
-/** SHOW GLOBAL VARIABLES, by name. */
+/** SHOW GLOBAL VARIABLES, by name. With `names`, only those variables. */
 export async function readVariables(
   connection: SqlConnection,
   options: { readonly timeoutMs: number },
+  names: readonly string[] = [],
 ): Promise<ReadonlyMap<string, string>> {
-  return pairs(await connection.query('SHOW GLOBAL VARIABLES', options));
+  const filter = names.length === 0 ? '' : ` WHERE Variable_name IN ('${names.join("', '")}')`;
+  return pairs(await connection.query(`SHOW GLOBAL VARIABLES${filter}`, options));
 }
 
 /** The counters of the semisync source plugin. */

@@ -53,7 +53,8 @@ export class SettingsKeeper {
   async faults(): Promise<readonly SettingFault[]> {
     const { checks, maySkipSyncs, role, version } = this.#parts;
     const before = role();
-    const variables = await readVariables(checks, deadline);
+    const names = this.#required.map(({ name }) => name);
+    const variables = await readVariables(checks, deadline, names);
     const faultsAs = (checked: CheckedRole): readonly SettingFault[] =>
       checkSettings({ variables, role: checked, version, maySkipSyncs: maySkipSyncs() });
     if (before === role() && before !== 'changing') return faultsAs(before);

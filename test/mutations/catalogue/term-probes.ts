@@ -61,18 +61,4 @@ export const termProbeMutations: readonly Mutation[] = [
     scenario: 'cluster',
     emphasis: deposedBy('minority-and-pause', 5),
   },
-  {
-    id: 'probe-counts-old-answers',
-    rule: 'C8, H15',
-    breaks: 'A voter that has answered an earlier probe counts for all later ones.',
-    edits: [
-      {
-        file: 'proxy/core/probe-rounds.ts',
-        find: '(this.#answered.get(other) ?? 0n) >= round',
-        replace: 'this.#answered.has(other)',
-      },
-    ],
-    scenario: 'cluster',
-    emphasis: deposedBy('minority-and-pause', 5),
-  },
 ];

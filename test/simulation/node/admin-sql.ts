@@ -84,7 +84,10 @@ const forms: readonly Form[] = [
     /^SET GLOBAL (.+)$/,
     ([, list = '']) => done({ kind: 'set-global', settings: settingsOf(list) }),
   ],
-  [/^SHOW GLOBAL VARIABLES$/, () => facts({ kind: 'global-settings' }, variables)],
+  [
+    /^SHOW GLOBAL VARIABLES(?: WHERE Variable_name IN .*)?$/,
+    () => facts({ kind: 'global-settings' }, variables),
+  ],
   [
     /^SHOW GLOBAL STATUS LIKE 'Rpl\\_semi/,
     () => facts({ kind: 'semisync-status' }, semisyncCounters),

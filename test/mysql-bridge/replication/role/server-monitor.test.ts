@@ -178,6 +178,7 @@ class Watch implements AsyncDisposable {
         onUnresponsive: (reason) => say(`unresponsive: ${reason}`),
         onUntrusted: (trust) =>
           Promise.resolve(say(trust.kind === 'fine' ? 'fine' : `${trust.kind}: ${trust.reason}`)),
+        isAtRest: () => Promise.resolve(false),
         onPoll: () => Promise.resolve(say('poll')),
         report: ({ kind, reason }) => say(`${kind}: ${reason}`),
         onReplicaFaults: (faults) => {
