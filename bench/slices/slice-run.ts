@@ -40,6 +40,7 @@ export class SliceRun {
   readonly #settings = new Map<string, Settings>();
   readonly #notes = new Set<string>();
   readonly #failures = new Map<string, string>();
+  readonly #shown = new Set<string>();
   readonly #beganMs: number;
   #round = 1;
 
@@ -214,6 +215,10 @@ export class SliceRun {
 
   #show({ name: contender }: SliceContender, doing: string): void {
     const { environment, rounds } = this.#options;
+    // Slices alternate too fast to be read, and would flood a log.
+    const step = `${this.#round} ${contender} ${doing}`;
+    if (this.#shown.has(step)) return;
+    this.#shown.add(step);
     const planned =
       rounds * this.#contenders.reduce((sum, { turnSeconds }) => sum + turnSeconds, 0);
     const passed = (environment.clock.monotonicMs() - this.#beganMs) / 1000;
