@@ -27,10 +27,10 @@ export const defaultLedgerLimits: LedgerLimits = {
 };
 
 /**
- * The most that batching delays a commit on its way to a replica; see `LedgerPace`. A pause ten
- * times as long saves a seventh of the CPU time with one session, but makes reads that much staler.
+ * The most that batching delays a commit on its way to a replica; see `LedgerPace`. A longer pause
+ * saves CPU time with few sessions, but makes reads staler.
  */
-export const ledgerPauseMs = 10;
+export const ledgerPauseMs = 30;
 
 /**
  * Indexes the transactions of the committed Raft log. It knows which GTIDs are committed, and which
