@@ -1,4 +1,5 @@
 import { type Command, Help, type Option } from 'commander';
+import { packageDirectory } from '../node/version.ts';
 
 // The layout of `binraft --help`: the group of each command, its page of the manual, and its
 // examples.
@@ -59,7 +60,7 @@ const pages: Readonly<Record<string, string>> = {
   cutover: 'docs/operating/move.md',
   changes: 'docs/developing/changes.md',
   'install-once': 'docs/developing/exactly-once.md',
-  replay: 'docs/operating/stuck-transaction.md',
+  replay: 'docs/operating/replication-stopped.md',
   recover: 'docs/operating/disaster-recovery.md',
   rescue: 'docs/operating/disaster-recovery.md',
   salvage: 'docs/operating/sites.md',
@@ -276,7 +277,12 @@ export function arrangeHelp(program: Command): void {
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .addHelpText(
       'after',
-      '\nRun `binraft COMMAND --help` for examples. The manual is docs/README.md.',
+      [
+        '',
+        'Begin with `binraft up` for a trial cluster, or `binraft init` on real hosts.',
+        'Run `binraft COMMAND --help` for examples. The manual is installed at',
+        `${packageDirectory}docs/README.md`,
+      ].join('\n'),
     );
 }
 

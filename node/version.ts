@@ -1,18 +1,25 @@
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 
-/** Read from package.json, which is one directory up in a checkout and two in the package. */
-export const packageVersion: string = readVersion(['../package.json', '../../package.json']);
+/** package.json is one directory up in a checkout, and two in the package. */
+const ownPackage = readPackage(['../', '../../']);
 
-function readVersion(candidates: readonly string[]): string {
+export const packageVersion: string = ownPackage.version;
+/** It ends with a slash. Empty if the package was not found. */
+export const packageDirectory: string = ownPackage.directory;
+
+function readPackage(candidates: readonly string[]): {
+  readonly version: string;
+  readonly directory: string;
+} {
   for (const candidate of candidates) {
     try {
-      const { name, version } = JSON.parse(
-        readFileSync(new URL(candidate, import.meta.url), 'utf8'),
-      );
-      if (name === 'binraft' && typeof version === 'string') return version;
+      const directory = fileURLToPath(new URL(candidate, import.meta.url));
+      const { name, version } = JSON.parse(readFileSync(`${directory}package.json`, 'utf8'));
+      if (name === 'binraft' && typeof version === 'string') return { version, directory };
     } catch {
       // Try the next path.
     }
   }
-  return '0.0.0';
+  return { version: '0.0.0', directory: '' };
 }

@@ -188,7 +188,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: restart,
   },
   'secret-change': {
-    advice: 'Continue with docs/operating/cluster-secret.md. To list the secret files:',
+    advice: 'Continue with docs/operating/passwords.md. To list the secret files:',
     command: ({ files }) => `ls -l ${quoteForShell(files?.clusterSecret ?? 'cluster.secret')}*`,
   },
   'disk-full': {

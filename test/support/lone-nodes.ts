@@ -149,7 +149,7 @@ export class LoneNodes implements AsyncDisposable {
     await eventually(async () => (left.every(isDead) ? true : null), `all of ${id} is gone`);
   }
 
-  /** Moves away everything but the configuration, as docs/operating/rebuild-node.md describes. */
+  /** Moves away everything but the configuration, as docs/operating/replace-node.md describes. */
   empty(id: string): void {
     for (const name of readdirSync(this.directoryOf(id))) {
       if (name !== 'node.yaml') rmSync(join(this.directoryOf(id), name), { recursive: true });

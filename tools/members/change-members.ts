@@ -55,7 +55,7 @@ export async function runReplace(
 ): Promise<void> {
   if (old === newcomer.node)
     throw failed(
-      `${old} cannot replace itself. To keep the name, start it with an empty data directory: see docs/operating/rebuild-node.md`,
+      `${old} cannot replace itself. To keep the name, start it with an empty data directory: see docs/operating/replace-node.md`,
     );
   if (!isMember(await fetchCluster(admin), old))
     throw failed(`${old} is not a member, or there is no leader; nothing was changed`);

@@ -86,7 +86,7 @@ export async function backupSource(
   const { store, identity, segments } = backup;
   const starts = startsFor(last, segments, identity);
   if (starts.length === 0 && oldestStartFor(last, identity.suspicions) > 0) {
-    const message = `that moment follows a statement that cannot be replayed, and the backup has no snapshot between the two: restore a time before the statement or after the next snapshot (docs/operating/verification.md)`;
+    const message = `that moment follows a statement that cannot be replayed, and the backup has no snapshot between the two: restore a time before the statement or after the next snapshot (docs/operating/check.md)`;
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
   }
   if (starts.length === 0) {

@@ -124,7 +124,7 @@ export const maintenanceDays: readonly Day[] = [
   {
     name: 'new-cluster-secret',
     story:
-      '[The cluster secret is changed](../operating/cluster-secret.md), and with it the certificates between the nodes',
+      '[The cluster secret is changed](../operating/passwords.md#change-the-cluster-secret), and with it the certificates between the nodes',
     trouble: onCluster(async (scene, { directory, nodes }) => {
       const authorities = (): string[] =>
         nodes.map((node) => readFileSync(join(node.directory, 'ca.pem'), 'utf8'));

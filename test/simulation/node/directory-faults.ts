@@ -134,7 +134,7 @@ function putBack({ cluster, machine, count }: DirectoryFaultContext): void {
 
 /**
  * An old copy goes unnoticed if the leader that counted on it is gone
- * (docs/operating/rebuild-node.md). So all other nodes must have the lost entries, and no candidate
+ * (docs/operating/replace-node.md). So all other nodes must have the lost entries, and no candidate
  * may still ask for a lost vote.
  */
 function mayForget(cluster: SimCluster, machine: Machine): boolean {
