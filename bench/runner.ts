@@ -62,7 +62,7 @@ export async function runComparison(
   };
 }
 
-/** The order is the same in each round (A B A B), so that drift of the machine affects all alike. */
+/** The order is the same in each round (A B A B), so that the machine's drift hits all alike. */
 async function runTurns(
   contenders: readonly TurnContender[],
   options: RunOptions,

@@ -59,7 +59,7 @@ export function evaluateBars(
   });
 }
 
-/** Whether even the best end of the interval misses the target, so that chance is no explanation. */
+/** Whether even the best end of the interval misses the target, which chance cannot explain. */
 export function isSurelyMissed({ bar, value }: Verdict): boolean {
   return value !== null && !isWithin(value.min, bar.limit) && !isWithin(value.max, bar.limit);
 }

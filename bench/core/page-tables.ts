@@ -4,6 +4,7 @@ import { bulkMeasures } from './bulk-measures.ts';
 import { changesMeasures } from './changes-measures.ts';
 import { actionCosts, terabyteCosts } from './data-growth-tables.ts';
 import { flowContenders, flowMeasure } from './flow-plan.ts';
+import { lastRelease } from './last-release.ts';
 import { cutoverMeasure, cutoverSizes, followMeasures } from './move-measures.ts';
 import {
   far,
@@ -16,6 +17,7 @@ import {
 } from './profiles.ts';
 import type { Table } from './report.ts';
 import {
+  idleMeasure,
   type Metric,
   metric,
   pooledDistribution,
@@ -69,11 +71,13 @@ const mainRatios: readonly (readonly [test: string, profile: Profile, peer: stri
 ];
 const readers: Labels = {
   'binraft-read-index': '**binraft**, read-write port',
+  'binraft-forwarded': '**binraft**, read-write port of a follower',
   'binraft-lease': '**binraft**, read-write port, `reads: lease`',
   'binraft-followers': '**binraft**, read-only ports of two followers',
   direct: 'one MySQL, no proxy',
   haproxy: 'one MySQL behind HAProxy',
   'mysql-router': 'one MySQL behind MySQL Router',
+  'group-consistent': 'Group Replication behind MySQL Router, consistent reads',
 };
 const neighbours: Labels = {
   limited: 'the neighbour is limited to half of the processors',
@@ -95,11 +99,14 @@ export const pageTables: readonly PageTable[] = [
   { name: 'ratios', comparison: 'commit', make: ratios },
   { name: 'inserts', comparison: 'commit', make: speeds(insert, writers) },
   { name: 'transactions', comparison: 'commit', make: speeds(readWrite, writers) },
+  { name: 'clients', comparison: 'commit', make: clientKinds },
   { name: 'distant-inserts', comparison: 'commit', make: slowedSpeeds(insert) },
   { name: 'distant-transactions', comparison: 'commit', make: slowedSpeeds(readWrite) },
   { name: 'leader-cpu', comparison: 'commit', make: leaderCpu },
+  { name: 'release', comparison: 'release', make: sinceLastRelease },
   { name: 'bulk', comparison: 'bulk', make: bulkWork },
   { name: 'reads', comparison: 'reads', make: speeds('oltp_point_select', readers) },
+  { name: 'idle', comparison: 'reads', make: idleCost },
   { name: 'tls', comparison: 'tls', make: tlsCost },
   { name: 'neighbours', comparison: 'neighbours', make: speeds('orders', neighbours) },
   { name: 'raft', comparison: 'raft', make: speeds('put', rafts) },
@@ -145,12 +152,12 @@ function slowedSpeeds(test: string): (samples: Samples) => Table {
 
 function headline(samples: Samples): Table {
   return {
-    headers: ['load', 'sessions', 'binraft', 'Group Replication'],
+    headers: ['load', 'sessions', 'binraft', 'Group Replication', 'the same behind MySQL Router'],
     rows: headlineLoads.map(([test, profile, x]) => {
       const measure = measureUnder(test, profile);
-      const rates = ['binraft', group].map(
-        (contender) => `${medianText(samples, { contender, measure, x }, 'throughput')}/s`,
-      );
+      const rates = ['binraft', group, routed]
+        .map((contender) => medianText(samples, { contender, measure, x }, 'throughput'))
+        .map((text) => (text === '-' ? text : `${text}/s`));
       return [measureUnder(loads[test] ?? test, profile), String(x), ...rates];
     }),
   };
@@ -158,19 +165,67 @@ function headline(samples: Samples): Table {
 
 function ratios(samples: Samples): Table {
   const xs = sessionCounts(samples, insert);
-  const cell = (measure: string, peer: string, x: number): string => {
-    const ours = { contender: 'binraft', measure, x };
-    const theirs = { ...ours, contender: peer };
-    const spread = ratioBetween(samples, { ours, theirs, statistic: metric('throughput') });
-    if (spread === null) return '-';
-    return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
-  };
   const rows = mainRatios.flatMap(([test, profile, peer]) => {
-    const cells = xs.map((x) => cell(measureUnder(test, profile), peer, x));
+    const measure = measureUnder(test, profile);
+    const cells = xs.map((x) => ratioText(samples, { contender: 'binraft', measure, x }, peer));
     if (cells.every((text) => text === '-')) return [];
     return [[measureUnder(loads[test] ?? test, profile), writers[peer] ?? peer, ...cells]];
   });
   return { headers: ['load', 'binraft divided by', ...xs.map(sessionsText)], rows };
+}
+
+function ratioText(samples: Samples, ours: Series, peer: string): string {
+  const theirs = { ...ours, contender: peer };
+  const spread = ratioBetween(samples, { ours, theirs, statistic: metric('throughput') });
+  if (spread === null) return '-';
+  return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
+}
+
+function clientKinds(samples: Samples): Table {
+  const kinds = [
+    ['`READ COMMITTED`', `${readWrite} under READ COMMITTED`, 'binraft', routed],
+    ['clients with TLS', `${readWrite} with TLS`, 'binraft', routed],
+    ["at a follower's port of binraft", readWrite, 'binraft-forwarded', routed],
+    ['consistent reads on Group Replication', readWrite, 'binraft', 'group-consistent'],
+  ] as const;
+  return {
+    headers: ['16 sessions', '**binraft**', 'Group Replication behind MySQL Router', 'ratio'],
+    rows: kinds.map(([label, measure, ours, peer]) => [
+      label,
+      ...[ours, peer].map(
+        (contender) => `${medianText(samples, { contender, measure, x: 16 }, 'throughput')}/s`,
+      ),
+      ratioText(samples, { contender: ours, measure, x: 16 }, peer),
+    ]),
+  };
+}
+
+function sinceLastRelease(samples: Samples): Table {
+  const labels: Labels = { ...loads, oltp_point_select: 'reads of one row' };
+  return {
+    headers: ['load', 'sessions', `throughput, divided by that of ${lastRelease.version}`],
+    rows: samples
+      .filter(({ contender, round, x }) => contender === 'binraft' && round === 1 && x > 0)
+      .map((series) => [
+        series.measure.replace(/^\w+/, (test) => labels[test] ?? test),
+        String(series.x),
+        ratioText(samples, series, lastRelease.name),
+      ]),
+  };
+}
+
+function idleCost(samples: Samples): Table {
+  const labels: Labels = {
+    'binraft-read-index': '**binraft**',
+    'group-consistent': 'Group Replication with MySQL Router',
+  };
+  return {
+    headers: ['three idle nodes with their MySQL', 'share of one core'],
+    rows: Object.entries(labels).map(([contender, label]) => [
+      label,
+      `${medianText(samples, { contender, measure: idleMeasure, x: 0 }, 'cpuPercent')} %`,
+    ]),
+  };
 }
 
 function leaderCpu(samples: Samples): Table {
@@ -181,7 +236,11 @@ function leaderCpu(samples: Samples): Table {
         medianText(samples, { contender, measure, x }, 'leaderCpuMicroseconds'),
       );
       if (times.every((text) => text === '-')) return [];
-      return [[load, writers[contender] ?? contender, ...times.map((text) => `${text} µs`)]];
+      const cells = xs.map(
+        (x, at) =>
+          `${times[at]} µs (${medianText(samples, { contender, measure, x }, 'overhead')})`,
+      );
+      return [[load, writers[contender] ?? contender, ...cells]];
     }),
   );
   return { headers: ['load', '', ...xs.map(sessionsText)], rows };

@@ -19,7 +19,7 @@ export interface Sample {
   readonly distribution: Distribution;
   /** The metrics second by second, for measures that are charted over time. */
   readonly timeline?: readonly TimelinePoint[];
-  /** The metrics of each slice. Those at the same position of a round were measured side by side. */
+  /** The metrics of each slice. Those at the same position of a round are neighbours in time. */
   readonly slices?: readonly Sample['metrics'][] | undefined;
 }
 
@@ -186,7 +186,7 @@ export function ratioBetween(
   return ratioInterval(ratios(sliceValues)) ?? spreadOf(ratios(roundValues));
 }
 
-/** Numbers the slices of all rounds as rounds of their own. A slice without any work has no ratio. */
+/** Numbers the slices of all rounds as rounds of their own. A slice without work has no ratio. */
 function sliceValues(
   samples: readonly TurnSample[],
   series: Series,

@@ -238,7 +238,7 @@ export class SliceRun {
   }
 }
 
-/** Production servers have run for weeks, while a new binraft process has yet to compile its code. */
+/** Production servers have run for weeks, while a new node has yet to compile its code. */
 async function warmUp({ system, slices: plan }: Entrant): Promise<void> {
   const tests = new Set(plan.loads.map(({ test }) => test));
   for (const test of tests) {

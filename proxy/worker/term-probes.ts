@@ -96,7 +96,7 @@ export class TermProbes {
     if (this.#isWanted) this.#plan();
   }
 
-  /** The leader counts itself. Its view comes by a message, so only shared memory can be trusted. */
+  /** The leader counts itself. Its view comes by a message, so only shared memory is current. */
   get #isQuorumCurrent(): boolean {
     const { gate } = this.#options;
     const { term, membershipIndex } = gate.raftPosition;

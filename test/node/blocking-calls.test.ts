@@ -21,6 +21,7 @@ const blockingImport =
 /** The files that may block, by the reason why that does not stop Raft. */
 const allowed = {
   'for /proc, which is on no disk': [
+    'base/memory-limit.ts',
     'mysql-bridge/replication/server/activity-meter.ts',
     'mysql-bridge/replication/server/is-ending.ts',
     'mysql-bridge/replication/space/server-inspection.ts',
