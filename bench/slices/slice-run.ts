@@ -18,6 +18,7 @@ import { type SlicedLoad, WarmSystem } from './warm-system.ts';
 
 const sliceMs = 500;
 const warmUpThreads = 16;
+const warmUpSlices = 16;
 const idleSliceMs = 2000;
 const idleSlicesPerRound = 3;
 const stolenShareMax = 0.05;
@@ -56,8 +57,7 @@ export class SliceRun {
     const sharing = Map.groupBy(this.#contenders, ({ slices }) => slices.start);
     for (const [slot, contenders] of [...sharing.values()].entries())
       await this.#start(contenders, slot, systems);
-    for (const entrant of this.#entrants)
-      await this.#attempt(entrant, 'warm up', () => warmUp(entrant));
+    await this.#warmUp();
     const loads = this.#entrants.flatMap(({ slices }) => slices.loads);
     for (const load of new Map(loads.map((each) => [titleOf(each), each])).values())
       await this.#measure(load);
@@ -113,20 +113,59 @@ export class SliceRun {
     };
   }
 
-  async #measure(load: Load): Promise<void> {
-    const title = titleOf(load);
-    await using opened = new AsyncDisposableStack();
+  /**
+   * Production servers have run for weeks, while a new node has yet to compile its code. The
+   * systems alternate here too, because one that had waited longer would begin colder. The test
+   * that is measured first comes last.
+   */
+  async #warmUp(): Promise<void> {
+    const testsOf = ({ slices }: Entrant): ReadonlySet<Load['test']> =>
+      new Set(slices.loads.map(({ test }) => test));
+    const tests = new Set(this.#entrants.flatMap((entrant) => [...testsOf(entrant)]));
+    for (const test of [...tests].reverse()) {
+      await using opened = new AsyncDisposableStack();
+      const entrants = this.#entrants.filter((entrant) => testsOf(entrant).has(test));
+      const sessions = await this.#open(
+        entrants,
+        { test, threads: warmUpThreads },
+        'warm up',
+        opened,
+      );
+      for (let slice = 0; slice < warmUpSlices; slice += 1) {
+        for (const [entrant, open] of this.#shuffled([...sessions])) {
+          const ms = (entrant.slices.warmUpSeconds * 1000) / testsOf(entrant).size / warmUpSlices;
+          await this.#attempt(entrant, 'warm up', () => open.slice(ms));
+        }
+      }
+    }
+  }
+
+  async #open(
+    entrants: readonly Entrant[],
+    load: Load,
+    doing: string,
+    owner: AsyncDisposableStack,
+  ): Promise<ReadonlyMap<Entrant, SlicedLoad>> {
     const sessions = new Map<Entrant, SlicedLoad>();
-    for (const entrant of this.#entrants) {
-      if (!entrant.slices.loads.some((own) => titleOf(own) === title)) continue;
-      await this.#attempt(entrant, title, async () => {
+    for (const entrant of entrants) {
+      await this.#attempt(entrant, doing, async () => {
         await entrant.system.slowdown?.imitate(load.profile ?? loopback);
-        const open = opened.use(await entrant.system.open(load, entrant.slices));
+        const open = owner.use(await entrant.system.open(load, entrant.slices));
         // New sessions fill their caches first.
         await open.slice(sliceMs);
         sessions.set(entrant, open);
       });
     }
+    return sessions;
+  }
+
+  async #measure(load: Load): Promise<void> {
+    const title = titleOf(load);
+    await using opened = new AsyncDisposableStack();
+    const entrants = this.#entrants.filter(({ slices }) =>
+      slices.loads.map(titleOf).includes(title),
+    );
+    const sessions = await this.#open(entrants, load, title, opened);
     const stolenShare = countStolenTime();
     for (let round = 1; round <= this.#options.rounds; round += 1) {
       this.#round = round;
@@ -235,15 +274,6 @@ export class SliceRun {
   #shuffled<Item>(items: readonly Item[]): readonly Item[] {
     const left = [...items];
     return items.flatMap(() => left.splice(this.#random.below(0, left.length), 1));
-  }
-}
-
-/** Production servers have run for weeks, while a new node has yet to compile its code. */
-async function warmUp({ system, slices: plan }: Entrant): Promise<void> {
-  const tests = new Set(plan.loads.map(({ test }) => test));
-  for (const test of tests) {
-    await using load = await system.open({ test, threads: warmUpThreads }, plan);
-    await load.slice((plan.warmUpSeconds * 1000) / tests.size);
   }
 }
 
