@@ -98,6 +98,7 @@ export const pageTables: readonly PageTable[] = [
   { name: 'headline', comparison: 'commit', make: headline },
   { name: 'ratios', comparison: 'commit', make: ratios },
   { name: 'inserts', comparison: 'commit', make: speeds(insert, writers) },
+  { name: 'applied-inserts', comparison: 'commit', make: appliedInserts },
   { name: 'transactions', comparison: 'commit', make: speeds(readWrite, writers) },
   { name: 'clients', comparison: 'commit', make: clientKinds },
   { name: 'distant-inserts', comparison: 'commit', make: slowedSpeeds(insert) },
@@ -179,6 +180,17 @@ function ratioText(samples: Samples, ours: Series, peer: string): string {
   const spread = ratioBetween(samples, { ours, theirs, statistic: metric('throughput') });
   if (spread === null) return '-';
   return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
+}
+
+function appliedInserts(samples: Samples): Table {
+  const xs = sessionCounts(samples, insert);
+  return {
+    headers: ['inserts that all nodes have applied', ...xs.map(sessionsText)],
+    rows: ['binraft', group].map((contender) => [
+      writers[contender] ?? contender,
+      ...xs.map((x) => `${medianText(samples, { contender, measure: insert, x }, 'sustained')}/s`),
+    ]),
+  };
 }
 
 function clientKinds(samples: Samples): Table {
