@@ -4,7 +4,6 @@ import { stat, writeFile } from 'node:fs/promises';
 import { AdminServer } from '../admin/admin-server.ts';
 import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
-import { CoalescingClock } from '../base/coalescing-clock.ts';
 import { readAhead } from '../base/file-reader.ts';
 import { findHalfOpenCallers } from '../base/half-open-callers.ts';
 import { hostResolver } from '../base/host-resolver.ts';
@@ -46,8 +45,7 @@ import { FileSyncProbe } from './status/file-sync-probe.ts';
 import type { ShellWorld, World } from './world.ts';
 
 /** The real `World`: the disks, sockets, threads and mysqld of this machine. */
-export function systemWorld(systemClock: Clock): World {
-  const clock = new CoalescingClock(systemClock);
+export function systemWorld(clock: Clock): World {
   return {
     ...shellWorld(clock, writeFile),
     random: () => new SeededRandom(randomInt(2 ** 31)),

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
 import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
+import { CoalescingClock } from '../../base/coalescing-clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -287,7 +288,7 @@ async function runClaimed(
   });
   const nodeOptions: NodeOptions = {
     ...options,
-    world: systemWorld(options.clock),
+    world: systemWorld(new CoalescingClock(options.clock)),
     timeline: context.timeline,
     logger,
     locateServer: async () => {
