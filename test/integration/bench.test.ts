@@ -32,7 +32,7 @@ test.skipIf(lacksTools)(
   async () => {
     const ended = await bench(['--peers', 'single', '--rounds', '1', '--seconds', '1']);
 
-    expect(ended).toMatchObject({ status: 0 });
+    expect(ended, ended.output).toMatchObject({ status: 0 });
     const results = join(directory, 'results');
     const text = readFileSync(join(results, 'commit.json'), 'utf8');
     const { samples, summary, failures } = JSON.parse(text);
@@ -63,21 +63,12 @@ test.skipIf(lacksTools)(
   "a killed benchmark's servers die with it, and the next run cleans up even if it is interrupted",
   async () => {
     const killed = await bench(['--peers', 'single'], { at: 'binraft: start', signal: 'SIGKILL' });
-    expect(killed.status).toBeNull();
+    expect(killed.status, killed.output).toBeNull();
     await eventually(
       async () => (leftBehind().processes.length === 0 ? true : null),
       'all processes are gone',
     );
     expect(leftBehind().directories).toHaveLength(1);
-    // A dying process releases its ports last.
-    const ports = Array.from({ length: portsUsed }, (_, position) => Number(basePort) + position);
-    await eventually(async () => {
-      await checkPortsFree(
-        '127.0.0.1',
-        ports.map((port) => ({ port, purpose: 'benchmark' })),
-      );
-      return true;
-    }, 'all ports are free');
 
     const interrupted = await bench(['--peers', 'single'], {
       at: 'binraft: start',
@@ -132,6 +123,15 @@ async function bench(
   args: readonly string[],
   end?: { readonly at: string; readonly signal: NodeJS.Signals },
 ): Promise<Ended> {
+  // A dying process releases its ports last.
+  const ports = Array.from({ length: portsUsed }, (_, position) => Number(basePort) + position);
+  await eventually(async () => {
+    await checkPortsFree(
+      '127.0.0.1',
+      ports.map((port) => ({ port, purpose: 'benchmark' })),
+    );
+    return true;
+  }, 'all ports are free');
   const positions = ['--data-dir', join(directory, 'data'), '--out', join(directory, 'results')];
   const child = spawn(
     process.execPath,
