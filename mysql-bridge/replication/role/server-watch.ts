@@ -239,13 +239,15 @@ export class ServerWatch {
     this.#checkedGtids = null;
     const isComplete = checked !== null && index === this.#context.parts.raft.status.lastIndex;
     if (this.#backoff.isDue(isComplete && this.#unanswered === null ? index : null)) return false;
-    const isUnchanged = this.#isWritable()
+    const isPrimary = this.#isWritable();
+    const isUnchanged = isPrimary
       ? (await running.bypasses()).semisync.length === 0
       : (await running.executedGtids()) === checked;
     if (!isUnchanged) return false;
     this.#checkedGtids = checked;
     applier.recordApplied(index);
-    this.#trustedPolls += 1;
+    // Only a poll that has read the GTIDs can validate a snapshot.
+    if (!isPrimary) this.#trustedPolls += 1;
     return true;
   }
 
