@@ -4,7 +4,7 @@ import type { Bar } from '../core/bars.ts';
 import { bulkMeasures } from '../core/bulk-measures.ts';
 import { lastRelease } from '../core/last-release.ts';
 import { type Metric, metric, type Series } from '../core/sample.ts';
-import { startBinraft, startLastRelease } from '../systems/binraft.ts';
+import { startLastRelease, startThreeNodes } from '../systems/binraft.ts';
 import { startGroupReplication } from '../systems/group-replication.ts';
 import type { StartSystem } from '../systems/system.ts';
 import type { Comparison, Contender } from './comparison.ts';
@@ -23,9 +23,7 @@ export function bulkComparison(): Comparison {
     title: 'one transaction of 1,000,000 rows, and then 500 inserts of 1 MiB each',
     tools: [],
     contenders: [
-      contender(ours, 'binraft, 3 nodes', (turn) =>
-        startBinraft(turn, { nodes: 3, reads: 'read-index' }),
-      ),
+      contender(ours, 'binraft, 3 nodes', startThreeNodes),
       contender(
         lastRelease.name,
         `binraft ${lastRelease.version}, from the history of this checkout`,

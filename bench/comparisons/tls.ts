@@ -1,6 +1,6 @@
 import { metric } from '../core/sample.ts';
 import { inSlices, type LoadPlan } from '../slices/loads.ts';
-import { startBinraft } from '../systems/binraft.ts';
+import { startThreeNodes } from '../systems/binraft.ts';
 import { startBehind } from '../systems/front-ends.ts';
 import type { StartSystem } from '../systems/system.ts';
 import type { Comparison, ComparisonOptions, Contender } from './comparison.ts';
@@ -27,9 +27,7 @@ export function tlsComparison(options: ComparisonOptions): Comparison {
     title: 'point selects without TLS and with it',
     tools: ['sysbench', 'haproxy'],
     contenders: [
-      contender('binraft', 'read-write port of the leader, which ends TLS', (turn) =>
-        startBinraft(turn, { nodes: 3, reads: 'read-index' }),
-      ),
+      contender('binraft', 'read-write port of the leader, which ends TLS', startThreeNodes),
       contender('haproxy', 'one MySQL, which ends TLS, behind HAProxy', (turn) =>
         startBehind(turn, 'haproxy'),
       ),

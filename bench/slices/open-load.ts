@@ -1,6 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { SystemClock } from '../../base/clock.ts';
 import { type Distribution, pooled } from '../../base/distribution.ts';
 import { BenchError } from '../errors.ts';
 import { type LoadTarget, type SysbenchHost, sysbenchCommand } from '../sysbench.ts';
@@ -11,6 +12,8 @@ const script = fileURLToPath(new URL('sliced.lua', import.meta.url));
 const bucketRatio = 1.02;
 /** The last transactions of a slice may wait for a slow disk. */
 const graceMs = 60_000;
+/** The script reads the same monotonic clock. */
+const clock = new SystemClock();
 
 /** What the sessions of a load have done in one slice. */
 export interface SliceReport {
@@ -63,14 +66,14 @@ export class OpenLoad implements AsyncDisposable {
 
   /** Transactions begin for `ms`. The slice ends with the last of them. */
   async run(ms: number): Promise<SliceReport> {
-    const beganMs = monotonicMs();
+    const beganMs = clock.monotonicMs();
     const late = setTimeout(() => this.#child.kill('SIGKILL'), ms + graceMs);
     this.#child.stdin.write(
       new Uint8Array(new Float64Array(this.#threads).fill(beganMs + ms).buffer),
     );
     const reports = await this.#readReports().finally(() => clearTimeout(late));
     return {
-      seconds: (monotonicMs() - beganMs) / 1000,
+      seconds: (clock.monotonicMs() - beganMs) / 1000,
       retries: reports.reduce((sum, [retries]) => sum + Number(retries), 0),
       latenciesMs: pooled(reports.map(([, ...buckets]) => buckets.map(readBucket))),
     };
@@ -98,9 +101,4 @@ export class OpenLoad implements AsyncDisposable {
 function readBucket(word: string): Distribution[number] {
   const [bucket = 0, count = 0] = word.split(':').map(Number);
   return [Number((bucketRatio ** bucket).toPrecision(3)), count];
-}
-
-/** The clock that the script reads. */
-function monotonicMs(): number {
-  return Number(process.hrtime.bigint()) / 1e6;
 }

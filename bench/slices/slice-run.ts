@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { countOf } from '../../base/distribution.ts';
 import { SeededRandom } from '../../base/random.ts';
+import { shuffled } from '../../fault-test/nemesis/topology.ts';
 import type { SliceContender } from '../comparisons/comparison.ts';
 import { loopback } from '../core/profiles.ts';
 import { idleMeasure, type TurnSample } from '../core/sample.ts';
@@ -132,7 +133,7 @@ export class SliceRun {
         opened,
       );
       for (let slice = 0; slice < warmUpSlices; slice += 1) {
-        for (const [entrant, open] of this.#shuffled([...sessions])) {
+        for (const [entrant, open] of shuffled([...sessions], this.#random)) {
           const ms = (entrant.slices.warmUpSeconds * 1000) / testsOf(entrant).size / warmUpSlices;
           await this.#attempt(entrant, 'warm up', () => open.slice(ms));
         }
@@ -179,7 +180,7 @@ export class SliceRun {
     const arms = [...sessions].map(([entrant, open]) => ({ entrant, open, slices: [] as Slice[] }));
     const seconds = Math.max(...arms.map(({ entrant }) => entrant.slices.seconds));
     for (let doneMs = 0; doneMs < seconds * 1000; doneMs += sliceMs) {
-      for (const { entrant, open, slices } of this.#shuffled(arms))
+      for (const { entrant, open, slices } of shuffled(arms, this.#random))
         await this.#attempt(entrant, titleOf(load), async () =>
           slices.push(await open.slice(sliceMs)),
         );
@@ -269,11 +270,6 @@ export class SliceRun {
       share,
       secondsLeft: planned - passed,
     });
-  }
-
-  #shuffled<Item>(items: readonly Item[]): readonly Item[] {
-    const left = [...items];
-    return items.flatMap(() => left.splice(this.#random.below(0, left.length), 1));
   }
 }
 

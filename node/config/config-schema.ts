@@ -9,7 +9,7 @@ import { isNodeId } from '../../raft/core/types.ts';
 import { membersMax } from './member-issues.ts';
 
 const proxyWorkersMax = 64;
-/** A busy worker takes about 50 MiB, so all together take at most a tenth of the memory. */
+/** Each worker has a heap of its own, and most of the memory must remain for MySQL. */
 const memoryBytesPerWorker = 512 * 1024 * 1024;
 
 /**
