@@ -6,15 +6,15 @@ import type { Clock } from '../base/clock.ts';
 import { after } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf, OperationalError } from '../base/errors.ts';
-import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import { isDirectory } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManager } from '../mysql-bridge/replication/snapshot/snapshot-manager.ts';
+import type { SnapshotCopy } from '../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import { isDirectory } from '../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import {
   decodeManifest,
   encodeManifest,
   type SnapshotManifest,
-} from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+} from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { SnapshotManager } from '../mysql-bridge/replication/snapshot/snapshot-manager.ts';
 import { Throttle } from '../mysql-bridge/replication/snapshot/throttle.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../raft/errors.ts';
 import { badRequest, type Handler, refused } from './route.ts';

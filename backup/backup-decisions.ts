@@ -1,8 +1,8 @@
 import { codeOf } from '../base/errors.ts';
 import { decodeEntryPayload } from '../mysql-bridge/formats/binlog/entry-payload.ts';
+import { decisionUuid } from '../mysql-bridge/replication/ledger/decision-uuid.ts';
 import {
   decisionCountOf,
-  decisionUuid,
   type ReplayDecision,
 } from '../mysql-bridge/replication/replay/decisions/decision.ts';
 import { decisionOfEvents } from '../mysql-bridge/replication/replay/decisions/decision-events.ts';

@@ -3,16 +3,16 @@ import { zstdDecompress } from 'node:zlib';
 import { BytesError, fromUtf8, utf8 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { TaskWindow } from '../base/task-window.ts';
-import { PageScanner } from '../mysql-bridge/replication/server/page-check.ts';
-import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import { labelOf } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManifest } from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import type { SnapshotCopy } from '../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import {
   bytesOf,
   decodeManifest,
   encodeManifest,
-} from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+} from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import { PageScanner } from '../mysql-bridge/replication/server/page-check.ts';
+import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import { labelOf } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
 import type { BackupSnapshot } from './manifests.ts';
 import { segmentName } from './manifests.ts';

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { emptyRecord, LedgerState } from '../mysql-bridge/replication/ledger/ledger-state.ts';
-import type { SnapshotManifest } from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
-import { recordOf } from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import type { SnapshotManifest } from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import { recordOf } from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { logIndex } from '../raft/core/types.ts';
 import { backupLayoutOf } from './backup-layout.ts';

@@ -1,6 +1,6 @@
 import { crc32 } from '../base/crc32.ts';
 import { emptyRecord } from '../mysql-bridge/replication/ledger/ledger-state.ts';
-import { recordOf } from '../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import { recordOf } from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import { logIndex } from '../raft/core/types.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';
 import { endOf } from './backup-layout.ts';

@@ -1,11 +1,11 @@
 import type { Readable } from 'node:stream';
+import type { SnapshotCopy } from '../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type {
   CloneReply,
   CloneRequest,
 } from '../mysql-bridge/replication/snapshot/clone-protocol.ts';
 import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { LogStart } from '../mysql-bridge/replication/snapshot/log-start.ts';
-import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { TunnelRequest } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';

@@ -1,12 +1,12 @@
 import type { Readable } from 'node:stream';
 import { scaledDeadline } from '../base/deadline.ts';
+import type { SnapshotCopy } from '../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type {
   CloneReply,
   CloneRequest,
 } from '../mysql-bridge/replication/snapshot/clone-protocol.ts';
 import type { Donation } from '../mysql-bridge/replication/snapshot/core/donor-choice.ts';
 import type { LogStart } from '../mysql-bridge/replication/snapshot/log-start.ts';
-import type { SnapshotCopy } from '../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { Donors, TunnelRequest } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import { SnapshotFetchError } from '../raft/errors.ts';
 import type { AdminPeer, ClusterLink, NodeAnswers, NodeRequest } from './cluster-link.ts';

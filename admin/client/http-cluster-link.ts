@@ -11,8 +11,8 @@ import type {
   SendOptions,
 } from '../../cluster/cluster-link.ts';
 import { bodyOfRequest } from '../../cluster/member-change.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { TunnelRequest } from '../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import { forwardedByHeader } from '../route.ts';
 import { openRemoteCopy } from '../snapshot-transfer.ts';

@@ -16,11 +16,11 @@ import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/v
 import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Bridge, BridgeStatus } from '../../mysql-bridge/replication/role/bridge.ts';
-import { reseedText } from '../../mysql-bridge/replication/role/core/replication-stop-text.ts';
 import { writableTerm } from '../../mysql-bridge/replication/role/core/role-machine.ts';
 import { isServerReady } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
+import { reseedText } from '../../mysql-bridge/replication/role/replication-stop-text.ts';
 import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../../proxy/index.ts';

@@ -6,7 +6,7 @@ import { openRemoteCopy, snapshotFilesRoute } from '../../admin/snapshot-transfe
 import { readWhole } from '../../backup/backup-snapshot.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { SystemClock } from '../../base/clock.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import { madeSnapshot } from '../mysql-bridge/replication/snapshot/made-snapshot.ts';
 
 const clock = new SystemClock();

@@ -14,6 +14,8 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import { sizeText } from '../../base/size-text.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import { bytesOf, recordOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import type {
   ReaderPosition,
   SnapshotStatus,
@@ -24,8 +26,6 @@ import {
   isUntrusted,
   joinSuspicions,
 } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import { bytesOf, recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { targetName } from './backup-lease.ts';

@@ -8,12 +8,12 @@ import { waitingRole, witnessRole } from '../../cluster/status/cluster-summary.t
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { dataBytesOf } from '../../cluster/status/snapshot-space.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type {
   ReaderPosition,
   SnapshotLabel,
   SnapshotStatus,
 } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { answerOf, askNode, fetchCluster, localNodeAt, refusalOf } from '../client/admin-client.ts';
 

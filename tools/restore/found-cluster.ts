@@ -10,6 +10,12 @@ import { quoteForShell } from '../../base/shell-quote.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import { emptyRecord } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
+import { syncAndVerifyFiles } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { ManifestHead } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import {
+  encodeManifest,
+  manifestName,
+} from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import {
   dataDirectoryOf,
   rootPasswordName,
@@ -17,12 +23,6 @@ import {
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { encodeLogStarts, logStartOf } from '../../mysql-bridge/replication/snapshot/log-start.ts';
 import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
-import { syncAndVerifyFiles } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { ManifestHead } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
-import {
-  encodeManifest,
-  manifestName,
-} from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { claimDataDirectory, isClaimed } from '../../node/directory/data-directory.ts';

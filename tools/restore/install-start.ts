@@ -3,20 +3,20 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
+import {
+  installSnapshot,
+  originOf,
+} from '../../mysql-bridge/replication/server/copy/install-snapshot.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import { bytesOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-directory.ts';
 import {
   canGiveData,
   takersText,
 } from '../../mysql-bridge/replication/snapshot/core/data-versions.ts';
 import type { SnapshotLabel } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import {
-  installSnapshot,
-  originOf,
-} from '../../mysql-bridge/replication/snapshot/install-snapshot.ts';
 import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
-import { bytesOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
 import type { Terminal } from '../text/terminal.ts';
 

@@ -13,6 +13,8 @@ import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
+import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import { recordOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import { bytesBelow, freeBytesOf } from '../../mysql-bridge/replication/server/data-directory.ts';
 import {
   bytesForClone,
@@ -24,8 +26,6 @@ import {
   joinSuspicions,
   oldestStartFor,
 } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
-import type { SnapshotCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { decodeMemory } from '../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
 import { readMembersFile } from '../../node/config/members-file.ts';
 import { retireDirectory } from '../../node/directory/data-directory.ts';

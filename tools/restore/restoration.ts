@@ -10,6 +10,8 @@ import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import { recordOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import type {
   MySqlExit,
   MySqlInstallation,
@@ -18,8 +20,6 @@ import type { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
 import { oldestStartFor } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
-import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
-import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import type { LogIndex } from '../../raft/core/types.ts';

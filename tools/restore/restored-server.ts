@@ -19,6 +19,7 @@ import {
   sortBufferTooSmall,
   statementRefused,
 } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import {
   rootPasswordName,
   writeSecret,
@@ -29,7 +30,6 @@ import { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-proc
 import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { identifiedByHash } from '../../mysql-bridge/replication/server/stored-password.ts';
-import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { SourceServer } from '../../mysql-bridge/replication/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
 import { checkPortsFree } from '../../node/ports.ts';

@@ -14,7 +14,7 @@ import {
   type LoggedTransaction,
   TransactionScan,
 } from '../../mysql-bridge/replication/ledger/transaction-scan.ts';
-import { recordOf } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import { recordOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { shortPath } from '../text/shell-words.ts';

@@ -14,11 +14,11 @@ import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-c
 import { purgedMark, startingRecord } from '../../mysql-bridge/replication/ledger/ledger-start.ts';
 import { emptyRecord } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
 import { wereGtidsReset } from '../../mysql-bridge/replication/repair/held-gtids.ts';
+import { storedCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import { bytesOfTables } from '../../mysql-bridge/replication/server/data-directory.ts';
 import { readRebuildMark } from '../../mysql-bridge/replication/server/rebuild-mark.ts';
 import { socketPathFor } from '../../mysql-bridge/replication/server/socket-path.ts';
-import { storedCopy } from '../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManifest } from '../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { readRootPassword } from '../../mysql-bridge/replication/snapshot/write-copy.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';

@@ -1,4 +1,4 @@
-import type { ReplayBarrier } from '../../replication/snapshot/core/snapshot-trust.ts';
+import type { ReplayBarrier } from '../../replication/repair/core/repair-types.ts';
 import type { CheckProgress, CheckReport } from '../compare/check-report.ts';
 import { faultOf } from '../compare/compare-protocol.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';

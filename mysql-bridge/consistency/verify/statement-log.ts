@@ -4,9 +4,9 @@ import type { Entry } from '../../../raft/core/entry.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import { decodeEntryPayload } from '../../formats/binlog/entry-payload.ts';
 import type { ReplicatedStatement } from '../../formats/binlog/statement-events.ts';
+import { decisionUuid } from '../../replication/ledger/decision-uuid.ts';
 import { type ReadableLog, readLog } from '../../replication/ledger/log-reader.ts';
 import { readStatement } from '../../replication/ledger/read-statement.ts';
-import { decisionUuid } from '../../replication/replay/decisions/decision.ts';
 import {
   joinScopes,
   type StatementScope,

@@ -1,6 +1,6 @@
 import { logIndex } from '../../../raft/core/types.ts';
+import type { ReplayBarrier } from '../../replication/repair/core/repair-types.ts';
 import { mayReseed } from '../../replication/repair/core/verdict.ts';
-import type { ReplayBarrier } from '../../replication/snapshot/core/snapshot-trust.ts';
 import { type CheckProgress, type CheckReport, isBrokenOff } from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
 import { faultOf } from '../compare/compare-protocol.ts';

@@ -17,12 +17,12 @@ import type { BinlogPosition } from '../../formats/binlog/position.ts';
 import { TransactionAssembler } from '../../formats/binlog/transaction-assembler.ts';
 import type { PacketPiece } from '../../formats/protocol/packet-piece.ts';
 import { DumpClient, type DumpOptions } from '../client/dump-client.ts';
-import type { Intake } from '../role/bridge-parts.ts';
 import { AckQueue } from '../semisync/ack-queue.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
 import type { BinlogWriteBack } from './binlog-write-back.ts';
 import type { IntakeTimings } from './commit-timings.ts';
 import { Gathering } from './gathering.ts';
+import type { Intake } from './intake.ts';
 import { ProposalOutbox, type ProposedTransaction } from './proposal-outbox.ts';
 import { UnackedTransactions } from './unacked-transactions.ts';
 

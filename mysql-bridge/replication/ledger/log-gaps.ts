@@ -3,8 +3,8 @@ import { decodeEntryPayload } from '../../formats/binlog/entry-payload.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { PayloadReader } from '../../formats/binlog/payload-reader.ts';
-import { decisionUuid } from '../replay/decisions/decision.ts';
-import type { Gaps } from '../role/bridge-parts.ts';
+import { decisionUuid } from './decision-uuid.ts';
+import type { Gaps } from './ledger.ts';
 import { type ReadableLog, readLog } from './log-reader.ts';
 import { type LoggedTransaction, TransactionScan } from './transaction-scan.ts';
 

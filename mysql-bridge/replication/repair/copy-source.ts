@@ -1,7 +1,7 @@
 import type { RebuildCause } from '../role/core/role-types.ts';
-import type { ReplayBarrier } from '../snapshot/core/snapshot-trust.ts';
-import type { SnapshotOrigin } from '../snapshot/install-snapshot.ts';
-import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
+import type { SnapshotOrigin } from '../server/copy/install-snapshot.ts';
+import type { SnapshotCopy } from '../server/copy/snapshot-files.ts';
+import type { ReplayBarrier } from './core/repair-types.ts';
 
 /** Where the data for a repair comes from. Repairs know nothing else about snapshots. */
 export interface CopySource {

@@ -1,7 +1,6 @@
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { poll } from '../../../base/poll.ts';
-import type { BridgeParts } from '../role/bridge-parts.ts';
 import { isServerUp } from '../role/core/role-servers.ts';
 import type { RoleState } from '../role/core/role-types.ts';
 import type { MySqlExit } from '../server/mysql-server.ts';
@@ -16,11 +15,12 @@ import type {
   Symptom,
 } from './core/damage-types.ts';
 import { DamageFile, emptyMemory } from './damage-file.ts';
+import type { RepairParts } from './repair-parts.ts';
 import type { ServerExaminer, TableReader } from './server-examiner.ts';
 
 const pollMs = 2000;
 
-type Parts = Pick<BridgeParts, 'clock' | 'compareAll' | 'examiner' | 'logger'>;
+type Parts = Pick<RepairParts, 'clock' | 'compareAll' | 'examiner' | 'logger'>;
 
 interface RepairLink {
   isReplaying(): boolean;

@@ -3,10 +3,11 @@ import { codeOf } from '../../../base/errors.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import type { BridgeParts, ServerAdmin } from '../role/bridge-parts.ts';
 import { leadershipView } from '../role/core/leadership-view.ts';
 import type { RebuildMark } from '../server/mysql-server.ts';
+import type { ServerAdmin } from '../server/server-admin.ts';
 import { heldGtids, vanishedOf, wereGtidsReset } from './held-gtids.ts';
+import type { RepairParts } from './repair-parts.ts';
 
 /** Nodes whose data is marked elect a leader only after many election timeouts. */
 const leaderWaitMs = scaledDeadline(60_000);
@@ -21,7 +22,7 @@ export class UnfitDataError extends Error {
  * Makes `gtid_executed` of marked data say which transactions of the log it holds, and removes the
  * mark. No row changes. The mark goes last, so an interrupted attempt can be repeated.
  */
-export async function keepMarkedData(parts: BridgeParts, signal: AbortSignal): Promise<void> {
+export async function keepMarkedData(parts: RepairParts, signal: AbortSignal): Promise<void> {
   const { copies, logger, server } = parts;
   const mark = await server.rebuildMark();
   if (mark === null) throw new UnfitDataError('its data directory was deleted or set aside');
@@ -41,7 +42,7 @@ export async function keepMarkedData(parts: BridgeParts, signal: AbortSignal): P
 
 /** Returns the leader's commit index. What the server has and the ledger then lacks is errant. */
 async function untilLogDecided(
-  { clock, ledger, raft }: BridgeParts,
+  { clock, ledger, raft }: RepairParts,
   signal: AbortSignal,
 ): Promise<LogIndex> {
   const untilMs = clock.monotonicMs() + leaderWaitMs;
@@ -60,7 +61,7 @@ async function untilLogDecided(
   throw new Error('no leader has confirmed its log; a majority of the nodes must run');
 }
 
-async function cutBinlog(parts: BridgeParts, mark: RebuildMark): Promise<void> {
+async function cutBinlog(parts: RepairParts, mark: RebuildMark): Promise<void> {
   // After a reset, equal GTIDs do not name equal transactions.
   const isComparable = !wereGtidsReset(mark);
   try {
@@ -75,7 +76,7 @@ async function cutBinlog(parts: BridgeParts, mark: RebuildMark): Promise<void> {
 
 /** Returns the GTIDs that were removed from `gtid_executed`. */
 async function correctGtids(
-  parts: BridgeParts,
+  parts: RepairParts,
   admin: ServerAdmin,
   mark: RebuildMark,
 ): Promise<GtidSet> {
@@ -91,7 +92,7 @@ async function correctGtids(
 }
 
 async function findHeld(
-  { ledger }: BridgeParts,
+  { ledger }: RepairParts,
   data: { readonly mark: RebuildMark; readonly executed: GtidSet; readonly serverUuid: string },
 ): Promise<GtidSet> {
   const vanished = vanishedOf(data.mark);

@@ -4,13 +4,12 @@ import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import type { BridgeParts } from '../role/bridge-parts.ts';
 import { isCuredByCopy } from '../role/core/applier-errors.ts';
 import type { ReplicationStop } from '../role/core/applier-policy.ts';
 import { writableTerm } from '../role/core/role-machine.ts';
 import type { RebuildCause, RoleState } from '../role/core/role-types.ts';
+import type { SnapshotCopy } from '../server/copy/snapshot-files.ts';
 import type { MySqlExit, RebuildMark } from '../server/mysql-server.ts';
-import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import { CompareError } from './compare-error.ts';
 import type { RebuildStart } from './copy-source.ts';
 import type { Symptom } from './core/damage-types.ts';
@@ -26,6 +25,7 @@ import { damageInErrorLog } from './core/server-exit.ts';
 import { mayReseed } from './core/verdict.ts';
 import { DamageWatch } from './damage-watch.ts';
 import { keepMarkedData, UnfitDataError } from './keep-marked-data.ts';
+import type { RepairParts } from './repair-parts.ts';
 import { ReplayRecord } from './replay-record.ts';
 
 const pollMs = 1000;
@@ -49,14 +49,14 @@ export interface RepairedServer {
 /** The shell around the repair machine: gathers its inputs, and runs its effects. */
 export class Repairs {
   readonly damageWatch: DamageWatch;
-  readonly #parts: BridgeParts;
+  readonly #parts: RepairParts;
   readonly #server: RepairedServer;
   readonly #machine = new RepairMachine({ leadPatienceMs });
   readonly #replay: ReplayRecord;
   readonly #closing = new AbortController();
   #isPolling = false;
 
-  constructor(parts: BridgeParts, server: RepairedServer) {
+  constructor(parts: RepairParts, server: RepairedServer) {
     this.#parts = parts;
     this.#server = server;
     this.#replay = new ReplayRecord(parts);

@@ -1,21 +1,21 @@
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import type { BridgeParts } from '../role/bridge-parts.ts';
+import type { RepairParts } from './repair-parts.ts';
 
 /**
  * Remembers in `replayed.json` what the log held when the server was rebuilt. If the new server
  * cannot apply one of those transactions, another rebuild from the log would fail too.
  */
 export class ReplayRecord {
-  readonly #parts: Pick<BridgeParts, 'copies' | 'ledger' | 'logger' | 'server'>;
+  readonly #parts: Pick<RepairParts, 'copies' | 'ledger' | 'logger' | 'server'>;
   #replayed: GtidSet = new GtidSet();
   /** The file is damaged, so every transaction counts as replayed. */
   #isLost = false;
   #isComplete = false;
   #isFromSnapshot = false;
 
-  constructor(parts: BridgeParts) {
+  constructor(parts: RepairParts) {
     this.#parts = parts;
   }
 

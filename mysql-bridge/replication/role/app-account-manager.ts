@@ -2,7 +2,8 @@ import { after, type Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { AppAccount } from '../server/app-account.ts';
-import type { BridgeOptions, ServerAdmin } from './bridge-parts.ts';
+import type { ServerAdmin } from '../server/server-admin.ts';
+import type { BridgeOptions } from './bridge-parts.ts';
 
 const retryMs = 5000;
 

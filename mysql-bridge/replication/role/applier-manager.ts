@@ -4,7 +4,8 @@ import { formatGtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
 import { isApplierError } from '../server/replica-status.ts';
-import type { BridgeParts, ServerAdmin } from './bridge-parts.ts';
+import type { ServerAdmin } from '../server/server-admin.ts';
+import type { BridgeParts } from './bridge-parts.ts';
 import {
   type ApplierFailure,
   classifyApplierError,
@@ -12,8 +13,8 @@ import {
 } from './core/applier-errors.ts';
 import { ApplierPolicy, type Remedy, type ReplicationStop } from './core/applier-policy.ts';
 import type { ServerFinding } from './core/reaction-policy.ts';
-import { replicationStopText, reseedText } from './core/replication-stop-text.ts';
 import { classifyApplierFailure, type Trust } from './core/server-trust.ts';
+import { replicationStopText, reseedText } from './replication-stop-text.ts';
 
 /** One change of the channel should be enough. */
 const channelChangesMax = 3;

@@ -4,14 +4,10 @@ import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import type { Gtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { comparePositions } from '../../formats/binlog/position.ts';
+import type { Intake } from '../intake/intake.ts';
+import type { ServerAdmin, SourceAddress } from '../server/server-admin.ts';
 import { ApplierWatch } from './applier-watch.ts';
-import type {
-  BridgeOptions,
-  BridgeParts,
-  Intake,
-  ServerAdmin,
-  SourceAddress,
-} from './bridge-parts.ts';
+import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import { ExecutedMemory } from './core/executed-memory.ts';
 
 export const unackedPollMs = 5;

@@ -1,8 +1,8 @@
 import { after, type Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
+import type { ServerAdmin } from '../server/server-admin.ts';
 import { askUnpaused } from './ask-unpaused.ts';
-import type { ServerAdmin } from './bridge-parts.ts';
 import type { ServerFinding } from './core/reaction-policy.ts';
 import {
   type Bypasses,

@@ -4,11 +4,10 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf } from '../../../base/errors.ts';
 import type { NewFormats } from '../../../base/new-formats.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
-import type { Bypasses, ServerAdmin, SourceAddress } from '../role/bridge-parts.ts';
 import { type ApplierFailure, statementRefused } from '../role/core/applier-errors.ts';
 import type { CommitWaits } from '../role/core/commit-progress.ts';
 import type { ApplierBlocker } from '../role/core/reader-holds.ts';
-import type { RestoredSettings } from '../role/core/server-trust.ts';
+import type { Bypasses, RestoredSettings } from '../role/core/server-trust.ts';
 import {
   type AccountRow,
   type AttributeRow,
@@ -40,6 +39,7 @@ import {
 } from './replica-status.ts';
 import type { CheckedRole } from './required-settings.ts';
 import { roleStatement, schedulerStatement } from './role-settings.ts';
+import type { ServerAdmin, SourceAddress } from './server-admin.ts';
 import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
 import { readHoldings, type ServerHoldings } from './session-holdings.ts';
 import {

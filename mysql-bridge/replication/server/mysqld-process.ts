@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { ProgressDeadline, whileProgressing } from '../../../base/progress-deadline.ts';
-import { installSnapshot } from '../snapshot/install-snapshot.ts';
-import type { SnapshotCopy } from '../snapshot/snapshot-files.ts';
 import { classifyAccount, writeAccountMark } from './account-mark.ts';
 import { repairAccounts } from './account-repair.ts';
 import { type ActivityMeter, meterOf } from './activity-meter.ts';
 import { serverEnvironment } from './client-address.ts';
+import { installSnapshot } from './copy/install-snapshot.ts';
+import type { SnapshotCopy } from './copy/snapshot-files.ts';
 import {
   createDataDirectory,
   dataDirectoryOf,

@@ -1,7 +1,7 @@
 import { escape as quote } from 'mysql2';
-import type { SourceAddress } from '../role/bridge-parts.ts';
 import { sortBufferTooSmall, statementRefused } from '../role/core/applier-errors.ts';
 import { isAtLeast, type MySqlVersion } from './mysql-version.ts';
+import type { SourceAddress } from './server-admin.ts';
 
 /** Practically unlimited, because the source is this very process. */
 const connectRetriesMax = 4_294_967_295;

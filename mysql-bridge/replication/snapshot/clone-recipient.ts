@@ -1,12 +1,12 @@
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { ProgressDeadline } from '../../../base/progress-deadline.ts';
+import { PageDamagedError } from '../server/copy/file-sum.ts';
 import {
   type CloneOffer,
   type CloneReply,
   type CloneStep,
   silentPollsMax,
 } from './clone-protocol.ts';
-import { PageDamagedError } from './file-sum.ts';
 import type { SnapshotJobs } from './snapshot-jobs.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 import type { CopyTask } from './snapshot-storage.ts';

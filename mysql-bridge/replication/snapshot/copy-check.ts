@@ -1,8 +1,8 @@
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
-import type { SnapshotCopy } from './snapshot-files.ts';
-import type { SnapshotManifest } from './snapshot-manifest.ts';
+import type { SnapshotCopy } from '../server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../server/copy/snapshot-manifest.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 /** A result is forgotten when no repair has asked for it for this long. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
-import { manifestSchema, type SnapshotManifest } from './snapshot-manifest.ts';
+import { manifestSchema, type SnapshotManifest } from '../server/copy/snapshot-manifest.ts';
 
 /**
  * A snapshot without its data: all that Raft and the ledger need to know of the entries up to

@@ -1,21 +1,17 @@
 import type { CopySource, RebuildStart, SeedRequest } from '../repair/copy-source.ts';
+import type { ReplayBarrier } from '../repair/core/repair-types.ts';
 import { isServerReady } from '../role/core/role-servers.ts';
 import type { RebuildCause } from '../role/core/role-types.ts';
+import type { SnapshotOrigin } from '../server/copy/install-snapshot.ts';
+import type { SnapshotCopy } from '../server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../server/copy/snapshot-manifest.ts';
 import { CloneRecipient } from './clone-recipient.ts';
 import { CopyCheck } from './copy-check.ts';
 import { bytesForClone, mustDeleteSetAside, spaceFault } from './core/disk-space.ts';
 import { chooseCloneDonor } from './core/donor-choice.ts';
 import type { SnapshotLabel, SnapshotPeer } from './core/snapshot-status.ts';
-import {
-  barrierName,
-  barriersOf,
-  type ReplayBarrier,
-  startingSnapshot,
-} from './core/snapshot-trust.ts';
-import type { SnapshotOrigin } from './install-snapshot.ts';
-import type { SnapshotCopy } from './snapshot-files.ts';
+import { barrierName, barriersOf, startingSnapshot } from './core/snapshot-trust.ts';
 import type { SnapshotJobs } from './snapshot-jobs.ts';
-import type { SnapshotManifest } from './snapshot-manifest.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 

@@ -2,6 +2,9 @@ import { mkdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { syncDirectory } from '../../../base/durable-files.ts';
 import { exists } from '../../../base/file-reader.ts';
+import { originOf, type SnapshotOrigin } from '../server/copy/install-snapshot.ts';
+import { type SnapshotCopy, storedCopy } from '../server/copy/snapshot-files.ts';
+import { decodeManifest, isBelow, manifestName } from '../server/copy/snapshot-manifest.ts';
 import {
   bytesBelow,
   bytesOfTables,
@@ -13,9 +16,6 @@ import {
 import type { DamagedPage } from '../server/page-check.ts';
 import { hasDamage } from '../server/tablespace-files.ts';
 import type { SetAsideData } from './core/snapshot-status.ts';
-import { originOf, type SnapshotOrigin } from './install-snapshot.ts';
-import { type SnapshotCopy, storedCopy } from './snapshot-files.ts';
-import { decodeManifest, isBelow, manifestName } from './snapshot-manifest.ts';
 import type { CopyTask, ServerFiles } from './snapshot-storage.ts';
 import { type CopyOptions, readRootPassword, removeCopy, writeCopy } from './write-copy.ts';
 

@@ -1,12 +1,12 @@
 import { SnapshotDamagedError, SnapshotFetchError } from '../../../raft/errors.ts';
+import type { SnapshotManifest } from '../server/copy/snapshot-manifest.ts';
+import { bytesOf } from '../server/copy/snapshot-manifest.ts';
 import { bytesForSnapshot, spaceFault } from './core/disk-space.ts';
 import type { Donation, SnapshotCriteria } from './core/donor-choice.ts';
 import { chooseDonation } from './core/donor-choice.ts';
 import { transferPolls } from './core/log-holds.ts';
 import type { DamagedCopy, SnapshotPeer, TransferProgress } from './core/snapshot-status.ts';
 import { isSameSnapshot, labelOf } from './core/snapshot-status.ts';
-import type { SnapshotManifest } from './snapshot-manifest.ts';
-import { bytesOf } from './snapshot-manifest.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 

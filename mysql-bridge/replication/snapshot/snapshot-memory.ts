@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { isWithoutState } from '../../../raft/core/membership.ts';
+import type { SnapshotManifest } from '../server/copy/snapshot-manifest.ts';
 import { canGiveData } from './core/data-versions.ts';
 import { copiedBy, joinReaders } from './core/log-holds.ts';
 import { keepsStandingSnapshots } from './core/snapshot-policy.ts';
 import type { SnapshotLabel, SnapshotStatus } from './core/snapshot-status.ts';
 import { isSameSnapshot } from './core/snapshot-status.ts';
 import { isUntrusted, joinSuspicions, oldestStartFor } from './core/snapshot-trust.ts';
-import type { SnapshotManifest } from './snapshot-manifest.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 
 /** How often reader positions are saved. A stale position only retains the log a little longer. */

@@ -5,12 +5,12 @@ import type { NewFormats } from '../../../base/new-formats.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { TransactionLedger } from '../ledger/transaction-ledger.ts';
 import type { Bridge } from '../role/bridge.ts';
+import type { SnapshotCopy } from '../server/copy/snapshot-files.ts';
 import type { InternalAccount, MySqlInstallation } from '../server/mysql-server.ts';
 import type { CloneReply, CloneRequest } from './clone-protocol.ts';
 import type { Donation } from './core/donor-choice.ts';
 import type { ReaderPosition, SnapshotPeer } from './core/snapshot-status.ts';
 import type { LogStart } from './log-start.ts';
-import type { SnapshotCopy } from './snapshot-files.ts';
 import type { OwnSource, SnapshotStorage } from './snapshot-storage.ts';
 
 export interface SnapshotLimits {

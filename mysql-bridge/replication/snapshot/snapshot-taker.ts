@@ -1,9 +1,9 @@
 import { ProgressDeadline } from '../../../base/progress-deadline.ts';
 import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
+import { PageDamagedError } from '../server/copy/file-sum.ts';
+import type { ManifestHead } from '../server/copy/snapshot-manifest.ts';
 import { bytesForSnapshot, spaceFault } from './core/disk-space.ts';
-import { PageDamagedError } from './file-sum.ts';
 import type { SnapshotJobs } from './snapshot-jobs.ts';
-import type { ManifestHead } from './snapshot-manifest.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 

@@ -2,6 +2,7 @@ import { addAbortListener } from 'node:events';
 import { join } from 'node:path';
 import { messageOf } from '../../../base/errors.ts';
 import { exists } from '../../../base/file-reader.ts';
+import { PageDamagedError } from '../server/copy/file-sum.ts';
 import {
   absentFrom,
   listDiscarded,
@@ -10,7 +11,6 @@ import {
 } from '../server/missing-tablespaces.ts';
 import type { SqlConnection } from '../server/sql-connection.ts';
 import type { CloneOptions } from './clone-server.ts';
-import { PageDamagedError } from './file-sum.ts';
 
 /** `CLONE` fails like this if a file was removed while its server runs. */
 const fileGone = /Can't open file: '(?:\.\/)?(.+)' \(errno: 2 /;

@@ -3,20 +3,20 @@ import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { replaceFile } from '../../../base/durable-files.ts';
 import { exists } from '../../../base/file-reader.ts';
-import { rootPasswordName } from '../server/data-directory.ts';
-import type { BlankPages } from '../server/page-check.ts';
-import { findLostPage } from './blank-pages.ts';
-import { clonePeer } from './clone-peer.ts';
-import { cloneServer } from './clone-server.ts';
-import { PageDamagedError } from './file-sum.ts';
-import { removeRecipientServer } from './recipient-server.ts';
-import { type OnChunk, syncAndVerifyFiles } from './snapshot-files.ts';
+import { PageDamagedError } from '../server/copy/file-sum.ts';
+import { type OnChunk, syncAndVerifyFiles } from '../server/copy/snapshot-files.ts';
 import {
   encodeManifest,
   manifestName,
   type SnapshotFile,
   type SnapshotManifest,
-} from './snapshot-manifest.ts';
+} from '../server/copy/snapshot-manifest.ts';
+import { rootPasswordName } from '../server/data-directory.ts';
+import type { BlankPages } from '../server/page-check.ts';
+import { findLostPage } from './blank-pages.ts';
+import { clonePeer } from './clone-peer.ts';
+import { cloneServer } from './clone-server.ts';
+import { removeRecipientServer } from './recipient-server.ts';
 import type { CopyTask } from './snapshot-storage.ts';
 import { Throttle } from './throttle.ts';
 import { cloneWithAllTables } from './whole-clone.ts';

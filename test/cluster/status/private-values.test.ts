@@ -6,7 +6,7 @@ import {
   messageWithoutValues,
   statementWithoutValues,
 } from '../../../mysql-bridge/formats/sql/without-values.ts';
-import { replicationStopText } from '../../../mysql-bridge/replication/role/core/replication-stop-text.ts';
+import { replicationStopText } from '../../../mysql-bridge/replication/role/replication-stop-text.ts';
 import { redactText, redactValue } from '../../../tools/report/redact.ts';
 
 const card = '4111111111111111';

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { PageDamagedError } from '../../../mysql-bridge/replication/snapshot/file-sum.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManifest } from '../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import { PageDamagedError } from '../../../mysql-bridge/replication/server/copy/file-sum.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import type {
   CopyTask,
   PeerSource,

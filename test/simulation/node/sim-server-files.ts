@@ -1,5 +1,5 @@
-import type { SnapshotOrigin } from '../../../mysql-bridge/replication/snapshot/install-snapshot.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+import type { SnapshotOrigin } from '../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type {
   CopyTask,
   ServerFiles,

@@ -1,9 +1,9 @@
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import {
   type LogStart,
   withLogStart,
 } from '../../../mysql-bridge/replication/snapshot/log-start.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManifest } from '../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import type {
   CopyTask,
   SnapshotStorage,

@@ -26,8 +26,8 @@ import type {
   CompareRequest,
 } from '../../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import { CompareError } from '../../../mysql-bridge/replication/repair/compare-error.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type { SnapshotLabel } from '../../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
 import type { TunnelRequest } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';

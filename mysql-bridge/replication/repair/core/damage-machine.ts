@@ -1,5 +1,6 @@
 import { assertNever } from '../../../../base/assert.ts';
 import { nameOf } from '../../../formats/sql/table-sql.ts';
+import type { MySqlExit } from '../../role/core/role-servers.ts';
 import type {
   DamageInput,
   DamageMemory,
@@ -9,13 +10,7 @@ import type {
   Symptom,
   TableRead,
 } from './damage-types.ts';
-import {
-  blamesHost,
-  type CrashReport,
-  crashReportOf,
-  exitCauseOf,
-  type MySqlExit,
-} from './server-exit.ts';
+import { blamesHost, type CrashReport, crashReportOf, exitCauseOf } from './server-exit.ts';
 
 /** Crashes are repeated if there are this many within `crashMinutes`. */
 const crashesMin = 3;

@@ -1,5 +1,5 @@
 import type { TableName } from '../../../formats/sql/table-sql.ts';
-import type { MySqlExit } from './server-exit.ts';
+import type { MySqlExit } from '../../role/core/role-servers.ts';
 
 /** `open` reads one entry of each index, `rows` all entries, and `trees` also all inner pages. */
 export const readDepths = ['open', 'rows', 'trees'] as const;

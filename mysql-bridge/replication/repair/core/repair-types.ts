@@ -1,6 +1,5 @@
 import type { ReplicationStop } from '../../role/core/applier-policy.ts';
 import type { RebuildCause } from '../../role/core/role-types.ts';
-import type { ReplayBarrier } from '../../snapshot/core/snapshot-trust.ts';
 import type { Symptom } from './damage-types.ts';
 import type { OtherServer } from './rebuild-turn.ts';
 
@@ -188,4 +187,10 @@ export interface ReseedRequest {
   readonly fromIndex: number;
   /** An operator has chosen the primary's data, which the log may not reproduce. */
   readonly isChosen?: boolean;
+}
+
+/** A range of log entries, one of which fails or gives a different result on a replica. */
+export interface ReplayBarrier {
+  readonly first: number;
+  readonly last: number;
 }

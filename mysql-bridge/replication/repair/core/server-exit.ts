@@ -1,20 +1,6 @@
 // Reads in the error log of a mysqld why it has ended.
 
-/** Why a server process is gone. `wanted` is true when `kill` or `stop` asked for it. */
-export interface MySqlExit {
-  readonly status: number | null;
-  readonly signal: string | null;
-  readonly wanted: boolean;
-  /**
-   * The process was already exiting when it was told to, as when a crash first shows as a lost
-   * connection.
-   */
-  readonly isSudden?: boolean;
-  /** The last lines of its error log that explain it, newest last; at most 20. */
-  readonly lastErrors: readonly string[];
-  /** The end of that log, with any crash report. It may hold users' data, so never show it. */
-  readonly logTail?: string;
-}
+import type { MySqlExit } from '../../role/core/role-servers.ts';
 
 /** What mysqld writes when it gets a fatal signal or fails an assertion. */
 export interface CrashReport {

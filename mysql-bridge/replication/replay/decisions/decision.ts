@@ -3,6 +3,7 @@ import { OperationalError } from '../../../../base/errors.ts';
 import { formatGtid, type Gtid } from '../../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../../formats/binlog/gtid-set.ts';
 import { SqlLexer } from '../../../formats/sql/sql-lexer.ts';
+import { decisionUuid } from '../../ledger/decision-uuid.ts';
 
 /** What an operator has decided that appliers run in place of one transaction of the log. */
 export interface ReplayDecision {
@@ -18,8 +19,6 @@ export interface ReplayDecisions {
   update(): Promise<void>;
 }
 
-/** A decision is a transaction under this UUID, which begins with "binraft" in ASCII. */
-export const decisionUuid = '62696e72-6166-7400-8000-000000000001';
 export const replacementBytesMax: number = 64 * 1024;
 
 /** Every MySQL logs and applies this statement, and no data changes. */

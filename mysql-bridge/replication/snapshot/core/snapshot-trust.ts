@@ -1,3 +1,4 @@
+import type { ReplayBarrier } from '../../repair/core/repair-types.ts';
 import type { SnapshotLabel, Suspicions } from './snapshot-status.ts';
 
 // Decides from which snapshots a server may be rebuilt.
@@ -12,12 +13,6 @@ export function joinSuspicions(all: readonly Suspicions[]): Suspicions {
   for (const [node, until] of all.flatMap((one) => Object.entries(one)))
     if (until > (joined.get(node) ?? '')) joined.set(node, until);
   return Object.fromEntries(joined);
-}
-
-/** A range of log entries, one of which fails or gives a different result on a replica. */
-export interface ReplayBarrier {
-  readonly first: number;
-  readonly last: number;
 }
 
 /**

@@ -3,27 +3,31 @@ import type { Gtid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../../mysql-bridge/formats/binlog/position.ts';
 import { LogCosts } from '../../../../mysql-bridge/replication/flow/core/log-costs.ts';
+import type { Intake } from '../../../../mysql-bridge/replication/intake/intake.ts';
+import type {
+  Gaps,
+  Ledger,
+  MissingTransaction,
+} from '../../../../mysql-bridge/replication/ledger/ledger.ts';
 import type { RepairPeer } from '../../../../mysql-bridge/replication/repair/core/repair-types.ts';
 import type {
   BridgeOptions,
   BridgeParts,
-  Bypasses,
   ClientGate,
-  Gaps,
-  Intake,
-  Ledger,
-  MissingTransaction,
-  ServerAdmin,
 } from '../../../../mysql-bridge/replication/role/bridge-parts.ts';
 import type { ApplierFailure } from '../../../../mysql-bridge/replication/role/core/applier-errors.ts';
 import type { CommitWaits } from '../../../../mysql-bridge/replication/role/core/commit-progress.ts';
 import type { ApplierBlocker } from '../../../../mysql-bridge/replication/role/core/reader-holds.ts';
-import type { RestoredSettings } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
+import type {
+  Bypasses,
+  RestoredSettings,
+} from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
 import type {
   MySqlExit,
   MySqlServer,
   RebuildMark,
 } from '../../../../mysql-bridge/replication/server/mysql-server.ts';
+import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/server-admin.ts';
 import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

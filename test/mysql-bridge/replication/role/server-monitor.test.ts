@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Bypasses } from '../../../../mysql-bridge/replication/role/bridge-parts.ts';
+import type { Bypasses } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
 import { ServerMonitor } from '../../../../mysql-bridge/replication/role/server-monitor.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { Calls, FakeAdmin, settle } from './bridge-fakes.ts';

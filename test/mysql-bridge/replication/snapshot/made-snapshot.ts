@@ -3,8 +3,8 @@ import { crc32 } from '../../../../base/crc32.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { encodeCheckpoint } from '../../../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import { emptyRecord } from '../../../../mysql-bridge/replication/ledger/ledger-state.ts';
-import type { SnapshotCopy } from '../../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManifest } from '../../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
+import type { SnapshotCopy } from '../../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 
 /** A snapshot of these files, in memory. `reads` has each file and byte that is asked for. */
 export function madeSnapshot(

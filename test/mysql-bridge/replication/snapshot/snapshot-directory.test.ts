@@ -4,9 +4,9 @@ import { expect, test } from 'vitest';
 import { SystemClock } from '../../../../base/clock.ts';
 import { crc32 } from '../../../../base/crc32.ts';
 import { silentLogger } from '../../../../base/logger.ts';
+import { syncAndVerifyFiles } from '../../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import { SnapshotDirectory } from '../../../../mysql-bridge/replication/snapshot/snapshot-directory.ts';
-import { syncAndVerifyFiles } from '../../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
-import type { SnapshotManifest } from '../../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { madeSnapshot } from './made-snapshot.ts';
 

@@ -8,7 +8,7 @@ import {
   pauseMsMax,
   type Remedy,
 } from '../../../../../mysql-bridge/replication/role/core/applier-policy.ts';
-import { replicationStopText } from '../../../../../mysql-bridge/replication/role/core/replication-stop-text.ts';
+import { replicationStopText } from '../../../../../mysql-bridge/replication/role/replication-stop-text.ts';
 
 const uuid = '7f17557e-fb0b-11f1-b4a4-e1a182a9c8ee';
 const everySeconds = 2;

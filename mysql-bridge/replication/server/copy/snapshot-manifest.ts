@@ -1,10 +1,10 @@
 import { z } from 'zod';
-import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
-import type { SnapshotMeta } from '../../../raft/core/snapshot.ts';
-import { logIndex, term } from '../../../raft/core/types.ts';
-import { SnapshotDamagedError } from '../../../raft/errors.ts';
-import { decodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
-import type { LedgerRecord } from '../ledger/ledger-state.ts';
+import { decodeChecked, encodeChecked } from '../../../../base/checked-json.ts';
+import type { SnapshotMeta } from '../../../../raft/core/snapshot.ts';
+import { logIndex, term } from '../../../../raft/core/types.ts';
+import { SnapshotDamagedError } from '../../../../raft/errors.ts';
+import { decodeCheckpoint } from '../../ledger/ledger-checkpoint.ts';
+import type { LedgerRecord } from '../../ledger/ledger-state.ts';
 
 export const manifestName = 'snapshot.json';
 

@@ -1,18 +1,18 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readAccountMark } from '../../../../mysql-bridge/replication/server/account-mark.ts';
+import { readAccountMark } from '../../../../../mysql-bridge/replication/server/account-mark.ts';
 import {
   installSnapshot,
   originOf,
-} from '../../../../mysql-bridge/replication/snapshot/install-snapshot.ts';
-import { verifyFiles } from '../../../../mysql-bridge/replication/snapshot/snapshot-files.ts';
+} from '../../../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
+import { verifyFiles } from '../../../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import {
   decodeManifest,
   encodeManifest,
-} from '../../../../mysql-bridge/replication/snapshot/snapshot-manifest.ts';
-import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { madeSnapshot } from './made-snapshot.ts';
+} from '../../../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import { temporaryDirectory } from '../../../../support/temporary-directory.ts';
+import { madeSnapshot } from '../../snapshot/made-snapshot.ts';
 
 const gtids = '83e5dba5-e55d-11f1-b697-02fc00000001:1-7';
 const files = { 'empty/': '', ibdata1: 'system', 'shop/': '', 'shop/a.ibd': 'rows' };

@@ -1,16 +1,16 @@
 import { readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
-import { syncDirectory } from '../../../base/durable-files.ts';
-import { codeOf } from '../../../base/errors.ts';
-import { writeAccountMark } from '../server/account-mark.ts';
+import { syncDirectory } from '../../../../base/durable-files.ts';
+import { codeOf } from '../../../../base/errors.ts';
+import { writeAccountMark } from '../account-mark.ts';
 import {
   dataDirectoryOf,
   draftDirectoryOf,
   rootPasswordName,
   writeSecret,
-} from '../server/data-directory.ts';
-import type { InternalAccount } from '../server/mysql-server.ts';
+} from '../data-directory.ts';
+import type { InternalAccount } from '../mysql-server.ts';
 import type { OnChunk, SnapshotCopy } from './snapshot-files.ts';
 import { receiveFiles } from './snapshot-files.ts';
 import type { SnapshotManifest } from './snapshot-manifest.ts';

@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncDirectory } from '../../../base/durable-files.ts';
-import { codeOf } from '../../../base/errors.ts';
-import { exists } from '../../../base/file-reader.ts';
-import { TaskWindow } from '../../../base/task-window.ts';
-import { SnapshotDamagedError } from '../../../raft/errors.ts';
-import type { BlankPages, DamagedPage } from '../server/page-check.ts';
+import { syncDirectory } from '../../../../base/durable-files.ts';
+import { codeOf } from '../../../../base/errors.ts';
+import { exists } from '../../../../base/file-reader.ts';
+import { TaskWindow } from '../../../../base/task-window.ts';
+import { SnapshotDamagedError } from '../../../../raft/errors.ts';
+import type { BlankPages, DamagedPage } from '../page-check.ts';
 import { FileSum, PageDamagedError } from './file-sum.ts';
 import type { SnapshotFile, SnapshotManifest } from './snapshot-manifest.ts';
 
