@@ -24,12 +24,11 @@ import { LimitsManager } from '../mysql-bridge/replication/settings/limits-manag
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';
-import { makeServerIdentity } from './identity/server-identity.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { ControlPlane, NodeShell } from './shell.ts';
 import { AccountWatch } from './status/account-watch.ts';
 import type { DiskSpaceWatch } from './status/disk-space-watch.ts';
-import { MoveWatch } from './status/move-watch.ts';
+import type { MoveWatch } from './status/move-watch.ts';
 import { nodeStatus } from './status/node-status-view.ts';
 import { SwitchoverHold } from './switchover-hold.ts';
 import { bridgeOptions } from './wiring/bridge-options.ts';
@@ -108,7 +107,7 @@ export class NodeParts {
       replay: this.#replay.feed,
     });
 
-    const serverIdentity = world.tlsIdentity ? makeServerIdentity() : null;
+    const serverIdentity = world.makeServerIdentity?.();
     const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
     const keys = { secrets: certificates, identity: serverIdentity?.pem ?? null, addressKey };
     this.server = world.createServer(
@@ -125,8 +124,7 @@ export class NodeParts {
       killConnections: (ids) => this.bridge.killConnections(ids),
       readAccounts: (users) => this.bridge.readAccounts(users),
       readPasswordKey: async () => (await this.bridge.accountAdmin?.readPasswordKey?.()) ?? null,
-      // A simulated server has no accounts.
-      serverSocket: world.tlsIdentity ? this.server.socketPath : undefined,
+      serverSocket: world.localhostSocket?.(this.server),
       addressKey,
       admission: {
         readAttributes: async () => (await this.bridge.accountAdmin?.readAttributes()) ?? null,
@@ -161,7 +159,7 @@ export class NodeParts {
     this.#accountWatch = lifetime.own(new AccountWatch({ bridge, proxy, config, clock, logger }));
     this.#disk = buildDiskSpaceWatch(shell, world);
     this.#space = buildSpace(foundation, this, () => this.#connect());
-    this.#move = world.tlsIdentity ? lifetime.own(this.#buildMoveWatch()) : null;
+    this.#move = this.#buildMoveWatch();
     this.#buildSnapshots();
     this.verification = this.#buildVerification();
   }
@@ -205,9 +203,9 @@ export class NodeParts {
     return new StatementWatch({ server, proxy, peers: control.peers, isFencing, clock, logger });
   }
 
-  #buildMoveWatch(): MoveWatch {
-    const { shell, storage } = this.#foundation;
-    return new MoveWatch({
+  #buildMoveWatch(): MoveWatch | null {
+    const { shell, storage, world } = this.#foundation;
+    const watch = world.createMoveWatch?.({
       connection: this.#connect(),
       isPrimary: () => this.#gate.isOpen,
       committed: async () => {
@@ -216,6 +214,7 @@ export class NodeParts {
       },
       clock: shell.clock,
     });
+    return watch === undefined ? null : shell.lifetime.own(watch);
   }
 
   #buildZoneLag(): ZoneLag {

@@ -35,6 +35,7 @@ import { recordLogWrite } from './heap-growth.ts';
 import { authoritiesOf, trustedCertificates } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
 import { deriveSecretCheck } from './identity/secrets.ts';
+import { makeServerIdentity } from './identity/server-identity.ts';
 import {
   clusterAuthority,
   crossSignedIdentity,
@@ -42,6 +43,7 @@ import {
   isReplaced,
 } from './identity/tls-identity.ts';
 import { FileSyncProbe } from './status/file-sync-probe.ts';
+import { MoveWatch } from './status/move-watch.ts';
 import type { ShellWorld, World } from './world.ts';
 
 /** The real `World`: the disks, sockets, threads and mysqld of this machine. */
@@ -82,6 +84,10 @@ export function systemWorld(clock: Clock): World {
     createSettingsManager: (options) => new SettingsManager(options),
     createSpaceGuard: (options) => new SpaceGuard(options),
     createServer: (options) => new MysqldProcess(options),
+    makeServerIdentity,
+    localhostSocket: (server) => server.socketPath,
+    takeInventory: (ages) => ages.takeInventory(),
+    createMoveWatch: (options) => new MoveWatch(options),
     createExaminer: (options) => new MySqlExaminer(options),
     stateFile,
     openZonesFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'zones')),

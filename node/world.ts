@@ -10,6 +10,7 @@ import type { DrainMark } from '../cluster/drain.ts';
 import type { LevelLogStoreOptions } from '../log-store/index.ts';
 import type { LogRepairer } from '../log-store/log-repairer.ts';
 import type { ComparedNode } from '../mysql-bridge/consistency/compare/compare-protocol.ts';
+import type { TablespaceAges } from '../mysql-bridge/consistency/compare/tablespace-ages.ts';
 import type { ExaminerOptions } from '../mysql-bridge/consistency/examine/mysql-examiner.ts';
 import type { RowTransaction } from '../mysql-bridge/consistency/row-repair/row-transaction.ts';
 import type { BinlogFiles } from '../mysql-bridge/replication/cut/binlog-cut.ts';
@@ -50,9 +51,11 @@ import type { AccountConfig, NodeConfig } from './config/config-schema.ts';
 import type { ClusterSecrets } from './config/secret-files.ts';
 import type { FlagFile } from './directory/flag-file.ts';
 import type { NodeCredentials } from './identity/node-credentials.ts';
+import type { ServerIdentity } from './identity/server-identity.ts';
 import type { DiskUse } from './status/disk-space-watch.ts';
 import type { SyncProbe } from './status/disk-sync-watch.ts';
 import type { FindHalfOpenCallers } from './status/half-open-watch.ts';
+import type { MoveWatch, MoveWatchOptions } from './status/move-watch.ts';
 
 export type NodeLogStore = LogStore & {
   readonly disk: Disk;
@@ -118,6 +121,14 @@ export interface World {
   createTransport(options: TcpTransportOptions): NodeTransport;
   createRaft(options: Parameters<typeof createRaftNode>[0]): NodeRaft;
   createServer(options: MysqldOptions): MySqlServer;
+  /** Without it the connections from the proxy to its own server use no TLS. */
+  makeServerIdentity?(): ServerIdentity;
+  /** The socket through which clients log in to accounts at `localhost`. */
+  localhostSocket?(server: MySqlServer): string;
+  /** Lists the tablespaces of a server that has just started. Without it their ages are unknown. */
+  takeInventory?(ages: TablespaceAges): Promise<void>;
+  /** Without it the status says nothing about the move of a database into the cluster. */
+  readonly createMoveWatch?: (options: MoveWatchOptions) => MoveWatch;
   /** Without it the zones of unreachable members are forgotten at a restart. */
   openZonesFile?(dataDirectory: string): StateFile;
   /** Without it a node has no snapshots, and keeps its whole log. */

@@ -44,7 +44,10 @@ import type { World } from '../world.ts';
 
 export interface CompareWiring {
   readonly config: NodeConfig;
-  readonly world: Pick<World, 'clock' | 'comparedNode' | 'openRowTransaction' | 'stateFile'>;
+  readonly world: Pick<
+    World,
+    'clock' | 'comparedNode' | 'openRowTransaction' | 'stateFile' | 'takeInventory'
+  >;
   readonly logger: Logger;
   readonly raft: Raft;
   readonly ledger: TransactionLedger;
@@ -117,8 +120,7 @@ export class NodeComparison implements CheckHost {
         this.#last = summary;
       },
     });
-    // A simulated server has no tablespaces.
-    if (world.stateFile !== undefined && world.comparedNode === undefined) this.#watchStarts();
+    this.#watchStarts();
   }
 
   /** Starts the background check, unless it is turned off. */
@@ -167,11 +169,11 @@ export class NodeComparison implements CheckHost {
   }
 
   #watchStarts(): void {
-    const { bridge } = this.#wiring;
+    const { bridge, world } = this.#wiring;
     let before = bridge.state.kind;
     bridge.onState(({ kind }) => {
       if (kind === 'starting') this.#ages.forget();
-      else if (before === 'starting' && isServerUp(kind)) void this.#ages.takeInventory();
+      else if (before === 'starting' && isServerUp(kind)) void world.takeInventory?.(this.#ages);
       before = kind;
     });
   }
