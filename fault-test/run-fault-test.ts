@@ -70,6 +70,7 @@ export async function runFaultTest(
   }
   // The merged history has everything that the clients logged.
   rmSync(join(out, 'clients'), { recursive: true });
+  reportLeftOut(record, terminal);
   terminal.line('… checking every answer');
   const checked = await checkRun(record);
   const workloadRates = shareRate(ratePerSecond, workloads);
@@ -102,6 +103,11 @@ export async function runFaultTest(
     seed,
     report: page,
   };
+}
+
+function reportLeftOut({ schedule }: RunRecord, terminal: Terminal): void {
+  if (schedule === null || schedule.leftOut === 0) return;
+  terminal.line(`The time was too short for ${schedule.leftOut} of ${schedule.planned} faults.`);
 }
 
 const expectedFailure =

@@ -239,7 +239,8 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: ask('status'),
   },
   'not-compared': {
-    advice: 'The nodes may differ in this table: see docs/operating/check.md. To try again:',
+    advice:
+      'The nodes may differ in what was not compared: see docs/operating/check.md. To try again:',
     command: ask('check'),
   },
   'no-app-account': {

@@ -15,7 +15,7 @@ const timeoutMs = scaledDeadline(120_000);
 export async function runFinishUpgrade(address: AdminAddress, terminal: Terminal): Promise<void> {
   const { outcome, reason } = await askToFinish(address);
   if (outcome === 'finished') {
-    terminal.line(`The upgrade is finished on ${reason}. No node can go back to an older version.`);
+    terminal.line(`The upgrade is finished on ${reason}. No node can go back to 0.2.0 or earlier.`);
     return;
   }
   const what =

@@ -159,6 +159,7 @@ export async function restore(
     logger: silentLogger,
   };
   const server = restoredServer(parts);
+  terminal.line('… starting MySQL');
   await server.prepare();
   await server.start();
   closers.defer(() => server.stop({ deadlineMs: stallMs }));

@@ -24,11 +24,12 @@ export function renderStorage(
     statuses.flatMap(({ snapshots }) => snapshots?.readers ?? []),
     options.nowMs,
   );
+  const commitIndex = Math.max(...statuses.map(({ raft }) => raft.commitIndex));
   const lines = [
     ...holdLines(statuses),
     ...statuses.flatMap((status) => copyLines(status, options.nowMs)),
     ...runningBackupLines(statuses),
-    ...readers.map((reader) => readerLine(reader, options.nowMs)),
+    ...readers.map((reader) => readerLine(reader, commitIndex, options.nowMs)),
   ];
   return [renderTable(headers, rows, options), ...lines.flatMap((line) => wrap(line, '  '))].join(
     '\n',
@@ -92,9 +93,14 @@ function holdText(by: string): string {
     : `is retained for ${by}`;
 }
 
-function readerLine({ name, index, seenAt, provenAt }: ReaderPosition, nowMs: number): string {
+function readerLine(
+  { name, index, seenAt, provenAt }: ReaderPosition,
+  commitIndex: number,
+  nowMs: number,
+): string {
   const ago = (time: string): string => `${fineSpanText(nowMs - Date.parse(time))} ago`;
-  const seen = `The ${name} was at log index ${index} ${ago(seenAt)}`;
+  const end = commitIndex > index ? `, and the log is now at ${commitIndex}` : '';
+  const seen = `The ${name} was at log index ${index} ${ago(seenAt)}${end}`;
   if (provenAt === undefined) return `${seen}.`;
   return `${seen}; ${provenAt === null ? 'never proven restorable' : `last proven restorable ${ago(provenAt)}`}.`;
 }
