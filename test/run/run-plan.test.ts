@@ -40,3 +40,24 @@ test('a skipped test is named, and fails the run only in CI', async () => {
   expect(await summaryOf(plan)).toMatch(/Skipped\n.*: needs a tool\n\n1 passed, 0 failed\n$/);
   expect(await summaryOf(plan, true)).toMatch(/in CI: .*: needs a tool\n\n1 passed, 1 failed\n$/);
 });
+
+test('the processor time of a file includes the programs that it starts, and no other file', async () => {
+  using root = temporaryDirectory();
+  const setup = `import '${join(import.meta.dirname, 'name-worker.ts')}';`;
+  // The program stays until the end of its file, so that the last sample has all of its time.
+  const program =
+    'while (process.cpuUsage().user + process.cpuUsage().system < 4e6); console.log(); process.stdin.resume()';
+  const busy = `${setup}
+    import { spawn } from 'node:child_process';
+    import { once } from 'node:events';
+    test('works', () => once(spawn(process.execPath, ['-e', '${program}']).stdout, 'data'), 0);`;
+  writeFileSync(join(root.path, 'busy.test.js'), busy);
+  writeFileSync(join(root.path, 'idle.test.js'), `${setup} test('rests', () => {});`);
+  const vitest = ['--globals', '--maxWorkers=2', '--root', root.path];
+
+  const summary = await summaryOf([{ name: 'example', command: { vitest } }]);
+
+  const seconds = (name: string): number =>
+    Number(new RegExp(` 0:(\\d+) +\\S*${name}`).exec(summary)?.[1]);
+  expect(seconds('busy.test'), summary).toBeGreaterThan(seconds('idle.test') + 1);
+});

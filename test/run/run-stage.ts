@@ -21,8 +21,6 @@ interface VitestReport {
   readonly testResults: readonly {
     readonly name: string;
     readonly status: string;
-    readonly startTime: number;
-    readonly endTime: number;
     readonly assertionResults: readonly { readonly fullName: string; readonly status: string }[];
   }[];
 }
@@ -54,8 +52,15 @@ async function runCommandOf(
     return { ...nothingRan, skipped: [`${name}: ${messageOf(thrown)}`] };
   }
   const reportPath = join(directory, `${name}.json`);
-  rmSync(reportPath, { force: true });
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportPath}`];
+  const timesPath = join(directory, `${name}-times.json`);
+  env['BINRAFT_TEST_TIMES'] = timesPath;
+  for (const path of [reportPath, timesPath]) rmSync(path, { force: true });
+  const reporters = [
+    '--reporter=default',
+    `--reporter=${join(import.meta.dirname, 'file-times.ts')}`,
+    '--reporter=json',
+    `--outputFile.json=${reportPath}`,
+  ];
   const [program = '', ...args] =
     'vitest' in command ? ['vitest', 'run', ...reporters, ...command.vitest] : command.program;
 
@@ -63,13 +68,16 @@ async function runCommandOf(
 
   // A program counts as one test.
   const outcome = existsSync(reportPath)
-    ? outcomeOf(JSON.parse(readFileSync(reportPath, 'utf8')))
+    ? {
+        ...outcomeOf(JSON.parse(readFileSync(reportPath, 'utf8'))),
+        files: JSON.parse(readFileSync(timesPath, 'utf8')),
+      }
     : { ...nothingRan, passed: Number(status === 0) };
   return status === 0 || outcome.failed.length > 0 ? outcome : { ...outcome, failed: [name] };
 }
 
-function outcomeOf({ numPassedTests, testResults }: VitestReport): StageOutcome {
-  const files = testResults.map(({ name, status, startTime, endTime, assertionResults }) => {
+function outcomeOf({ numPassedTests, testResults }: VitestReport): Omit<StageOutcome, 'files'> {
+  const files = testResults.map(({ name, status, assertionResults }) => {
     const path = relative(process.cwd(), name);
     const failed: string[] = [];
     const skipped: string[] = [];
@@ -78,13 +86,12 @@ function outcomeOf({ numPassedTests, testResults }: VitestReport): StageOutcome 
     // A file that cannot be loaded, or whose cluster does not start, has no failed test.
     if (status === 'failed' && failed.length === 0) failed.push(path);
     // The tests after a failure are skipped because of it, and are not listed.
-    return { path, wallMs: endTime - startTime, failed, skipped: failed.length > 0 ? [] : skipped };
+    return { failed, skipped: failed.length > 0 ? [] : skipped };
   });
   return {
     passed: numPassedTests,
     failed: files.flatMap((file) => file.failed),
     skipped: files.flatMap((file) => file.skipped),
-    files,
   };
 }
 

@@ -1,7 +1,9 @@
 export interface FileResult {
   readonly path: string;
-  /** The time from the start of its first test to the end of its last. */
+  /** Includes its imports, and the start and the end of its servers. */
   readonly wallMs: number;
+  /** Includes all processes that it started. */
+  readonly processorMs: number;
 }
 
 export interface StageOutcome {
@@ -36,16 +38,17 @@ export function summaryText({ stages, notRun, wallMs }: RunResult): string {
   const failed = stages.flatMap((stage) => stage.failed);
   const skipped = stages.flatMap((stage) => stage.skipped);
   return [
-    section(
-      'Slowest files',
-      slowest.map((file) => `${clockText(file.wallMs).padStart(5)}  ${file.path}`),
-    ),
+    section('Slowest files: wall time, and processor time', slowest.map(fileRow)),
     section('Stages', stageTable(stages, wallMs)),
     section('Not run, because an earlier stage failed', notRun),
     section('Skipped', skipped),
     section('Failed', failed),
     `\n${passed} passed, ${failed.length} failed\n`,
   ].join('');
+}
+
+function fileRow({ path, wallMs, processorMs }: FileResult): string {
+  return [...[wallMs, processorMs].map((ms) => clockText(ms).padStart(5)), path].join('  ');
 }
 
 function stageTable(stages: readonly StageResult[], wallMs: number): readonly string[] {

@@ -24,6 +24,25 @@ export const toolFiles: readonly string[] = [
   'test/tools/import/input.test.ts',
 ];
 
+/** These are slow, and few changes can break them. They are part of `test:long`. */
+export const longTierFiles: readonly string[] = [
+  'test/e2e/faults-interrupted.test.ts',
+  'test/e2e/installed.test.ts',
+  'test/e2e/mysql-upgrade.test.ts',
+  'test/e2e/oracle.test.ts',
+  'test/e2e/upgrade.test.ts',
+  'test/e2e/upgrade-0.1.0b.test.ts',
+  'test/integration/bench.test.ts',
+  'test/integration/bench-raft.test.ts',
+];
+
+/** These run nodes with the deadlines of production, so they need two cores each. */
+export const impatientFiles: readonly string[] = [
+  'test/e2e/{ddl-kill,kill-everything,kill-leader,stale-read}.test.ts',
+  'test/e2e/{fault-test,faults-interrupted,installed}.test.ts',
+  'test/integration/bench{,-raft}.test.ts',
+];
+
 /** The e2e files that take about a minute or more, the longest first. */
 const longest: readonly string[] = [
   'installed',
@@ -67,6 +86,6 @@ export function durationRank(path: string): number {
 export function fullTierFiles(): readonly string[] {
   const withServers = globSync('test/{e2e,integration}/**/*.test.ts', { cwd: root }).sort();
   return [...withServers, ...toolFiles]
-    .filter((path) => path !== mainJobFile && !oneServerFiles.includes(path))
+    .filter((path) => ![mainJobFile, ...oneServerFiles, ...longTierFiles].includes(path))
     .sort((one, other) => durationRank(one) - durationRank(other));
 }

@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { toolFiles } from './test-files.ts';
 import { nameOf, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
 
-const { test: first = [], 'test:full': full = [] } = tiers;
+const { 'test:full': full = [] } = tiers;
 
 test('every file with servers or tools runs in exactly one tier', () => {
-  const files = stagesOf([...first, ...full])
+  const files = stagesOf(Object.values(tiers).flat())
     .filter(({ mysqlSeries }) => mysqlSeries === undefined)
     .flatMap(({ command }) => ('vitest' in command ? command.vitest : []))
     .filter((argument) => !argument.startsWith('--'));

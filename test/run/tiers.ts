@@ -1,7 +1,7 @@
 import { longParts } from './long-parts.ts';
 import type { Shard } from './options.ts';
 import type { Stage } from './stage.ts';
-import { fullTierFiles, mainJobFile, oneServerFiles } from './test-files.ts';
+import { fullTierFiles, longTierFiles, mainJobFile, oneServerFiles } from './test-files.ts';
 
 /** What a subject or a shard selects: a whole stage, or the path of one test file. */
 export type Part = Stage | string;
@@ -37,7 +37,10 @@ export const tiers: Readonly<Record<string, readonly Part[]>> = {
       mysqlSeries,
     })),
   ],
-  'test:long': Object.entries(longParts).map(([name, program]) => ({ name, command: { program } })),
+  'test:long': [
+    ...longTierFiles,
+    ...Object.entries(longParts).map(([name, program]) => ({ name, command: { program } })),
+  ],
 };
 
 export function nameOf(part: Part): string {

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
  */
 const lowest = 4_000;
 const portsPerWorker = 125;
-const workersMax = 16;
+const workersMax = 8;
 /** The ports of this range that `fetch` and browsers refuse to connect to. */
 const blocked: readonly number[] = [4045, 4190, 5060, 5061];
 

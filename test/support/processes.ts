@@ -18,10 +18,12 @@ export {
   processesNaming,
 } from '../../tools/scratch/processes.ts';
 
+export function childrenByParent(): ReadonlyMap<number, readonly number[]> {
+  return Map.groupBy(readdirProc(), (pid) => Number(statOf(`/proc/${pid}/stat`)?.[parentField]));
+}
+
 export function descendantsOf(ancestor: number): number[] {
-  const children = Map.groupBy(readdirProc(), (pid) =>
-    Number(statOf(`/proc/${pid}/stat`)?.[parentField]),
-  );
+  const children = childrenByParent();
   const below = (pid: number): number[] =>
     (children.get(pid) ?? []).flatMap((child) => [child, ...below(child)]);
   return below(ancestor);
