@@ -68,7 +68,7 @@ jobs:
           . .ci/install-tools
           options=(--shard "$SHARD")
           # These parts need cgroup v1, and GitHub's runners have only v2.
-          if [ "$TIER" = test:long ]; then options+=(--without kubernetes compose systemd); fi
+          if [ "$TIER" = test:long ]; then options+=(--without kubernetes compose systemd manual); fi
           npm run "$TIER" -- "${options[@]}"
       - if: failure()
         uses: actions/upload-artifact@v5

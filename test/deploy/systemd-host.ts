@@ -1,10 +1,13 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
+import { quoteForShell } from '../../base/shell-quote.ts';
+import { codeBlock } from '../support/code-block.ts';
 import { eventually } from '../support/eventually.ts';
 import { boxPaths, run, startDaemon } from './box.ts';
 
-/** A host in a box that boots systemd, and has Node, MySQL and the package in /usr/local. */
+/** A host in a box that boots systemd, and has Node, npm and MySQL in /usr/local. */
 export class SystemdHost {
   readonly name: string;
   readonly address: string;
@@ -15,13 +18,15 @@ export class SystemdHost {
     this.address = address;
   }
 
-  /** The host sees the directory `shared` as /mnt. */
+  /** The host sees the directory `shared` as /srv. */
   async boot(shared: string): Promise<void> {
+    const npm = join(realpathSync(await run(['which', 'npm'])), '../..');
     const mounts = [
-      `${boxPaths.installed}/lib:/usr/local/lib`,
+      `${npm}:/usr/local/lib/npm`,
+      `${boxPaths.npmCache}:/var/cache/npm`,
       `${process.execPath}:/usr/local/bin/node`,
       `${boxPaths.mysql}:/usr/local/mysql`,
-      `${shared}:/mnt`,
+      `${shared}:/srv`,
     ];
     const command = [
       ...['unshare', '--mount', '--propagation=slave', join(import.meta.dirname, 'boot-host.sh')],
@@ -37,6 +42,29 @@ export class SystemdHost {
     const enter = ['nsenter', '--all', `--target=${await this.#initPid()}`];
     const path = 'PATH=/usr/local/bin:/usr/sbin:/usr/bin';
     return await run([...enter, 'env', '-i', path, 'sh', '-ec', script]);
+  }
+
+  /** Runs a script as the node's user, in its directory. */
+  asNodeUser(script: string): Promise<string> {
+    return this.shell(`cd /var/lib/binraft; sudo -u binraft -H sh -ec ${quoteForShell(script)}`);
+  }
+
+  /** Installs a package from /srv, and creates the node's user. A box has no registry. */
+  async install(version: string): Promise<void> {
+    await this.shell(`
+      ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm
+      cp -r /var/cache/npm /root/.npm
+      printf 'offline=true\\nignore-scripts=true\\n' > /root/.npmrc
+      sudo npm install --global --prefix /usr/local /srv/binraft-${version}.tgz
+      useradd --system --home-dir /var/lib/binraft --create-home binraft`);
+  }
+
+  async enableUnit(): Promise<void> {
+    await this.shell(codeBlock('operating/service.md', 'systemctl enable'));
+  }
+
+  journal(): Promise<string> {
+    return this.shell('journalctl --unit=binraft --output=cat');
   }
 
   /** A property of the unit. */

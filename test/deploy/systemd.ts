@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../../base/errors.ts';
+import manifest from '../../package.json' with { type: 'json' };
 import { eventually } from '../support/eventually.ts';
 import { boxAddress, boxPaths, enterBox, run } from './box.ts';
 import {
@@ -23,6 +24,7 @@ const configFile = '/var/lib/binraft/node.yaml';
 const hosts = nodeIds.map((id, at) => new SystemdHost(id, `10.244.0.${11 + at}`));
 for (const { address, name } of hosts) appendFileSync('/etc/hosts', `${address} ${name}\n`);
 await run([`${boxPaths.installed}/bin/binraft`, 'init', '--into', files, ...nodeIds]);
+cpSync(boxPaths.buildContext, files, { recursive: true });
 const password = readFileSync(`${files}/n1/app.password`, 'utf8').trim();
 
 try {
@@ -40,11 +42,7 @@ try {
   });
 } finally {
   for (const host of hosts)
-    writeFileSync(`/var/log/${host.name}-journal.log`, await journalOf(host).catch(messageOf));
-}
-
-function journalOf(host: SystemdHost): Promise<string> {
-  return host.shell('journalctl --unit=binraft --output=cat');
+    writeFileSync(`/var/log/${host.name}-journal.log`, await host.journal().catch(messageOf));
 }
 
 function hostWhere(isWanted: (name: string) => boolean): SystemdHost {
@@ -63,19 +61,17 @@ async function healthy(): Promise<Readonly<Record<'primary' | 'replica', Systemd
 /** The start must return although the later hosts are not running yet. */
 async function install(host: SystemdHost): Promise<void> {
   await host.boot(files);
+  await host.install(manifest.version);
   await host.shell(`
-    ln -s ../lib/node_modules/binraft/cli/binraft.sh /usr/local/bin/binraft
-    useradd --system --home-dir /var/lib/binraft --create-home binraft
-    install --owner binraft --mode 600 /mnt/${host.name}/* /var/lib/binraft
-    sed -i 's/^mysql:$/&\\n  logToStdout: true/' ${configFile}
-    cp /usr/local/lib/node_modules/binraft/deploy/binraft.service /etc/systemd/system
-    systemctl enable --now binraft`);
+    install --owner binraft --mode 600 /srv/${host.name}/* /var/lib/binraft
+    sed -i 's/^mysql:$/&\\n  logToStdout: true/' ${configFile}`);
+  await host.enableUnit();
 }
 
 /** An election may fail `/ready` at any time, but does not undo that a replica has caught up. */
 async function restart(host: SystemdHost): Promise<void> {
   await host.shell('systemctl restart binraft');
-  const journal = await journalOf(host);
+  const journal = await host.journal();
   const start = journal.slice(journal.lastIndexOf('node-starting'));
   assert.match(start, /ready for connections.*"mysqld-log"/);
   assert.match(start, /"kind":"(?:replica|primary)"/);
@@ -100,7 +96,7 @@ async function stopBlocked(): Promise<void> {
   );
   await primary.shell('systemctl stop binraft');
   assert.match(await answer, /PROXY_TRANSACTION_ROLLED_BACK/);
-  assert.match(await journalOf(primary), /stop-ends-session.*"outcome":"handed-over"/s);
+  assert.match(await primary.journal(), /stop-ends-session.*"outcome":"handed-over"/s);
   await primary.shell('systemctl start binraft');
 }
 

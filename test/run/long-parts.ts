@@ -46,6 +46,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   pools: script('test:pools'),
   compose: ['node', 'test/deploy/compose.ts'],
   systemd: ['node', 'test/deploy/systemd.ts'],
+  manual: ['node', 'test/deploy/manual/run.ts'],
   'two-sites': ['node', 'test/deploy/sites.ts'],
   alerts: script('test:alerts'),
   'kubernetes-faults': ['node', 'test/deploy/kubernetes/run.ts', 'faults'],
