@@ -41,7 +41,7 @@ export class RepairMachine {
   #causes: Causes = {};
   #symptom: Symptom | null = null;
   /** Since when other servers have been seen without that symptom. */
-  #aloneSinceMs: number | null = null;
+  #aloneSince: Pick<RepairFacts, 'nowMs' | 'appliedIndex'> | null = null;
   #wasShared = false;
   /** Null while there is no cause. */
   #progress: RepairState | null = null;
@@ -179,7 +179,7 @@ export class RepairMachine {
     const isMarked = this.cause?.kind === 'condemned';
     this.#areCopiesDistrusted = false;
     this.#better = null;
-    this.#aloneSinceMs = null;
+    this.#aloneSince = null;
     this.#wasShared = false;
     this.#lastCopy = new LastCopy();
     // A rebuild that this machine has started keeps its turn.
@@ -197,7 +197,8 @@ export class RepairMachine {
       this.#causes.overruled = undefined;
       return [];
     }
-    const plan = planRepair(cause, facts);
+    // A server that catches up between its crashes may get ahead of a healthy replica at any time.
+    const plan = planRepair(cause, facts, (this.#aloneSince ?? facts).appliedIndex);
     if (this.#isTooEarly(plan, facts)) {
       this.#wait('it first makes sure that no other node has the same fault');
       return [];
@@ -220,13 +221,13 @@ export class RepairMachine {
     }
   }
 
-  #isTooEarly(plan: RepairPlan, { nowMs }: RepairFacts): boolean {
+  #isTooEarly(plan: RepairPlan, { nowMs, appliedIndex }: RepairFacts): boolean {
     const { cause } = this;
     const isAlone = cause?.kind === 'damaged' && cause.symptom && plan.kind !== 'keep';
-    this.#aloneSinceMs = isAlone ? (this.#aloneSinceMs ?? nowMs) : null;
+    this.#aloneSince = isAlone ? (this.#aloneSince ?? { nowMs, appliedIndex }) : null;
     this.#wasShared ||= plan.kind === 'keep' && plan.isShared === true;
     const msMin = this.#wasShared ? aloneAgainMsMin : aloneMsMin;
-    return this.#aloneSinceMs !== null && nowMs - this.#aloneSinceMs < msMin;
+    return this.#aloneSince !== null && nowMs - this.#aloneSince.nowMs < msMin;
   }
 
   #observe(facts: RepairFacts): void {

@@ -22,7 +22,8 @@ type Primary = PeerServer & { readonly id: string };
 const surplusErrors: ReadonlySet<number> = new Set([1007, 1050, 1060, 1062, 1451, 1586]);
 const operatorDecides = 'choose the data to keep with `binraft repair`';
 
-export function planRepair(cause: Cause, facts: RepairFacts): RepairPlan {
+/** `crashIndex` is what a server that keeps crashing had applied when it crashed. */
+export function planRepair(cause: Cause, facts: RepairFacts, crashIndex: number): RepairPlan {
   if (facts.server === 'writable') return planForPrimary(cause, facts);
   const primary = primaryOf(facts);
   // A reseed needs no primary once its copy is here. That copy may be the only way to get one.
@@ -36,12 +37,17 @@ export function planRepair(cause: Cause, facts: RepairFacts): RepairPlan {
   if (primary.isDisputing)
     return keep(`it differs from ${primary.id}, and either may be right; ${operatorDecides}`);
   if (cause.kind === 'damaged' && cause.symptom)
-    return planForSymptom(cause.symptom, primary, facts);
+    return planForSymptom(cause.symptom, primary, facts, crashIndex);
   return cause.kind === 'stuck' ? planForStuck(cause, primary, facts) : replace(cause.reason);
 }
 
 /** A symptom is damage only if other servers do not have it. */
-function planForSymptom(symptom: Symptom, primary: Primary, facts: RepairFacts): RepairPlan {
+function planForSymptom(
+  symptom: Symptom,
+  primary: Primary,
+  facts: RepairFacts,
+  crashIndex: number,
+): RepairPlan {
   if (symptom.wasRebuilt) return keep('a rebuild has not cured this; read the MySQL error log');
   if (primary.flaw !== null || primary.isSuspect)
     return keepShared(
@@ -49,7 +55,7 @@ function planForSymptom(symptom: Symptom, primary: Primary, facts: RepairFacts):
     );
   // A primary applies no log, so only another replica shows that the log can be applied.
   const replicas = facts.others.filter(({ id }) => id !== primary.id);
-  const neededIndex = Math.min(facts.appliedIndex + 1, primary.appliedIndex);
+  const neededIndex = Math.min(crashIndex + 1, primary.appliedIndex);
   const isAnotherWell = replicas.some(
     ({ server }) => server?.isUp && !server.isSuspect && server.appliedIndex >= neededIndex,
   );
