@@ -109,15 +109,17 @@ export function isAccountFile(name: string): boolean {
 
 /**
  * Derives a joining host's settings from the inviting host's. It keeps all that must be equal, and
- * the operator's additions, but not the zone, the priority or file paths. Pure.
+ * the operator's additions, but not the zone, the priority or file paths. `snapshots.directory`
+ * stays unless this host lacks it. Pure.
  */
 export function joinedSettings(
   there: HostSettings,
-  here: { readonly node: string; readonly listenHost: string },
+  here: { readonly node: string; readonly listenHost: string; readonly lacksStaging?: boolean },
 ): HostSettings {
   const { tls: _certificate, clientAuthorityFile: _authority, ...portable } = there;
   const { zone: _zone, priority: _priority, ...shared } = portable;
   const { mysqld: _program, ...mysql } = recordOf(there['mysql']);
+  const { directory: _staging, ...snapshots } = recordOf(there['snapshots']);
   const accounts = Object.keys(accountFiles).flatMap((role) => {
     const account = recordOf(there['accounts'])[role];
     if (account === undefined || account === null) return [];
@@ -135,6 +137,7 @@ export function joinedSettings(
     dataDirectory: dataDirectoryName,
     listen: { ...recordOf(there['listen']), host: here.listenHost },
     mysql,
+    ...(here.lacksStaging === true && { snapshots }),
     accounts: {
       clusterSecretFile: accountFiles.clusterSecret,
       ...Object.fromEntries(accounts),

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { connect, type TLSSocket } from 'node:tls';
 import type { z } from 'zod';
 import { dialPeer, peerPorts } from '../../admin/reach-route.ts';
@@ -161,7 +162,8 @@ async function settingsOfThisHost(
   const found = members.find(({ member }) => member.id === id);
   if (found === undefined) throw unknownMemberError(`${id} is not a member`, there.members);
   const listenHost = listenHostOf(found.member.host, found.addresses, own);
-  const settings = joinedSettings(welcome.settings, { node: id, listenHost });
+  const lacksStaging = there.snapshots.directory !== null && !existsSync(there.snapshots.directory);
+  const settings = joinedSettings(welcome.settings, { node: id, listenHost, lacksStaging });
   if (welcome.sizes === undefined) return settings;
   const here = sizesFor(readCapacity(configOf(settings, configFile).dataDirectory));
   return resizedSettings(settings, { there: welcome.sizes, here });

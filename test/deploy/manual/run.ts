@@ -112,13 +112,13 @@ async function makePrimary({ name }: SystemdHost): Promise<void> {
 }
 
 async function stage(): Promise<void> {
-  await n3.shell(codeBlock('operating/snapshots.md', 'ReadWritePaths'));
-  await n3.asNodeUser("echo '  directory: /mnt/staging' >> node.yaml");
-  await n3.shell('systemctl restart binraft');
+  await n2.shell(codeBlock('operating/snapshots.md', 'ReadWritePaths'));
+  await n2.asNodeUser("echo '  directory: /mnt/staging' >> node.yaml");
+  await n2.shell('systemctl restart binraft');
   await makePrimary(n1);
   await untilHealthy(status);
   const isStaged = async (): Promise<true | null> =>
-    (await n3.shell('find /mnt/staging -name mysql.ibd')) !== '' || null;
+    (await n2.shell('find /mnt/staging -name mysql.ibd')) !== '' || null;
   await Promise.all([
     n2.asNodeUser('binraft backup backup'),
     eventually(isStaged, 'the snapshot is in the staging directory'),
@@ -139,6 +139,8 @@ async function replace(): Promise<void> {
   await Promise.all([n2.asNodeUser(`binraft invite n4 --host ${n4.address} > invitation`), join()]);
   const [, printed] = codeBlock('operating/replace-node.md', 'remove n1').split('\n');
   assert.equal(await n2.asNodeUser('binraft remove n1'), printed);
+  // Unlike the inviting host, this one has no staging directory.
+  assert.match(await n4.asNodeUser('binraft snapshot n4'), /n4 has a snapshot/);
   await makePrimary(n4);
   await mustBeWell();
 }

@@ -50,6 +50,15 @@ test('a joining host inherits added settings, but no file paths of the other mac
   expect(parseNodeConfig(joined)).toMatchObject({ node: 'n2', dataDirectory: 'data', tls: null });
 });
 
+test('a joining host inherits the directory for snapshots only if it has that directory', () => {
+  const there = { ...hostSettings(plan), snapshots: { directory: '/mnt/staging', kept: 1 } };
+  const inherited = (lacksStaging: boolean) =>
+    joinedSettings(there, { node: 'n2', listenHost: '::', lacksStaging })['snapshots'];
+
+  expect(inherited(false)).toEqual(there.snapshots);
+  expect(inherited(true)).toEqual({ kept: 1 });
+});
+
 test('a node listens only on its member address if the machine has that address', () => {
   const own = ['10.0.0.1', 'fd00::1'];
   expect(listenHostOf('10.0.0.1', ['10.0.0.1'], own)).toBe('10.0.0.1');
