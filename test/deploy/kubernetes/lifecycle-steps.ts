@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { reachedOf } from '../../../cluster/status/node-status.ts';
+import { codeBlock } from '../../support/code-block.ts';
 import { eventually } from '../../support/eventually.ts';
 import { boxAddress, run, startDaemon } from '../box.ts';
 import { loseVolumes } from './fault-steps.ts';
@@ -14,6 +15,8 @@ import type { Site, Step } from './step.ts';
 export const lifecycleSteps: Readonly<Record<string, Step>> = {
   clients,
   spread,
+  'import-dump': importDump,
+  'change-secret': changeSecret,
   'own-secrets': ownSecrets,
   'second-try': secondTry,
   'rendered-twice': renderedTwice,
@@ -59,6 +62,41 @@ async function spread(): Promise<void> {
   assert.equal(new Set(await placed(5)).size, 5);
   await release.helm('uninstall');
   await kubectl('delete', 'nodes', ...hosts);
+}
+
+/** Runs the commands of the manual that contain this text. */
+function followManual(text: string): Promise<string> {
+  return run(['sh', '-ec', `cd /run\n${codeBlock('operating/kubernetes-operate.md', text)}`]);
+}
+
+async function importDump({ db }: Site): Promise<void> {
+  const dump = 'CREATE DATABASE old; CREATE TABLE old.t (id INT); INSERT INTO old.t VALUES (7);';
+  writeFileSync('/run/shop.sql', dump);
+  await followManual('binraft import');
+  assert.deepEqual(await db.query('SELECT id FROM old.t'), [{ id: 7 }]);
+}
+
+async function changeSecret({ db }: Site): Promise<void> {
+  const status = async (): Promise<string> =>
+    (await db.exec('binraft', 'status')).replaceAll(/\s+/g, ' ');
+  const authority = await db.exec('cat', 'data/ca.pem');
+  await followManual('--patch-file');
+  await eventually(
+    async () => /old one can be removed/.exec(await status()),
+    'all have the secret',
+  );
+  await followManual('null');
+  await eventually(async () => !(await status()).includes('secret') || null, 'the old one is gone');
+  assert.notEqual(await db.exec('cat', 'data/ca.pem'), authority);
+  await verifyCertificate(db, db.name, 'data/ca.pem');
+}
+
+async function restoreTable(db: Release): Promise<void> {
+  await db.query('CREATE TABLE shop.orders (id INT PRIMARY KEY)');
+  await db.query('INSERT INTO shop.orders VALUES (7)');
+  await db.query('DROP TABLE shop.orders');
+  await followManual('--copy-back');
+  assert.deepEqual(await db.query('SELECT id FROM shop.orders'), [{ id: 7 }]);
 }
 
 /** With the user's identity, passwords and certificate, the pods wait for `binraft bootstrap`. */
@@ -160,6 +198,7 @@ async function loseAllAndRestore({ db }: Site): Promise<void> {
     async () => /proven\s+restorable/.exec(await db.exec('binraft', 'status')),
     'the backup has passed its test restore',
   );
+  await restoreTable(db);
   // This returns when the backup has everything that is committed.
   await db.exec('binraft', 'backup', target, key);
 
