@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parse, stringify } from 'yaml';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
@@ -23,6 +24,7 @@ import { prepareServers } from './prepare-servers.ts';
 import { isDead, kill, killAndAwait, lifeOf, processesNaming, whilePaused } from './processes.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
+const nextNodeMs = 200;
 const loopback = '127.0.0.1';
 
 /** One node as tests see it. */
@@ -244,11 +246,17 @@ export class BinraftCluster implements AsyncDisposable {
     );
   }
 
-  /** Returns the cluster status from any node that responds. Rejects if none does. */
+  /**
+   * Returns the cluster status from any node that responds. Rejects if none does. Each request
+   * makes every node work, so a further node is asked only after a failure or a delay.
+   */
   async status(): Promise<ClusterStatus> {
-    const attempts = this.nodes.map((node) =>
-      fetchCluster({ host: loopback, port: node.adminPort }),
-    );
+    const attempts: Promise<ClusterStatus>[] = [];
+    for (const { adminPort } of this.nodes) {
+      attempts.push(fetchCluster({ host: loopback, port: adminPort }));
+      const answer = Promise.any(attempts).catch(() => null);
+      if (await Promise.race([answer, delay(nextNodeMs, null, { ref: false })])) break;
+    }
     return await Promise.any(attempts);
   }
 
