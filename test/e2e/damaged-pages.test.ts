@@ -84,6 +84,13 @@ test('a replica whose applier crashes on a page of zeros is repaired', async () 
 });
 
 test('a primary that a query crashes on a page of zeros finds the table, and is repaired', async () => {
+  // In a table that was ever updated, InnoDB's purge may meet the page before the query does.
+  await run(
+    'RENAME TABLE bank.archive TO bank.updated',
+    'CREATE TABLE bank.archive LIKE bank.updated',
+    'INSERT INTO bank.archive TABLE bank.updated',
+    'DROP TABLE bank.updated',
+  );
   const id = await replicaId();
   await zeroPage(id, rootPages.secondaryIndex);
   await restartServer(id);
