@@ -26,12 +26,15 @@ export class DataDirectoryWatch implements Disposable {
   /** Rejects with FatalError DATA_MISSING; resolves when the watch is disposed of. */
   async run(clock: Clock): Promise<void> {
     const { signal } = this.#stop;
-    await pollUntilAborted(clock, { pauseMs: pollMs, signal }, async () => {
-      for (const entry of watchedEntries) await this.#check(dataPath(this.#directory, entry));
-    });
+    await pollUntilAborted(clock, { pauseMs: pollMs, signal }, () => this.check());
   }
 
-  async #check(path: string): Promise<void> {
+  /** Rejects with FatalError DATA_MISSING if a file that an earlier check has seen is gone. */
+  async check(): Promise<void> {
+    for (const entry of watchedEntries) await this.#checkPath(dataPath(this.#directory, entry));
+  }
+
+  async #checkPath(path: string): Promise<void> {
     const known = this.#known.get(path);
     const found = await stat(path, { bigint: true }).then(
       ({ dev, ino }) => `${dev}:${ino}`,

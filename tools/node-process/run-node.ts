@@ -79,7 +79,7 @@ export interface RunNodeOptions extends Pick<RestartRequestsOptions, 'failedRest
 /** A stop is given up after this long without progress, plus the time for the drain. */
 const closeStallMs = scaledDeadline(15_000);
 const killDeadlineMs = scaledDeadline(2000);
-const timelineDeadlineMs = scaledDeadline(1000);
+const diskDeadlineMs = scaledDeadline(1000);
 const activityEveryMs = 10_000;
 
 /**
@@ -133,7 +133,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     await reportExit(options, { code, message });
     throw thrown;
   } finally {
-    await withinDeadline(timelineFile.close(), timelineDeadlineMs, clock);
+    await withinDeadline(timelineFile.close(), diskDeadlineMs, clock);
     parent.close();
     process.off('uncaughtExceptionMonitor', logBug);
   }
@@ -214,13 +214,16 @@ async function runOnce(options: RunNodeOptions, context: ProcessContext): Promis
   const onHang = (): void => {
     isHanging = true;
   };
+  using directory = new DataDirectoryWatch(config.dataDirectory);
   try {
     checkFiles(options, context.logger);
     await claimDirectory(config, context.logger);
     await checkPortsFree(config.listen.host, portsOf(config));
     await context.timelineFile.open();
-    return await runClaimed(options, { ...context, onHang });
+    return await runClaimed(options, { ...context, onHang, directory });
   } catch (thrown) {
+    // Another part may meet deleted files before the watch does, and take them for damage.
+    await withinDeadline(directory.check(), diskDeadlineMs, options.clock);
     const code = codeOf(thrown);
     const canWait =
       code === 'DISK_FULL' || (code === 'LOG_STORE_CORRUPT' && config.membership === 'declared');
@@ -263,9 +266,9 @@ function checkFiles({ config, configFile }: RunNodeOptions, logger: Logger): voi
 
 async function runClaimed(
   options: RunNodeOptions,
-  context: ProcessContext & { readonly onHang: () => void },
+  context: ProcessContext & { readonly onHang: () => void; readonly directory: DataDirectoryWatch },
 ): Promise<RunEnd> {
-  const { logger, parent, signal } = context;
+  const { logger, parent, signal, directory } = context;
   const { terminal } = options;
   const closing = new AbortController();
   const fatal = Promise.withResolvers<never>();
@@ -315,7 +318,6 @@ async function runClaimed(
     const fingerprint = clusterFingerprint(options.config);
     logger.info('node-starting', { cluster: options.config.clusterId, fingerprint });
     await Promise.race([start(nodeOptions, lifetime), fatal.promise]);
-    using directory = new DataDirectoryWatch(options.config.dataDirectory);
     directory.run(options.clock).catch(fatal.reject);
     await using _backup = superviseBackup({ ...options, logger });
     logger.info('node-open');
