@@ -13,7 +13,7 @@ export interface FlowControlOptions {
   /** The most that a failover should have to wait for a replica; 0 turns flow control off. */
   readonly limitMs: number;
   readonly raft: Pick<Raft, 'status'>;
-  readonly backlog: Pick<Backlog, 'costs'>;
+  readonly backlog: Pick<Backlog, 'costs' | 'readBackTo'>;
   /** `leaving`: this node is the primary, and a switchover is in progress. */
   readonly role: () => 'primary' | 'leaving' | 'other';
   /** False for a voter that is not to become the primary, such as a drained one. */
@@ -126,6 +126,9 @@ export class CommitFlowControl implements IntakeFlow {
     const nowMs = clock.monotonicMs();
     const replicas = role() === 'other' ? [] : this.#replicas();
     this.#throttle = this.#policy.step(replicas, backlog.costs, nowMs);
+    // After a restart, this node may not know of a long statement that the replica has yet to run.
+    const slow = replicas.find(({ id }) => id === this.#throttle?.replica);
+    if (slow !== undefined) void backlog.readBackTo(slow.appliedIndex);
     this.#wakeIntake();
     if (this.#slowedFor === null || nowMs - this.#refusedAtMs < quietMs) return;
     logger.info('flow-control-ended', { replica: this.#slowedFor });
