@@ -73,6 +73,8 @@ class Shrinking {
   }
 
   async #takeNodes(): Promise<boolean> {
+    // With fewer nodes the second site is incomplete, which breaks a rule by itself.
+    if (this.#plan.scenario === 'sites') return false;
     for (const nodeCount of [3, 5]) {
       if (nodeCount >= this.#plan.nodeCount) break;
       if (await this.#accepts({ ...this.#plan, nodeCount })) return true;

@@ -43,7 +43,7 @@ import { attendRepairs } from './repair-operator.ts';
 import { drawRepairPlan } from './repair-plan.ts';
 import { SimCluster } from './sim-cluster.ts';
 import type { SimNode } from './sim-node.ts';
-import { sitesFaultKinds, startLastTransfer } from './sites-faults.ts';
+import { lastTransfer, sitesFaultKinds } from './sites-faults.ts';
 import { drawSitesPlan } from './sites-plan.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
 
@@ -295,7 +295,7 @@ class ClusterRun {
   }
 
   async #transferOnceMore(): Promise<void> {
-    const fault = startLastTransfer(this.#cluster, this.#plan.seed % 3 === 0 ? 'east' : 'west');
+    const fault = lastTransfer(this.#cluster, this.#plan.seed % 3 === 0 ? 'east' : 'west');
     await this.#until(
       () => fault() === null,
       repairMsMax,

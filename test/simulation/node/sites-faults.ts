@@ -39,17 +39,22 @@ export function strikeSites(kind: string, context: SitesFaultContext): boolean {
 }
 
 /**
- * Starts one transfer in the healed cluster, which must complete whatever the earlier ones have
- * left. The returned function says what is still wrong, or null.
+ * Runs one transfer in the healed cluster, which must complete whatever the earlier ones have
+ * left. Poll the returned function, which starts it, and says what is still wrong, or null.
  */
-export function startLastTransfer(cluster: SimCluster, zone: string): () => string | null {
+export function lastTransfer(cluster: SimCluster, zone: string): () => string | null {
   let end: ZoneTransferEnd | null = null;
-  void cluster.primary?.node?.adminPort
-    ?.transferToZone(zone, () => false)
-    .then((result) => {
-      end = result;
-    });
+  let asked: Machine['node'] = null;
   return () => {
+    // A restart that began before the healing may still end the node, and the command with it.
+    if (end === null && !cluster.machines.some(({ node }) => node !== null && node === asked)) {
+      asked = cluster.primary?.node ?? null;
+      void asked?.adminPort
+        ?.transferToZone(zone, () => false)
+        .then((result) => {
+          end = result;
+        });
+    }
     if (end?.outcome !== 'complete') return end?.reason ?? 'the transfer has not ended';
     const voters = cluster.operator.settledMembership?.incoming.filter(isVoting) ?? [];
     const isPlaced = voters.every(({ id, kind }) => kind === 'witness' || siteOf(id) === zone);
