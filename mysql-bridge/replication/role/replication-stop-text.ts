@@ -1,10 +1,7 @@
-import {
-  messageWithoutValues,
-  statementWithoutValues,
-} from '../../formats/sql/without-values.ts';
+import { messageWithoutValues, statementWithoutValues } from '../../formats/sql/without-values.ts';
+import type { RepairStatus } from '../repair/core/repair-types.ts';
 import { classifyApplierError, diskSpace, isCuredByCopy } from './core/applier-errors.ts';
 import type { ReplicationStop } from './core/applier-policy.ts';
-import type { RepairStatus } from '../repair/core/repair-types.ts';
 
 /** Enough of a statement to recognize it. */
 const statementCharactersMax = 160;
