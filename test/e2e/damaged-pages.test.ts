@@ -31,6 +31,8 @@ beforeAll(async () => {
     'CREATE DATABASE bank',
     'CREATE TABLE bank.archive (id INT PRIMARY KEY, note VARCHAR(200), KEY (note)) STATS_AUTO_RECALC = 0',
     "INSERT INTO bank.archive VALUES (1, REPEAT('a', 200))",
+    'CREATE TABLE bank.untouched LIKE bank.archive',
+    "INSERT INTO bank.untouched VALUES (1, 'c')",
     'CREATE TABLE bank.rate (id INT PRIMARY KEY, percent INT)',
     'INSERT INTO bank.rate VALUES (1, 5)',
     // A trigger rules out a repair of single rows, so a difference in this table needs a reseed.
@@ -85,12 +87,8 @@ test('a replica whose applier crashes on a page of zeros is repaired', async () 
 
 test('a primary that a query crashes on a page of zeros finds the table, and is repaired', async () => {
   // In a table that was ever updated, InnoDB's purge may meet the page before the query does.
-  await run(
-    'RENAME TABLE bank.archive TO bank.updated',
-    'CREATE TABLE bank.archive LIKE bank.updated',
-    'INSERT INTO bank.archive TABLE bank.updated',
-    'DROP TABLE bank.updated',
-  );
+  // In a new table, crash recovery would write the page again.
+  await run('DROP TABLE bank.archive', 'RENAME TABLE bank.untouched TO bank.archive');
   const id = await replicaId();
   await zeroPage(id, rootPages.secondaryIndex);
   await restartServer(id);
