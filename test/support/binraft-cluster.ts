@@ -252,7 +252,9 @@ export class BinraftCluster implements AsyncDisposable {
    */
   async status(): Promise<ClusterStatus> {
     const attempts: Promise<ClusterStatus>[] = [];
-    for (const { adminPort } of this.nodes) {
+    // A node that is cut off sees no other, so a wait must not always ask the same one.
+    const first = Math.floor(Math.random() * this.nodes.length);
+    for (const { adminPort } of [...this.nodes.slice(first), ...this.nodes.slice(0, first)]) {
       attempts.push(fetchCluster({ host: loopback, port: adminPort }));
       const answer = Promise.any(attempts).catch(() => null);
       if (await Promise.race([answer, delay(nextNodeMs, null, { ref: false })])) break;
