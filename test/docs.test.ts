@@ -6,6 +6,7 @@ import { FatalReason } from '../base/fatal.ts';
 import { logEvents } from '../base/log-events.ts';
 import { modelNames } from '../checker/models/registry.ts';
 import { parseNodeConfig } from '../node/config/config.ts';
+import { codeBlock } from './support/code-block.ts';
 import { logEventsPage } from './support/log-events-page.ts';
 import { isBroken, linksOf } from './support/page-links.ts';
 import { productFolders, sourceFiles } from './support/source-files.ts';
@@ -46,8 +47,7 @@ test('docs/reference/errors.md has the exit status of each reason to end', () =>
 });
 
 test('docs/reference/configuration.md has a whole node.yaml, and every field with its default', () => {
-  const [, example = ''] =
-    /```yaml\n([\s\S]*?)```/.exec(read('docs/reference/configuration.md')) ?? [];
+  const example = codeBlock('reference/configuration.md', 'clusterId');
   const given: { readonly members: readonly object[] } = parseYaml(example);
   expect(parseNodeConfig(given)).toMatchObject(given);
   const accounts = { clusterSecretFile: 'cluster.secret' };
