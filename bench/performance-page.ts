@@ -14,8 +14,6 @@ const pageAt = (path: string): string => fileURLToPath(new URL(path, import.meta
 export const resultPages: readonly string[] = [
   pageAt('../docs/performance.md'),
   pageAt('../README.md'),
-  pageAt('../docs/operating/flow-control.md'),
-  pageAt('../docs/operating/sizing.md'),
 ];
 
 /** The fields of a result file that the pages use. */
