@@ -43,13 +43,14 @@ const unworkable: readonly UnworkableOptions[] = [
     names: ['default_table_encryption', 'innodb_redo_log_encrypt', 'innodb_undo_log_encrypt'],
     isHarmless: isSwitchedOff,
     allowed: 'OFF',
-    reason: 'the nodes share no keyring; encrypt the file system instead',
+    reason:
+      'the Raft log would still hold every row in clear text; encrypt the file system instead',
   },
   {
     names: ['early_plugin_load'],
     isHarmless: (value) => value === '',
     allowed: 'nothing',
-    reason: 'the nodes share no keyring; other plugins go under plugin_load_add',
+    reason: 'a cluster uses no keyring; other plugins go under plugin_load_add',
   },
   {
     names: ['offline_mode', 'transaction_read_only'],
