@@ -26,7 +26,7 @@ interface MemberTrack {
   readonly progressKey: string;
   readonly stalledPolls: number;
   readonly hasData: boolean;
-  /** At its last reply, the member was making progress and lagged by more than one poll. */
+  /** At its last reply, the member made progress, and its log or server lagged by over one poll. */
   readonly isCatchingUp: boolean;
 }
 
@@ -85,7 +85,9 @@ export class MemberHolds {
     const { fetching } = reported.snapshots;
     const progressKey = `${index} ${fetching?.bytes}`;
     const stalledPolls = progressKey === last.progressKey ? last.stalledPolls + 1 : 0;
-    const isBehind = baseIndex <= index && index < (this.#commitIndex ?? log.commitIndex);
+    // The log of a clone's recipient keeps up, but an absence must not waste that clone.
+    const reached = Math.min(index, reported.appliedIndex ?? index);
+    const isBehind = baseIndex <= index && reached < (this.#commitIndex ?? log.commitIndex);
     const isCatchingUp = isBehind && stalledPolls < progressPolls;
     // A member reports no download while it installs the snapshot that it has fetched.
     const isLacking = last.fetchingIndex !== null && index < last.fetchingIndex;

@@ -101,6 +101,18 @@ test('a member that catches up holds the log through ten minutes without network
   expect(polls.at(-1)).toEqual([]);
 });
 
+test('a member whose log keeps up, while its server is cloned or catches up, holds the log through a pause', () => {
+  const holds = new MemberHolds();
+  holds.observe([reportingPeer('n2', 40, {}, { appliedIndex: 10 })], log);
+
+  const polls = Array.from({ length: 200 }, () =>
+    holds.observe(away, log).filter((claim) => isWithinLimits(claim, sizes)),
+  );
+
+  expect(polls[600 / 5]).toMatchObject([{ index: 40 }]);
+  expect(polls.at(-1)).toEqual([]);
+});
+
 test('the byte limit applies to an absent member that had kept up under load, or had stalled', () => {
   const keptUp = new MemberHolds();
   keptUp.observe([reportingPeer('n2', 39)], log);
