@@ -17,6 +17,9 @@ interface Call {
   readonly invocation: Invocation;
 }
 
+/** Past both, a client writes. Chance alone could leave a read-heavy run without enough commits. */
+const writeGapMax = { calls: 30, ms: 10_000 };
+
 export interface RegisterClientOptions {
   readonly process: SimProcess;
   readonly connections: RegisterConnections;
@@ -39,6 +42,7 @@ export class RegisterClient {
   #socket: Socket | null = null;
   #call: Call | null = null;
   #callNumber = 0;
+  #lastWrite = { number: 0, atMs: 0 };
   #target: string | null = null;
   #isStopped = false;
   #done = 0;
@@ -105,8 +109,13 @@ export class RegisterClient {
   #drawRequest(number: number): RegisterRequest {
     const { random, process, largePermille, writePermille } = this.#options;
     const key = pickFrom(random, keys);
-    if (!happens(random, writePermille))
+    const atMs = process.clock.monotonicMs();
+    const isOverdue =
+      number - this.#lastWrite.number > writeGapMax.calls &&
+      atMs - this.#lastWrite.atMs > writeGapMax.ms;
+    if (!happens(random, writePermille) && !isOverdue)
       return { kind: 'read', key, isAnywhere: happens(random, 300) };
+    this.#lastWrite = { number, atMs };
     const bytes = happens(random, largePermille) ? largeBytes : random.below(10, 200);
     return { kind: 'write', key, value: `${process.host.name}-${number}`, bytes };
   }
