@@ -228,7 +228,7 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
       firstIndex,
       commitIndex,
       persistedIndex,
-      appliedIndex: mysql.version === '' ? null : mysql.appliedIndex,
+      appliedIndex: mysql.appliedIndex,
       snapshots,
       mysqlVersion: mysql.version,
       hasData: mysql.version !== '' && !rolesWithoutData.includes(mysql.role),

@@ -160,6 +160,8 @@ test('the clone of a replica with a page of zeros is refused, and both nodes get
   await app.query('INSERT INTO shop.cold VALUES (1, 1)');
   const { commitIndex } = (await nodes.status(primary)).raft;
   await seen(donor, 'has the table', ({ mysql }) => mysql.appliedIndex >= commitIndex);
+  // The primary holds its log for a fresh clone, until it has seen that clone catch up.
+  await compactPast([primary]);
   // A restart makes a checkpoint. Before one, the clone's redo log would create the page again.
   await nodes.stop(donor);
   nodes.start(donor);

@@ -26,7 +26,9 @@ interface MemberTrack {
   readonly progressKey: string;
   readonly stalledPolls: number;
   readonly hasData: boolean;
-  /** At its last reply, the member made progress, and its log or server lagged by over one poll. */
+  /** Its server is being cloned, or has not caught up since. */
+  readonly isFreshClone: boolean;
+  /** At its last reply, the member made progress, and was a fresh clone or over one poll behind. */
   readonly isCatchingUp: boolean;
 }
 
@@ -74,6 +76,7 @@ export class MemberHolds {
       progressKey: '',
       stalledPolls: 0,
       hasData: true,
+      isFreshClone: false,
       isCatchingUp: false,
     };
     if (reported === null) return { ...last, stalledPolls: last.stalledPolls + 1 };
@@ -85,14 +88,16 @@ export class MemberHolds {
     const { fetching } = reported.snapshots;
     const progressKey = `${index} ${fetching?.bytes}`;
     const stalledPolls = progressKey === last.progressKey ? last.stalledPolls + 1 : 0;
+    const caughtUpAt = this.#commitIndex ?? log.commitIndex;
     // The log of a clone's recipient keeps up, but an absence must not waste that clone.
-    const reached = Math.min(index, reported.appliedIndex ?? index);
-    const isBehind = baseIndex <= index && reached < (this.#commitIndex ?? log.commitIndex);
+    const isCloning = fetching !== null && 'stage' in fetching;
+    const isFreshClone = isCloning || (last.isFreshClone && reported.appliedIndex < caughtUpAt);
+    const isBehind = baseIndex <= index && (index < caughtUpAt || isFreshClone);
     const isCatchingUp = isBehind && stalledPolls < progressPolls;
     // A member reports no download while it installs the snapshot that it has fetched.
     const isLacking = last.fetchingIndex !== null && index < last.fetchingIndex;
     // The recipient of a clone already has the entries after it, and needs no hold for them.
-    const fetched = fetching === null || 'stage' in fetching ? null : fetching.index;
+    const fetched = fetching === null || isCloning ? null : fetching.index;
     const fetchingIndex = fetched ?? (isLacking ? last.fetchingIndex : null);
     return {
       index,
@@ -100,6 +105,7 @@ export class MemberHolds {
       progressKey,
       stalledPolls,
       hasData: reported.hasData,
+      isFreshClone,
       isCatchingUp,
     };
   }

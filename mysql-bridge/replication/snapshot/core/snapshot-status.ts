@@ -109,8 +109,8 @@ export interface SnapshotPeer {
     readonly firstIndex: number;
     readonly commitIndex: number;
     readonly persistedIndex: number;
-    /** How much of the log its server has applied. Null for a witness. */
-    readonly appliedIndex: number | null;
+    /** How much of the log its server has applied. */
+    readonly appliedIndex: number;
     readonly snapshots: SnapshotStatus;
   } | null;
 }

@@ -12,6 +12,17 @@ import { reportingPeer } from './reporting-peer.ts';
 const away = [{ id: 'n2', reported: null }];
 const log = { firstIndex: 6, commitIndex: 40 };
 const sizes = { bytes: 11, bytesMax: 10, budgetBytes: 1e12 };
+const cloning = reportingPeer('n2', 40, {
+  fetching: {
+    index: 30,
+    donor: 'n3',
+    bytes: 1,
+    totalBytes: 8,
+    bytesPerSecond: 1,
+    stage: 'copying',
+  },
+});
+const lagging = reportingPeer('n2', 40, {}, { appliedIndex: 10 });
 
 test('a member that is away holds the log where it was last seen, or all of it', () => {
   const holds = new MemberHolds();
@@ -53,10 +64,7 @@ test('beside a node that waits for its clone, the server that is away holds the 
 });
 
 test('the recipient of a clone holds only the log that it lacks', () => {
-  const progress = { index: 30, donor: 'n3', bytes: 1, totalBytes: 8, bytesPerSecond: 1 };
-  const recipient = reportingPeer('n2', 40, { fetching: { ...progress, stage: 'copying' } });
-
-  expect(new MemberHolds().observe([recipient], log)).toMatchObject([{ index: 40 }]);
+  expect(new MemberHolds().observe([cloning], log)).toMatchObject([{ index: 40 }]);
 });
 
 test('a member that has just started holds what it had, though it knows of no commit', () => {
@@ -101,9 +109,12 @@ test('a member that catches up holds the log through ten minutes without network
   expect(polls.at(-1)).toEqual([]);
 });
 
-test('a member whose log keeps up, while its server is cloned or catches up, holds the log through a pause', () => {
+test.for([
+  { when: 'during its clone', replies: [cloning] },
+  { when: 'before its clone has caught up', replies: [cloning, lagging] },
+])('a member that falls silent $when holds the log for ten minutes, and not for ever', (given) => {
   const holds = new MemberHolds();
-  holds.observe([reportingPeer('n2', 40, {}, { appliedIndex: 10 })], log);
+  for (const reply of given.replies) holds.observe([reply], log);
 
   const polls = Array.from({ length: 200 }, () =>
     holds.observe(away, log).filter((claim) => isWithinLimits(claim, sizes)),
@@ -111,6 +122,16 @@ test('a member whose log keeps up, while its server is cloned or catches up, hol
 
   expect(polls[600 / 5]).toMatchObject([{ index: 40 }]);
   expect(polls.at(-1)).toEqual([]);
+});
+
+test.for([
+  { past: 'was never cloned', replies: [lagging] },
+  { past: 'had caught up since its clone', replies: [cloning, reportingPeer('n2', 40), lagging] },
+])('the byte limit applies to an absent member whose server lagged, and $past', (given) => {
+  const holds = new MemberHolds();
+  for (const reply of given.replies) holds.observe([reply], log);
+
+  expect(holds.observe(away, log)).toMatchObject([{ isUnlimited: false }]);
 });
 
 test('the byte limit applies to an absent member that had kept up under load, or had stalled', () => {

@@ -25,7 +25,7 @@ export function reportingPeer(
     firstIndex: 1,
     commitIndex: index,
     persistedIndex: index,
-    appliedIndex: more?.mysqlVersion === '' ? null : index,
+    appliedIndex: index,
     ...more,
     snapshots: { ...quiet, suspicions: {}, readers: [], logHold: null, ...snapshots },
   };
