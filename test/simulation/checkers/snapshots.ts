@@ -120,11 +120,9 @@ export class SnapshotChecker implements SnapshotObserver {
     const engine = machine?.mysqld.program?.disk.engine;
     if (engine === undefined) return;
     if (machine?.snapshotDisk.held.length === 0) count('compactions without a snapshot');
-    const { gtids, volatileGtids } = engine;
-    // After an administrator's reset, the engine has transactions that it no longer names.
-    const isReset = machine?.node?.bridge?.state.kind === 'fencing';
+    const { gtids, erasedGtids, volatileGtids } = engine;
     const isDurable = (gtid: Gtid): boolean =>
-      !volatileGtids.has(gtid) && (isReset || gtids.has(gtid));
+      !volatileGtids.has(gtid) && (gtids.has(gtid) || erasedGtids.has(gtid));
     const lost = log.transactions.find(
       ({ finalIndex, content }) => finalIndex < firstIndex && !isDurable(content.gtid),
     );

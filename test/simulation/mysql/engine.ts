@@ -48,6 +48,7 @@ export class Engine {
   #unrecorded = new GtidSet();
   /** Those that are on their way to `mysql.gtid_executed`: they count from the next sync. */
   #recording = new GtidSet();
+  #erased = new GtidSet();
   readonly #prepared = new Map<number, EngineTransaction>();
   #redo: RedoRecord[] = [];
   /** How many of these are written to the file; the others are in the memory of the process. */
@@ -66,6 +67,11 @@ export class Engine {
       kind === 'commit' && gtid !== null ? [gtid] : [],
     );
     return this.#unrecorded.union(GtidSet.of(...unsynced));
+  }
+
+  /** The GTIDs that a reset has removed from `gtids`. Their changes are still here. */
+  get erasedGtids(): GtidSet {
+    return this.#erased;
   }
 
   get preparedXids(): readonly number[] {
@@ -117,6 +123,7 @@ export class Engine {
     }
     for (const user of this.#users) copy.#users.add(user);
     copy.#gtids = this.#gtids.union(new GtidSet());
+    copy.#erased = this.#erased;
     return copy;
   }
 
@@ -215,6 +222,7 @@ export class Engine {
 
   /** RESET BINARY LOGS AND GTIDS empties `mysql.gtid_executed`. */
   resetGtids(): void {
+    this.#erased = this.#erased.union(this.#gtids);
     this.#gtids = new GtidSet();
     this.#unrecorded = new GtidSet();
     this.syncRedo();
