@@ -1,4 +1,5 @@
 import {
+  defaultRaftTimings,
   NotLeaderError,
   type ProposalReceipt,
   type Raft,
@@ -9,7 +10,7 @@ import {
 /** The size at which the binlog assembler splits large transactions. */
 const chunkBytesMax = 1024 * 1024;
 /** Half of a leader's limit. Further puts wait in this queue. */
-const uncommittedBytesMax = 8 * 1024 * 1024;
+const uncommittedBytesMax = defaultRaftTimings.uncommittedBytesMax / 2;
 
 /** The log position of a put's last chunk. */
 export interface PutPosition {

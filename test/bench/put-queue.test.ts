@@ -43,21 +43,21 @@ test('puts are acknowledged when they are committed, not when they are appended'
 
 test('a large put is split, proposed as capacity allows, and acknowledged with its last chunk', async () => {
   const { raft, queue } = leaderWithQueue();
-  const put = follow(queue.put(new Uint8Array(12 * mebibyte + 1)));
+  const put = follow(queue.put(new Uint8Array(6 * mebibyte + 1)));
   await nextGo();
-  expect(raft.status.lastIndex).toBe(8);
+  expect(raft.status.lastIndex).toBe(4);
 
-  raft.commit(5);
+  raft.commit(3);
   await nextGo();
   await nextGo();
-  expect(raft.status.lastIndex).toBe(13);
-  raft.commit(12);
+  expect(raft.status.lastIndex).toBe(7);
+  raft.commit(6);
   await nextGo();
   expect(put.outcome).toBe('open');
 
-  raft.commit(13);
+  raft.commit(7);
   await nextGo();
-  expect(put.outcome).toBe('at 13');
+  expect(put.outcome).toBe('at 7');
 });
 
 test('when leadership is lost, both proposed and queued puts fail', async () => {
@@ -85,7 +85,7 @@ test('a commit of a later term acknowledges nothing that was proposed in an earl
 
 test('failed puts release their capacity', async () => {
   const { raft, queue } = leaderWithQueue();
-  const failed = follow(queue.put(new Uint8Array(8 * mebibyte)));
+  const failed = follow(queue.put(new Uint8Array(4 * mebibyte)));
   await nextGo();
   raft.change({ role: 'follower' });
   raft.change({ role: 'leader', term: term(2) });
@@ -95,5 +95,5 @@ test('failed puts release their capacity', async () => {
   raft.commit();
   await nextGo();
 
-  expect([failed.outcome, put.outcome]).toEqual(['RAFT_NOT_LEADER', 'at 9']);
+  expect([failed.outcome, put.outcome]).toEqual(['RAFT_NOT_LEADER', 'at 5']);
 });

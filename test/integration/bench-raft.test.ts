@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import type { Sample } from '../../bench/core/sample.ts';
-import { grownTurn } from '../../bench/growth-turn.ts';
+import { grownTurn, payloadSizes, payloadTurn } from '../../bench/growth-turn.ts';
 import { putTurn } from '../../bench/put-turn.ts';
 import { startEtcd } from '../../bench/systems/etcd.ts';
 import type { PutTurn, StartPutSystem } from '../../bench/systems/put-system.ts';
@@ -51,6 +51,16 @@ test('a filled log restarts and accepts puts, and its start time, memory and wor
   ] as const) {
     expect(metrics[name]).toBeGreaterThan(0);
   }
+});
+
+test('a real leader accepts the payloads of every size', async () => {
+  using directory = temporaryDirectory();
+  const samples: Sample[] = [];
+
+  await payloadTurn(await turnIn(directory.path, samples), { seconds: 0.2, sizes: payloadSizes });
+
+  expect(samples).toMatchObject(payloadSizes.map(({ measure }) => ({ measure })));
+  for (const { metrics } of samples) expect(metrics.megabytesPerSecond).toBeGreaterThan(0);
 });
 
 async function expectPuts(start: StartPutSystem): Promise<void> {
