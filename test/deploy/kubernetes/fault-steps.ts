@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { globSync, writeFileSync } from 'node:fs';
+import { dataPath } from '../../../node/directory/layout.ts';
 import { eventually } from '../../support/eventually.ts';
 import { run } from '../box.ts';
 import { fieldOf, kubectl } from './kubectl.ts';
@@ -45,16 +46,32 @@ export async function loseVolumes(pods: readonly string[]): Promise<void> {
   );
 }
 
+/** Damaged entries are fetched from the other nodes. Worse damage makes the node rebuild itself. */
 async function damageLog({ db }: Site): Promise<void> {
-  const pod = await db.healthy();
+  const repaired = await db.healthy();
+  await overwriteAndKill(repaired, (data) => globSync(`${dataPath(data, 'log')}/segments/*`));
+  await logged(repaired, 'log-entries-repaired');
+
+  const rebuilt = await db.healthy();
+  await overwriteAndKill(rebuilt, (data) => [dataPath(data, 'logDurableMark')]);
+  await logged(rebuilt, 'log-damaged');
+}
+
+/** Overwrites the beginning of the files that `filesIn` names in the pod's data directory. */
+async function overwriteAndKill(pod: string, filesIn: (data: string) => string[]): Promise<void> {
   const volume = await fieldOf('.spec.volumeName', `pvc/data-${pod}`);
   const directory = await fieldOf('.spec.local.path', `pv/${volume}`);
   await signal(pod, 'SIGSTOP');
-  const segments = globSync(`${directory}/data/log/segments/*`);
-  assert(segments.length > 0);
-  for (const path of segments) writeFileSync(path, Buffer.alloc(16_384, 0xa5), { flag: 'r+' });
+  const paths = filesIn(`${directory}/data`);
+  assert(paths.length > 0);
+  for (const path of paths) writeFileSync(path, Buffer.alloc(16_384, 0xa5), { flag: 'r+' });
   await signal(pod, 'SIGKILL');
-  await eventually(async () => /damaged/.exec(await kubectl('logs', pod)), 'the damage is found');
+}
+
+async function logged(pod: string, event: string): Promise<void> {
+  const isLogged = async (): Promise<true | null> =>
+    (await kubectl('logs', pod)).includes(`"event":"${event}"`) || null;
+  await eventually(isLogged, `${pod} logs ${event}`);
 }
 
 /** Sends a signal to all processes of a node's container. */
