@@ -37,8 +37,12 @@ class HikariPool {
       run(connection, "INSERT INTO t VALUES (?)", id);
       step = "in-commit";
       connection.commit();
+      step = "committed";
     } catch (SQLException error) {
-      return step + " " + id + " " + String.valueOf(error.getMessage()).replace('\n', ' ');
+      String line = step + " " + id + " " + String.valueOf(error.getMessage()).replace('\n', ' ');
+      if (!step.equals("committed")) return line;
+      // The pool turns autocommit on again when it takes a connection back, and that can fail.
+      System.err.println(line);
     }
     return "ok " + id;
   }
