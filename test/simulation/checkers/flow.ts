@@ -152,8 +152,16 @@ export class FlowChecker {
     const isBounded = backlogMs <= limitMs;
     this.#simulation.check(isBounded || committed <= 0.8 * applied, 'C13', text);
     if (this.#steady.filter(({ isHolding }) => isHolding).length < this.#steady.length / 2) return;
-    this.#simulation.check(committed >= 0.3 * applied, 'C14', () => `only ${text()}`);
+    // Flow control spaces transactions by number and size, so a few large ones equal many small ones.
+    const bytesShare =
+      this.#bytesOf(before.committed, now.committed) / this.#bytesOf(before.applied, now.applied);
+    const share = Math.max(committed / applied, bytesShare);
+    this.#simulation.check(share >= 0.3, 'C14', () => `only ${text()}`);
     if (isBounded) this.counts['bounded backlogs'] += 1;
+  }
+
+  #bytesOf(from: number, to: number): number {
+    return this.#log.transactions.slice(from, to).reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   #checkFailover(replicas: readonly Replica[]): void {

@@ -15,6 +15,7 @@ export interface LogTransaction {
   readonly gtid: string;
   readonly firstIndex: number;
   readonly finalIndex: number;
+  readonly bytes: number;
   readonly content: ReadTransaction;
 }
 
@@ -140,7 +141,8 @@ export class CommittedLog {
       .slice(firstIndex - 1, finalIndex)
       .map(({ payload }) => decodeEntryPayload(payload).events);
     const events = parts.length === 1 && parts[0] !== undefined ? parts[0] : concatBytes(parts);
-    const transaction = { gtid, firstIndex, finalIndex, content: readTransaction(events) };
+    const content = readTransaction(events);
+    const transaction = { gtid, firstIndex, finalIndex, bytes: events.length, content };
     this.#simulation.check(
       !this.#byGtid.has(gtid),
       'G6',
