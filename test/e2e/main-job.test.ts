@@ -178,7 +178,7 @@ test('a node that has lost its data is rebuilt from a clone, and can lead', asyn
     await site.stop(rebuilt);
     emptyDataDirectory(site.node(rebuilt));
     const logged = site.logOf(rebuilt).length;
-    site.revive(rebuilt);
+    await site.revive(rebuilt);
     await until(
       () => site.logOf(rebuilt).includes('clone-received', logged),
       `${rebuilt} has cloned another node`,

@@ -39,7 +39,7 @@ export interface FaultSite extends OperatedSite, AsyncDisposable {
   /** Stops a node, as an operator would, whatever its supervisor is about to do. */
   stop(id: string): Promise<void>;
   /** Starts a node that has given up or was stopped, as an operator would. */
-  revive(id: string): void;
+  revive(id: string): Promise<void>;
   /**
    * Kills a node, empties its disks, and starts a node with a new name on the spare machine.
    * `snapshots` overrides its snapshot settings. The new node is not a member yet.

@@ -166,7 +166,7 @@ async function restartAll(site: RunningSite): Promise<void> {
     const exits = site.exits(id).length;
     signal(site.nodePid(id), 'SIGTERM');
     await until(() => site.exits(id).length > exits, `${id} has stopped`);
-    site.revive(id);
+    await site.revive(id);
     await allNodesBack(site);
     await delay(balancerMs);
   }

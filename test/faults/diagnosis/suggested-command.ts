@@ -28,7 +28,7 @@ export async function typeCommand(
   if (command.startsWith('binraft node ')) {
     const supervised = `binraft node --config ${quoteForShell(configPath)}`;
     assert(command === supervised, 'the supervisor runs the suggested command');
-    site.revive(id);
+    await site.revive(id);
     return ended('');
   }
   if (command.startsWith('sudo ')) return ended('Not run, because it would change this machine.');

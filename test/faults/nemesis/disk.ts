@@ -44,7 +44,7 @@ export const disk: Nemesis<FaultSite> = {
       end: async () => {
         const ended = await struck.end();
         const isDown = site.givenUp.includes(id);
-        if (isDown) site.revive(id);
+        if (isDown) await site.revive(id);
         const back = await allNodesBack(site);
         return {
           ...back,

@@ -36,7 +36,7 @@ async function emptyDirectory(
   const atMs = performance.now();
   await site.stop(follower.id);
   emptyDataDirectory(follower);
-  site.revive(follower.id);
+  await site.revive(follower.id);
   return {
     atMs,
     confirmed: true,
@@ -65,7 +65,7 @@ async function editMembers({ site }: Strike<FaultSite>, follower: FaultNode): Pr
   await site.stop(follower.id);
   writeFileSync(path, stringify({ ...config, members: [...config.members, stranger] }));
   const livesBefore = site.exits(follower.id).length;
-  site.revive(follower.id);
+  await site.revive(follower.id);
   const refusal = await eventually(
     async () =>
       (site.givenUp.includes(follower.id) ? site.exits(follower.id).at(-1) : null) ?? null,
@@ -81,7 +81,7 @@ async function editMembers({ site }: Strike<FaultSite>, follower: FaultNode): Pr
     end: async () => {
       if (refusal === null) await site.stop(follower.id);
       writeFileSync(path, before, { flush: true });
-      site.revive(follower.id);
+      await site.revive(follower.id);
       return await allNodesBack(site);
     },
   };

@@ -108,7 +108,7 @@ export async function provokeDecision(provocation: Provocation<FaultSite>): Prom
     await changeUnnoticed(site, id, `DELETE FROM ${table} WHERE id = 1`);
   await runOnPrimary(site, [`UPDATE ${table} SET n = 2 * n`]);
   await killNode(site, lost);
-  using unlessProvoked = new DisposableStack();
+  await using unlessProvoked = new AsyncDisposableStack();
   unlessProvoked.defer(() => site.revive(lost));
   const { leader, gtid } = await untilStuck(site);
   const [follower = ''] = othersThan(site, lost, leader);

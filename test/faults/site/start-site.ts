@@ -161,8 +161,11 @@ export class RunningSite extends ScratchCluster<SiteNode> implements FaultSite {
     return super.stop(id, stallMs);
   }
 
-  revive(id: string): void {
-    if (this.givenUp.includes(id)) this.start(id);
+  async revive(id: string): Promise<void> {
+    if (!this.givenUp.includes(id)) return;
+    // The supervisor of a node that gave up has a timer, which would keep this process alive.
+    await this.stop(id);
+    this.start(id);
   }
 
   /** Imitates the loss of a machine: the node is killed, loses its data, and is not restarted. */
