@@ -49,6 +49,16 @@ test('as many runs go on at a time as there are workers', async () => {
   expect(begunAtEnds).toEqual([2, 3, 4, 4]);
 });
 
+test('runs that find no idle worker each get their own result', async () => {
+  await using pool = new WorkerPool(0);
+
+  const results = await Promise.all(
+    [1, 2].map((seed) => pool.run({ kind: 'plan', plan: { ...plan, seed } })),
+  );
+
+  expect(results.map((result) => result.plan.seed)).toEqual([1, 2]);
+});
+
 test('a run that ends tells what it found', async () => {
   await using pool = new WorkerPool(1);
 

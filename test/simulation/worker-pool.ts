@@ -41,7 +41,7 @@ export class WorkerPool implements AsyncDisposable {
 
   constructor(jobs: number, start: WorkerStart = {}) {
     this.#start = start;
-    for (let count = 0; count < jobs; count += 1) this.#startWorker();
+    for (let count = 0; count < jobs; count += 1) this.#idle.push(this.#startWorker());
   }
 
   /**
@@ -58,9 +58,7 @@ export class WorkerPool implements AsyncDisposable {
     await Promise.all([...this.#idle].map(drain));
   }
 
-  /**
-   * Needs an idle worker: `runAll` sees to that, and so does a caller that waits for each result.
-   */
+  /** Starts another worker if none is idle. */
   run(task: Task): Promise<TaskResult> {
     const worker = this.#idle.pop() ?? this.#startWorker();
     const startedMs = Date.now();
@@ -69,7 +67,7 @@ export class WorkerPool implements AsyncDisposable {
         clearInterval(timer);
         worker.off('message', onMessage);
         worker.off('exit', onExit);
-        if (!this.#idle.includes(next)) this.#idle.push(next);
+        this.#idle.push(next);
         resolve(result);
       };
       const onMessage = (result: TaskResult): void => end(result, this.#successorOf(worker));
@@ -118,7 +116,6 @@ export class WorkerPool implements AsyncDisposable {
       env: { ...process.env, ...environment },
     });
     this.#all.add(worker);
-    this.#idle.push(worker);
     return worker;
   }
 }
