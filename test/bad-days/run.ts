@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
 import { startGuard } from '../faults/site/guard.ts';
 import { ownIdentity } from '../faults/site/run-identity.ts';
+import { shareCompileCache } from '../support/compile-cache.ts';
 import { canMountVolumes } from '../support/volume.ts';
 import type { Day } from './day.ts';
 import { allDays } from './days/all.ts';
@@ -25,7 +25,7 @@ const { positionals, values } = parseArgs({
 });
 const days = positionals.length === 0 ? allDays : positionals.map(dayNamed);
 if (!canMountVolumes()) refuse('This program mounts volumes, so it needs root and loop devices.');
-process.env['NODE_COMPILE_CACHE'] ??= join(homedir(), '.cache', 'binraft-tests');
+shareCompileCache();
 
 const dismissGuard = startGuard(ownIdentity());
 const failed: string[] = [];

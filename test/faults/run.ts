@@ -1,5 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 import { chooseMysql } from '../run/other-mysql.ts';
+import { shareCompileCache } from '../support/compile-cache.ts';
 import { workloadNames } from './load/workloads/registry.ts';
 import { type FaultOptions, parseOptions, usage } from './options.ts';
 
@@ -16,6 +17,7 @@ if ('length' in options) {
 } else {
   // A second signal ends the process at once, and its guard cleans up.
   for (const signal of interruptions) process.once(signal, interrupt);
+  shareCompileCache();
   process.exitCode = await run(options);
   // Abandoned work may still keep the event loop alive.
   if (stop.signal.aborted) process.exit();

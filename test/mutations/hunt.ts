@@ -2,6 +2,7 @@ import { SeededRandom } from '../../base/random.ts';
 import { drawFaults, type RunPlan } from '../simulation/kernel/index.ts';
 import { scenarioOf } from '../simulation/scenarios.ts';
 import { type TaskResult, WorkerPool } from '../simulation/worker-pool.ts';
+import type { Control } from './control.ts';
 import { mutationEnvironment, notPlantedStatus } from './environment.ts';
 import type { Mutation } from './mutation.ts';
 
@@ -30,12 +31,15 @@ const overrides = { nodeCount: null, faultyMs: null };
  * the mutation: the same plan is run on the code as it is, and a plan that breaks there too counts
  * for nothing.
  */
-export async function hunt(mutation: Mutation, limits: HuntLimits): Promise<Catch> {
+export async function hunt(
+  mutation: Mutation,
+  control: Control,
+  limits: HuntLimits,
+): Promise<Catch> {
   await using mutant = new WorkerPool(1, {
     preload,
     environment: { [mutationEnvironment]: mutation.id },
   });
-  await using control = new WorkerPool(0);
   let cpuMs = 0;
   let seed = 0;
   while (seed < limits.seedsMax && cpuMs < limits.cpuSecondsMax * 1000) {
@@ -45,9 +49,7 @@ export async function hunt(mutation: Mutation, limits: HuntLimits): Promise<Catc
     cpuMs += result.cpuMs;
     checkPlanted(mutation, result);
     const { violation } = result.report;
-    if (violation === null) continue;
-    const { report } = await control.run({ kind: 'plan', plan });
-    if (report.violation !== null) continue;
+    if (violation === null || !(await control.holds(plan))) continue;
     const { rule, message } = violation;
     return { mutation, caughtBy: rule, message, seeds: seed, cpuSeconds: cpuMs / 1000 };
   }

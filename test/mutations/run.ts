@@ -1,4 +1,6 @@
 import { parseArgs } from 'node:util';
+import { shareCompileCache } from '../support/compile-cache.ts';
+import { Control } from './control.ts';
 import { type Catch, type HuntLimits, hunt } from './hunt.ts';
 import type { Mutation } from './mutation.ts';
 import { mutationOf, mutations } from './mutations.ts';
@@ -80,13 +82,15 @@ function wholeNumber(name: string, text: string): number {
 
 async function huntAll(settings: Settings): Promise<number> {
   const { chosen, limits, survivorSeeds, jobs } = settings;
+  shareCompileCache();
+  await using control = new Control();
   const waiting = chosen[Symbol.iterator]();
   const catches: Catch[] = [];
   const work = async (): Promise<void> => {
     for (const mutation of waiting) {
       const isKnown = mutation.survives !== undefined;
       const seedsMax = isKnown ? Math.min(survivorSeeds, limits.seedsMax) : limits.seedsMax;
-      const found = await hunt(mutation, { ...limits, seedsMax });
+      const found = await hunt(mutation, control, { ...limits, seedsMax });
       catches.push(found);
       print(`${catches.length}/${chosen.length} ${sentenceOf(found)}`);
     }

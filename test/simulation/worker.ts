@@ -1,3 +1,4 @@
+import { flushCompileCache } from 'node:module';
 import type { PlanOverrides, RunPlan } from './kernel/index.ts';
 import { runPlan } from './run-plan.ts';
 import { scenarioOf } from './scenarios.ts';
@@ -12,6 +13,9 @@ export type Task =
       readonly overrides: PlanOverrides;
     }
   | { readonly kind: 'plan'; readonly plan: RunPlan };
+
+// Node.js would save the compiled code at exit, but a worker ends by SIGKILL.
+flushCompileCache();
 
 process.on('message', (task: Task) => {
   // The channel must not keep the process alive, so that a run that waits forever exits.
