@@ -9,6 +9,10 @@ const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 /** Limits a command that hangs. */
 const lastResortMs = 60_000 * deadlineScale;
 
+interface CommandOptions {
+  readonly timeoutMs?: number;
+}
+
 /** How a command ended, and all it printed on both outputs. */
 export interface Ended {
   readonly status: number | null;
@@ -16,10 +20,13 @@ export interface Ended {
 }
 
 /** Runs `binraft` with these arguments until it exits. */
-export async function runCommand(args: readonly string[]): Promise<Ended> {
+export async function runCommand(
+  args: readonly string[],
+  { timeoutMs = lastResortMs }: CommandOptions = {},
+): Promise<Ended> {
   const child = spawn(process.execPath, [main, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: lastResortMs,
+    timeout: timeoutMs,
   });
   let output = '';
   const read = (chunk: Buffer): void => {
@@ -32,8 +39,11 @@ export async function runCommand(args: readonly string[]): Promise<Ended> {
 }
 
 /** Returns the command's output. If the command fails, the error includes its output. */
-export async function mustSucceed(args: readonly string[]): Promise<string> {
-  const { status, output } = await runCommand(args);
+export async function mustSucceed(
+  args: readonly string[],
+  options: CommandOptions = {},
+): Promise<string> {
+  const { status, output } = await runCommand(args, options);
   assert(status === 0, `binraft ${args[0]} ended with ${status}: ${output}`);
   return output;
 }

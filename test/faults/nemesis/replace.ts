@@ -21,6 +21,8 @@ const sessions = 4;
 const partBytes = 1e7;
 /** The log counts towards its limit only what has left its write buffer of 4 MiB. */
 const countedMiB = 8;
+/** The data grows during a run, and a gigabyte takes over three minutes at the lower rate above. */
+const replaceMsMax = 900_000;
 
 export const replace: Nemesis<FaultSite> = {
   async strike(strike): Promise<StruckFault> {
@@ -70,7 +72,9 @@ async function runAdminCommand(site: FaultSite, old: string, newcomer: FaultNode
   await eventually(() => site.status(newcomer.id), `${newcomer.id} answers`);
   const { id } = await servingLeader(site);
   const host = ['--host', newcomer.raftAddress];
-  await mustSucceed(['replace', old, newcomer.id, ...host, ...site.asking(id)]);
+  await mustSucceed(['replace', old, newcomer.id, ...host, ...site.asking(id)], {
+    timeoutMs: replaceMsMax,
+  });
 }
 
 /** Floods the log until the newcomer has its clone, and kills the donor on the way. */
@@ -89,7 +93,7 @@ async function hinder(site: FaultSite, { id }: FaultNode): Promise<string> {
     const pid = site.nodePid(donor);
     if (pid === null) throw new Error(`the donor ${donor} does not run`);
     kill(pid, 'SIGKILL');
-    await eventually(async () => seedings(site, id) > 0 || null, `${id} is seeded`);
+    await eventually(async () => seedings(site, id) > 0 || null, `${id} is seeded`, replaceMsMax);
     return `, while ${rate()} and its donor ${donor} was killed`;
   } finally {
     await flood.stop();
