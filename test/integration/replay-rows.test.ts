@@ -66,12 +66,14 @@ describe('guesses', () => {
     "DATE AS (JSON_VALUE(body, '$.sent' RETURNING DATETIME))",
     "INT AS (TO_DAYS(body->>'$.sent'))",
     "INT AS (body->>'$.sent' < due)",
+    // This definition names no conversion, so only the value shows that the zone matters.
+    "CHAR(40) AS (LEAST(body->>'$.sent', paid))",
     "DATETIME AS (CONCAT(due, '+02:00'))",
   ])('a text with an offset is converted in the zone of its own session: %s', async (column) => {
     const insert = (id: number) =>
-      `INSERT INTO t VALUES (${id}, '{"sent": "2026-01-01T20:00:00+00:00"}', '2026-01-02', DEFAULT)`;
+      `INSERT INTO t VALUES (${id}, '{"sent": "2026-01-01T20:00:00+00:00"}', '2026-01-02', '2026-01-03', DEFAULT)`;
     const result = await run(
-      `CREATE TABLE t (id INT PRIMARY KEY, body JSON, due DATETIME, sent ${column} STORED)`,
+      `CREATE TABLE t (id INT PRIMARY KEY, body JSON, due DATETIME, paid DATE, sent ${column} STORED)`,
       "SET time_zone = '+09:00'",
       insert(1),
       ...inZone('DEFAULT', insert(2)),
