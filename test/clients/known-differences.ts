@@ -31,4 +31,10 @@ export const knownDifferences: readonly KnownDifference[] = [
     cluster: /^5$/,
     reason: 'a server that restarts is away for longer',
   },
+  {
+    check: 'transfer',
+    plain: /closing bad idle connection/,
+    cluster: /^$/,
+    reason: 'a switchover keeps idle sessions (docs/developing/switchover-sessions.md)',
+  },
 ];
