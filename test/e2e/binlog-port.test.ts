@@ -117,7 +117,11 @@ test("an administrator's tool reaches both the tables and the binlog at one addr
   expect((await ask('SHOW GRANTS'))?.['Grants']).toMatch(
     /RELOAD, REPLICATION SLAVE, .*ALTER.* ON \*\.\*/,
   );
+  expect((await ask('SHOW GRANTS'))?.['Grants']).toContain('CONNECTION_ADMIN');
+  expect(await ask('SHOW WARNINGS')).toBeUndefined();
   await expect(ask(`KILL ${tool.threadId}`)).rejects.toMatchObject({ errno: 1094 });
+  await tool.query('SET ROLE NONE');
+  expect((await ask('SHOW GRANTS'))?.['Grants']).not.toContain('CONNECTION_ADMIN');
   await tool.query('FLUSH BINARY LOGS');
   await expect(ask('SET GLOBAL read_only = 1')).rejects.toThrow(/PROXY_SETTING_REFUSED/);
   await expect(replica.query('SELECT * FROM t')).rejects.toThrow(/only what a replica asks/);

@@ -1,3 +1,4 @@
+import { killRole } from '../../formats/protocol/kill-role.ts';
 import { plainStatement } from './source-query.ts';
 
 /** Where a statement is answered, for an account that may also use tables. */
@@ -29,8 +30,12 @@ const variableList = /^select @@[\w.]+(?: ?, ?@@[\w.]+)+$/;
 const replicaUpdates = /@@(?:global\.)?log_(?:replica|slave)_updates\b/i;
 const endQuestion = /^show (?:binary log status|master status|(?:binary|master) logs)$/;
 const grantsQuestion = /^show grants(?: for current_user(?: ?\(\))?)?$/;
-/** Tools want the rights to read and flush a binlog. An administrator may have them only here. */
+/**
+ * Tools want the rights to read and flush a binlog. An administrator may have them only here.
+ * They also want the right to end sessions, and `user_privileges` omits what a role gives.
+ */
 const grantsHere = `SELECT CONCAT('GRANT RELOAD, REPLICATION SLAVE, ', GROUP_CONCAT(privilege_type SEPARATOR ', '),
+    IF(LOCATE('\`${killRole}\`@', CURRENT_ROLE()), ', CONNECTION_ADMIN', ''),
     ' ON *.* TO ', grantee) AS Grants
   FROM information_schema.user_privileges
   WHERE REPLACE(grantee, '''', '') = CURRENT_USER() GROUP BY grantee`;
