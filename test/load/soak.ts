@@ -2,12 +2,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { renderTable } from '../../tools/text/table.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { eventually } from '../support/eventually.ts';
 import { MixedLoad } from '../support/mixed-load.ts';
 import { diskUseOf, type NodeSample, sampleNode } from '../support/node-metrics.ts';
 
 // Checks for leaks under heavy load. The memory and open handles of each node process must stay
-// flat: the average of the last quarter must be within 10% of that of the second. In runs under 3
-// minutes, caches are still filling. It also prints the growth on disk.
+// flat: the average of the last quarter must be within 10% of that of the second. The minutes
+// begin after a warm-up. It also prints the growth on disk.
 // `node test/load/soak.ts [--minutes 10] [--threads 16]`
 
 const { values } = parseArgs({
@@ -20,6 +21,12 @@ const { values } = parseArgs({
   },
 });
 
+/**
+ * About 20,000 transactions fill the cache of Raft entries. Evicted entries then wait for a full
+ * garbage collection, so memory nears its working size only after the cache has turned over twice.
+ */
+const warmUpTransactions = 60_000;
+const warmUpMsMax = 30 * 60_000;
 const sampleEveryMs = 5000;
 const driftMax = 0.1;
 /** Smaller changes are noise from garbage collection, even if they exceed 10%. */
@@ -35,6 +42,12 @@ let violations: readonly string[] = [];
   });
   const rounds = Math.max(8, Math.round((Number(values.minutes) * 60_000) / sampleEveryMs));
   await using load = await MixedLoad.start(cluster, Number(values.threads));
+  await eventually(
+    async () => load.transactions >= warmUpTransactions || null,
+    `${warmUpTransactions} transactions have filled the caches`,
+    warmUpMsMax,
+  );
+  const transactionsBefore = load.transactions;
   const diskBefore = cluster.nodes.map((node) => diskUseOf(node.directory));
   for (let round = 0; round < rounds; round += 1) {
     await delay(sampleEveryMs);
@@ -49,7 +62,7 @@ let violations: readonly string[] = [];
   print(table(samples));
   print(diskTable(cluster, diskBefore));
   violations = [
-    ...(load.transactions === 0 ? ['no transaction was committed'] : []),
+    ...(load.transactions === transactionsBefore ? ['no transaction was committed'] : []),
     ...cluster.nodes.flatMap((node) => drifts(node.id)),
   ];
 }
