@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { portsUsed } from '../../bench/ports.ts';
 import { checkPortsFree } from '../../node/ports.ts';
-import { basePortOf } from '../support/cluster-ports.ts';
+import { benchBasePort } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { processesNaming } from '../support/processes.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
@@ -14,7 +14,7 @@ import { findSysbench } from '../support/sysbench.ts';
 const program = fileURLToPath(new URL('../../bench/run.ts', import.meta.url));
 /** The benchmark refuses an in-memory file system, which /tmp may be. */
 const work = fileURLToPath(new URL('../../bench/work', import.meta.url));
-const basePort = String(basePortOf('bench'));
+const basePort = String(benchBasePort);
 /** Half a minute on an idle machine; a busy one may take several times as long. */
 const timeoutMs = 300_000;
 const lacksTools = findSysbench() === null || spawnSync('cc', ['--version']).status !== 0;

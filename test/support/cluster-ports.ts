@@ -4,10 +4,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 // Linux), where an unrelated outgoing connection could occupy one.
 
 const lowest = 2_500;
-/** The ports of a local MySQL and of `binraft up` stay free. */
-const usual = [3_000, 7_000];
+/** The ports of a local MySQL, of `low-port.ts` and of `binraft up` stay free. */
+const reserved = [3_000, 4_000, 4_500, 7_000];
 /** Five nodes use `base + 101` to `base + 510`. */
 const portsEach = 500;
+
+/** The benchmark needs more ports than a cluster, and has those below the list. */
+export const benchBasePort = 1_100;
 
 /**
  * Files that run beside each other, or after one that left something behind, never share a port.
@@ -15,9 +18,6 @@ const portsEach = 500;
 const users = [
   'applier-stops',
   'backup',
-  'bench',
-  // The benchmark takes two shares.
-  'bench-peers',
   'binlog-port',
   'certificates',
   'check',
@@ -79,12 +79,12 @@ export type ClusterUser = (typeof users)[number];
 /** The `--base-port` of a test file's cluster. */
 export function basePortOf(user: ClusterUser): number {
   const base = lowest + portsEach * users.indexOf(user);
-  return usual.reduce((port, skipped) => (port < skipped ? port : port + portsEach), base);
+  return reserved.reduce((port, skipped) => (port < skipped ? port : port + portsEach), base);
 }
 
 /** Reports test files with a hard-coded base port, and a list that reaches the ephemeral range. */
 export function portsOutOfList(): readonly string[] {
-  const highest = lowest + portsEach * (users.length + usual.length) + 10;
+  const highest = lowest + portsEach * (users.length + reserved.length) + 10;
   const directory = new URL('../e2e/', import.meta.url).pathname;
   const own = readdirSync(directory).filter((name) =>
     /basePort(?:: | = )\d|LoneNodes\(\d|base-port',\s*'\d/.test(
