@@ -21,7 +21,7 @@ const sessions = 4;
 const partBytes = 1e7;
 /** The log counts towards its limit only what has left its write buffer of 4 MiB. */
 const countedMiB = 8;
-/** The data grows during a run, and a gigabyte takes over three minutes at the lower rate above. */
+/** The data grows during a run, and a throttled clone takes over three minutes for each GiB. */
 const replaceMsMax = 900_000;
 
 export const replace: Nemesis<FaultSite> = {

@@ -152,7 +152,7 @@ export class FlowChecker {
     const isBounded = backlogMs <= limitMs;
     this.#simulation.check(isBounded || committed <= 0.8 * applied, 'C13', text);
     if (this.#steady.filter(({ isHolding }) => isHolding).length < this.#steady.length / 2) return;
-    // Flow control spaces transactions by number and size, so a few large ones equal many small ones.
+    // Flow control charges by number and size, so a few large transactions equal many small ones.
     const bytesShare =
       this.#bytesOf(before.committed, now.committed) / this.#bytesOf(before.applied, now.applied);
     const share = Math.max(committed / applied, bytesShare);
