@@ -100,7 +100,7 @@ test("an administrator's tool reaches both the tables and the binlog at one addr
   const [tool, replica] = [await connect('administrator'), await connect('binlog')];
   const ask = async (sql: string) => (await tool.query<RowDataPacket[]>(sql))[0][0];
 
-  await tool.query('DO 0; CREATE TABLE t (id INT PRIMARY KEY, note TEXT)');
+  await tool.query('DO 0; CREATE TABLE t (id INT PRIMARY KEY, note TEXT) CHARSET utf8mb4');
   for (let id = 0; id < 20; id += 1) {
     await tool.execute('INSERT INTO t VALUES (?, ?)', [id, 'ü🐬']);
     const end = await ask('show /* tool */ binary log status');
