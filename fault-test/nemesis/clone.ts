@@ -18,6 +18,8 @@ import { shuffled } from './topology.ts';
 export const smallLog = { everyLogMiB: 1, heldLogMiB: 8, mebibytesPerSecond: 20 } as const;
 
 const stepTimeoutMs = scaledDeadline(300_000);
+/** A login that prepares a fault waits its turn behind the load, such as a large transaction. */
+export const loginTimeoutMs: number = scaledDeadline(30_000);
 /** A node decides about compaction every five seconds. */
 const compactionTimeoutMs = scaledDeadline(20_000);
 const twoPollsMs = 12_000;
@@ -97,7 +99,7 @@ export async function runOnPrimary(
   statements: readonly string[],
 ): Promise<void> {
   const { host, readWritePort: port } = site.node((await servingLeader(site)).id);
-  const session = await connectTo({ host, port }, site.target);
+  const session = await connectTo({ host, port }, site.target, { connectTimeout: loginTimeoutMs });
   try {
     for (const sql of statements) await session.query({ sql, timeout: stepTimeoutMs });
   } finally {

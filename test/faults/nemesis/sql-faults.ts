@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
+import { loginTimeoutMs } from '../../../fault-test/nemesis/clone.ts';
 import type { Observation, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
 import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
@@ -100,6 +101,7 @@ export async function appSession(site: FaultSite, id: string): Promise<Connectio
     port: readWritePort,
     user: site.appUser,
     password: site.appPassword,
+    connectTimeout: loginTimeoutMs,
   });
   // Errors of an idle session surface at the next statement.
   session.on('error', () => undefined);
