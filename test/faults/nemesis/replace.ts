@@ -6,6 +6,7 @@ import { eventually } from '../../support/eventually.ts';
 import { fillLog, LogFlood } from '../../support/fill-log.ts';
 import { kill } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';
+import { restoreCloneRate } from '../site/cluster-files.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 import { appSession, nodeOf, randomFollower } from './sql-faults.ts';
 
@@ -51,7 +52,12 @@ export const replace: Nemesis<FaultSite> = {
       // With three nodes, the dead node and the donor are a majority.
       isMajorityWhole: !isHard || site.nodes.length > 3,
       detail: `${old} was killed and its disks emptied; ${newcomer.id} was started on another machine`,
-      end: async () => await seenReplaced(site, { old, id: newcomer.id, ...(await outcome) }),
+      end: async () => {
+        const seen = await seenReplaced(site, { old, id: newcomer.id, ...(await outcome) });
+        if (!(isHard && seen.confirmed)) return seen;
+        const restarted = await liftThrottle(site, newcomer);
+        return restarted.confirmed ? { ...seen, atMs: restarted.atMs } : restarted;
+      },
     };
   },
 };
@@ -98,6 +104,14 @@ async function hinder(site: FaultSite, { id }: FaultNode): Promise<string> {
   } finally {
     await flood.stop();
   }
+}
+
+/** The throttle would slow every later clone to or from the node, past its deadline. */
+async function liftThrottle(site: FaultSite, node: FaultNode): Promise<Observation> {
+  await site.stop(node.id);
+  restoreCloneRate(node);
+  site.start(node.id);
+  return await allNodesBack(site);
 }
 
 async function seenReplaced(

@@ -94,6 +94,14 @@ export function writeNewcomer(
   replaceFileSync(configPath, stringify(config));
 }
 
+/** Takes effect at the node's next start. */
+export function restoreCloneRate(node: { readonly directory: string }): void {
+  const path = join(node.directory, 'node.yaml');
+  const config = parse(readFileSync(path, 'utf8'));
+  config.snapshots.mebibytesPerSecond = usualSnapshots.mebibytesPerSecond;
+  replaceFileSync(path, stringify(config));
+}
+
 /** Removes everything except `node.yaml`. */
 export function emptyDataDirectory(node: { readonly directory: string }): void {
   const { log, mysql } = dataDirectories(node);
