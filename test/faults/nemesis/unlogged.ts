@@ -10,8 +10,11 @@ import { nodeOf, randomFollower } from './sql-faults.ts';
 
 // An administrator writes with the binlog turned off (HAZARDS N8, H10).
 
-/** A comparison, a switchover, another comparison and a clone come first. */
-const seenMs = 180_000;
+/**
+ * Up to three comparisons of all data, a switchover and a clone come first. Late in a run, each
+ * comparison and the clone take about a minute.
+ */
+const seenMs = 600_000;
 
 /** The primary must hand over, and be reseeded. */
 export async function unloggedOnPrimary(
