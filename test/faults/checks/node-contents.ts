@@ -33,10 +33,13 @@ export async function contentsOf(node: { readonly directory: string }): Promise<
   );
   const names = tables.map((row) => String(row['name'])).sort();
   return {
-    schema: await lines(
-      `SELECT table_schema, table_name, ordinal_position, column_name, column_type, is_nullable, column_key
+    schema: [
+      ...(await lines('SHOW DATABASES')),
+      ...(await lines(
+        `SELECT table_schema, table_name, ordinal_position, column_name, column_type, is_nullable, column_key
          FROM information_schema.columns WHERE table_schema NOT IN (${systemSchemas})`,
-    ),
+      )),
+    ],
     accounts: [
       ...(await lines(
         "SELECT user, host, HEX(authentication_string), account_locked FROM mysql.user WHERE host = '%'",
