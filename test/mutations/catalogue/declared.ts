@@ -49,7 +49,11 @@ export const declaredMutations: readonly Mutation[] = [
     id: 'suspension-below-three',
     rule: 'C15',
     breaks: 'Stopping nodes give up their votes until fewer than three voters are left.',
-    edits: [{ file: plan, find: 'voters.length - votersMin', replace: 'voters.length' }],
+    edits: [
+      { file: plan, find: 'voters.length - votersMin', replace: 'voters.length' },
+      // The rule that keeps the number of voters odd also prevents two voters.
+      { file: plan, find: '(voters.length - spare.length) % 2 === 0', replace: 'false' },
+    ],
     scenario: 'declared',
     emphasis: only('scale', 5),
   },
