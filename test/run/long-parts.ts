@@ -26,7 +26,8 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'sites-seeds': script('simulate --scenario sites --seeds 100 --jobs 2'),
   mutations: script('test:mutations'),
   'mutations-replay': script('test:mutations:replay'),
-  exploration: script('explore'),
+  // One step deeper, the states exceed their maximum, and the run has no verdict.
+  exploration: script('explore --depth 10'),
   'generated-sql': script('test:oracle --minutes 20'),
   'generated-sql-8.4': script('test:oracle --minutes 10 --mysql 8.4'),
   faults: faults('--rounds 5'),
