@@ -136,7 +136,7 @@ export interface World {
   /** Opens a state file of verification or repair. Without it, statements are not verified. */
   readonly stateFile?: (path: string) => StateFile;
   /** Replaces the comparison of real servers over HTTP. */
-  readonly comparedNode?: (id: string) => ComparedNode;
+  readonly comparedNode?: (id: string, session: string) => ComparedNode;
   /** Replaces the SQL with which a repair changes rows. */
   readonly openRowTransaction?: () => RowTransaction;
   /** Opens an SQL session on the node's own MySQL. */

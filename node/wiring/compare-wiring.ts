@@ -211,9 +211,9 @@ export class NodeComparison implements CheckHost {
   nodes(signal: AbortSignal): readonly ComparedNode[] {
     const { config, access, world } = this.#wiring;
     const ids = this.#serverIds;
-    if (world.comparedNode !== undefined) return ids.map(world.comparedNode);
     const session = randomUUID();
     return ids.map((id): ComparedNode => {
+      if (world.comparedNode !== undefined) return world.comparedNode(id, session);
       if (id === config.node) return this.#self(session);
       const member = config.members.find((one) => one.id === id);
       if (member !== undefined) return comparedPeer(member, { session, access, signal });

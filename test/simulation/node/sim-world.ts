@@ -153,7 +153,7 @@ export function simWorld(options: SimWorldOptions): World {
     ...(settings.isVerifying && {
       stateFile: (path) => simStateFile(options, path),
       createExaminer: () => simExaminer(process, mysqld, simStateFile(options, 'damage.json')),
-      comparedNode: (id) => link.comparedNode(id),
+      comparedNode: (id, session) => link.comparedNode(id, session),
       openRowTransaction: () => new SimRowTransaction(process, mysqld),
     }),
     openSession: adminSessions({ process, connections: wires.admin, server }),

@@ -270,11 +270,11 @@ export class SimClusterLink implements ClusterLink {
     );
   }
 
-  comparedNode(id: string): ComparedNode {
+  comparedNode(id: string, session: string): ComparedNode {
     return {
       id,
       ask: async (name, details) => {
-        const request = { name, session: '', with: details } as CompareRequest;
+        const request = { name, session, with: details } as CompareRequest;
         const reply = await this.#call<CompareReply>(
           { host: id },
           { kind: 'compare', request },
