@@ -1,5 +1,5 @@
 import { mayReseed, ruleOn } from '../../replication/repair/core/verdict.ts';
-import { type CheckReport, detailOf } from '../compare/check-report.ts';
+import { type CheckDifference, type CheckReport, detailOf } from '../compare/check-report.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
 import { canHaveCaused, isTouched } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';
@@ -86,6 +86,19 @@ export function updateDisputes(
     .filter(({ odd }) => odd.length > 0)
     .toSorted((left, right) => Number(mayReseed([left])) - Number(mayReseed([right])))
     .slice(0, disputesMax);
+}
+
+/**
+ * Whether this comparison supports a repair. A dispute keeps its old ruling while a later statement
+ * names its object, but no data may be replaced on the strength of that ruling alone.
+ */
+export function supportsRepair(disputes: readonly Dispute[], round: ComparedRound): boolean {
+  const isDisputed = ({ name }: CheckDifference): boolean =>
+    disputes.some((dispute) => dispute.name === name);
+  const report = { ...round.report, differences: round.report.differences.filter(isDisputed) };
+  return (
+    mayReseed(disputes) && mayReseed(updateDisputes(disputes, { ...round, report, later: [] }))
+  );
 }
 
 export function disputeFindings(disputes: readonly Dispute[]): readonly VerificationFinding[] {

@@ -11,7 +11,7 @@ import { Pacer } from '../compare/pacer.ts';
 import { announceDisputes } from './announce-disputes.ts';
 import { type Doubt, settlesDoubts } from './core/doubts.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
-import { disputeFindings, gatherDisputes, updateDisputes } from './disputes.ts';
+import { disputeFindings, gatherDisputes, supportsRepair, updateDisputes } from './disputes.ts';
 import { retriesAndGuesses } from './guess-check.ts';
 import { PostponedObjects } from './postponed-objects.ts';
 import {
@@ -232,12 +232,14 @@ export class Verifier {
     if (report === null || (await this.#needsMoreReplicas(round, report))) return;
     round.signal.throwIfAborted();
     if (recheck !== null) this.#rechecks.done(recheck, begunMs, clock.monotonicMs());
-    await this.#recordDisputes(round, report, scope);
+    const isSupported = await this.#recordDisputes(round, report, scope);
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     const { disputes } = this.#saved;
     const isRepairDue =
       mayReseed(disputes) &&
       disputes.some(({ name }) => report.differences.some((one) => one.name === name));
+    // The next round includes the later statements, which may explain the difference.
+    if (isRepairDue && !isSupported) return;
     // The other replicas are confirmed in the next round.
     if (isRepairDue) return await this.#repair(round, report);
     this.#postpone(round, report);
@@ -313,24 +315,33 @@ export class Verifier {
     return others.length > 0;
   }
 
-  /** Updates the disputes. They are on disk before any replica is told that it is verified. */
-  async #recordDisputes(round: Round, report: CheckReport, scope: StatementScope): Promise<void> {
+  /**
+   * Updates the disputes, and returns whether the report supports their repair. They are on disk
+   * before any replica is told that it is verified.
+   */
+  async #recordDisputes(
+    round: Round,
+    report: CheckReport,
+    scope: StatementScope,
+  ): Promise<boolean> {
     const open = [report.differences, this.#saved.disputes, round.recheck?.differing ?? []];
-    if (open.every(({ length }) => length === 0)) return;
+    if (open.every(({ length }) => length === 0)) return true;
     // A replica may have retried a transaction during the comparison.
     const retried = retriesAndGuesses(this.#parts, await this.#parts.peers());
     round.signal.throwIfAborted();
-    this.#saved.disputes = updateDisputes(this.#saved.disputes, {
+    const evidence = {
       report: this.#reseeds.curable(report),
       covers: mentionTest(scope.allRows),
       statements: round.statements,
       later: this.#laterThan(round),
       retried,
-    });
+    };
+    this.#saved.disputes = updateDisputes(this.#saved.disputes, evidence);
     await this.#saved.save();
     const compared = this.#parts.nodes(round.signal).filter(({ id }) => report.nodes.includes(id));
     await announceDisputes(this.#saved.disputes, compared, round);
     round.signal.throwIfAborted();
+    return supportsRepair(this.#saved.disputes, evidence);
   }
 
   /** Replaces the differing rows if that is enough. The next round verifies them again. */
@@ -374,9 +385,9 @@ export class Verifier {
     const { after, upTo, signal } = round;
     const report = await this.#compare(round, wholeScope);
     if (report === null) return;
-    await this.#recordDisputes(round, report, wholeScope);
+    const isSupported = await this.#recordDisputes(round, report, wholeScope);
+    if (!isSupported) return;
     const { disputes } = this.#saved;
-    if (!mayReseed(disputes)) return;
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     // The new data is compared too.
     this.#owe(replicas, after);

@@ -36,7 +36,7 @@ export const repairMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'mysql-bridge/consistency/verify/verifier.ts',
-        find: 'if (!mayReseed(disputes)) return;',
+        find: 'if (!isSupported) return;',
         replace: '',
       },
     ],

@@ -39,8 +39,9 @@ export function ruleOn(evidence: DifferenceEvidence): Ruling {
   if (retriedBy.includes(primary) && !haveAllDivergedRetried) return 'contested';
   const isFromRetry = haveAllDivergedRetried && !retriedBy.includes(primary);
   const isExplained = evidence.isFromStatement || isFromRetry;
-  // A statement does not explain a difference that was there before it.
-  if (earlier === 'explained' || (earlier === undefined && isExplained)) return 'explained';
+  // A statement does not explain a difference that was there before it. An earlier explanation is
+  // not enough either, because the primary may have lost rows since.
+  if (isExplained && (earlier === undefined || earlier === 'explained')) return 'explained';
   if (evidence.isPrimaryIntact) return 'outvoted';
   if (2 * (comparedCount - odd.length) > serverCount) return 'outvoted';
   return 2 * odd.length > serverCount ? 'contested' : 'tied';

@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest';
-import { gatherDisputes } from '../../../../mysql-bridge/consistency/verify/disputes.ts';
+import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
+import { wholeScope } from '../../../../mysql-bridge/consistency/compare/core/statement-scope.ts';
+import {
+  gatherDisputes,
+  supportsRepair,
+  updateDisputes,
+} from '../../../../mysql-bridge/consistency/verify/disputes.ts';
 import type {
   Dispute,
   VerifiedPeer,
@@ -20,3 +26,32 @@ test('a difference from a statement is inherited if another dispute has kept it 
   expect(inherited([explained])).toEqual([]);
   expect(inherited([contested, explained])).toEqual(['shop.b on n1', 'shop.a on n1']);
 });
+
+test.for([
+  ['only in computed columns', true],
+  ['in other columns too', false],
+] as const)(
+  'a table that a later statement names differs %s: repair is %s',
+  ([, isOnlyComputed]) => {
+    const statements = {
+      first: 5,
+      last: 5,
+      count: 1,
+      scope: wholeScope,
+      effects: [],
+      hasDecision: false,
+      seenMs: 0,
+    };
+    const nodes = ['n1', 'n2', 'n3'];
+    const differences = [{ ...explained, kind: 'table', what: 'rows', keys: null, isOnlyComputed }];
+    const round = {
+      report: { primary: 'n1', nodes, differences, notCompared: [] } as unknown as CheckReport,
+      covers: () => true,
+      statements,
+      later: [{ ...statements, first: 9, last: 9 }],
+      retried: new Map(nodes.map((id) => [id, null])),
+    };
+    expect(updateDisputes([explained], round)).toEqual([explained]);
+    expect(supportsRepair([explained], round)).toBe(isOnlyComputed);
+  },
+);

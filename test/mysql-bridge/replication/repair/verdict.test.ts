@@ -26,6 +26,9 @@ test.for<[string, Ruling, Partial<DifferenceEvidence>]>([
   ['a majority that formed later', 'contested', { odd: ['n2'], earlier: 'contested' }],
   ['a tie that a third server breaks', 'outvoted', { odd: ['n2'], earlier: 'tied' }],
   ['a statement after the difference', 'contested', { isFromStatement: true, earlier: 'tied' }],
+  ['an explanation that still holds', 'explained', { isFromStatement: true, earlier: 'explained' }],
+  ['an explanation that no longer holds', 'contested', { earlier: 'explained' }],
+  ['the same with a majority', 'outvoted', { odd: ['n2'], earlier: 'explained' }],
 ])('%s: %s', ([, ruling, evidence]) => {
   expect(ruleOn({ ...bothReplicasDiffer, ...evidence })).toBe(ruling);
 });
