@@ -8,6 +8,9 @@ import type { Machine } from '../node/machine.ts';
 import type { ServerClone } from '../node/mysqld-host.ts';
 import type { SnapshotObserver } from '../node/sim-snapshot-storage.ts';
 
+/** A fault can take another server's data between a node's poll of it and the node's deletion. */
+const unnoticedUsMax = 100_000;
+
 interface SnapshotRun {
   readonly simulation: Simulation;
   readonly log: CommittedLog;
@@ -58,7 +61,9 @@ export class SnapshotChecker implements SnapshotObserver {
     const { simulation, machines, count } = this.#run;
     const own = this.#machineOf(id);
     if (own?.snapshotDisk.incoming !== null) return;
-    const others = machines().filter((one) => one.id !== id && one.mysqld.program !== null);
+    const hadData = ({ mysqld, dataLostUs }: Machine): boolean =>
+      mysqld.program !== null || simulation.nowUs - dataLostUs < unnoticedUsMax;
+    const others = machines().filter((one) => one.id !== id && hadData(one));
     simulation.check(
       others.length >= (own.mysqld.mark.text?.isOutdated === true ? 1 : 2),
       'G11',

@@ -30,6 +30,7 @@ import { declaredFaultKinds } from './declared-faults.ts';
 import { drawDeclaredPlan, orchestrationOf } from './declared-plan.ts';
 import { directoryCounts, directoryFaultKinds } from './directory-faults.ts';
 import { diskFaultKinds } from './disk-faults.ts';
+import { attendSmallDisks } from './disk-operator.ts';
 import { ClusterFaults, faultKinds, sequenceKinds } from './faults.ts';
 import { drawFlowPlan, missingInFlow } from './flow-plan.ts';
 import { primaryHangKinds } from './hang-faults.ts';
@@ -282,6 +283,7 @@ class ClusterRun {
     this.#simulation.log('phase', 'healed', 'important');
     this.#faults.healAll();
     if (this.#plan.scenario !== 'last-copy') this.#operator.attend();
+    if (nodeSettingsOf(this.#plan).hasSmallDisks) attendSmallDisks(this.#cluster);
     if (nodeSettingsOf(this.#plan).isVerifying) await this.#repair();
     const isAsDeclared = (): boolean => this.#cluster.orchestrator?.isAtRest ?? true;
     await this.#until(isAsDeclared, repairMsMax, () => `not as declared: ${this.#describe()}`);

@@ -68,6 +68,7 @@ export class Machine implements OperatedNode {
   readonly #start: (machine: Machine) => void;
   #ruin: string | null = null;
   #isRetired = false;
+  #dataLostUs = Number.NEGATIVE_INFINITY;
 
   constructor(options: MachineOptions) {
     this.#simulation = options.simulation;
@@ -92,6 +93,11 @@ export class Machine implements OperatedNode {
 
   get ruin(): string | null {
     return this.#ruin;
+  }
+
+  /** When a fault last took the data of its running or stopped server. */
+  get dataLostUs(): number {
+    return this.#dataLostUs;
   }
 
   get isWhole(): boolean {
@@ -126,12 +132,17 @@ export class Machine implements OperatedNode {
   loseDisks(): void {
     this.#ruin = 'its disks are gone';
     this.node?.process.kill(this.#ruin);
+    this.#loseData();
+  }
+
+  #loseData(): void {
+    if (this.mysqld.program !== null) this.#dataLostUs = this.#simulation.nowUs;
     this.mysqld.wipe();
   }
 
   /** Deletes everything in the data directory except `node.yaml`. */
   emptyDirectory(): void {
-    this.mysqld.wipe();
+    this.#loseData();
     this.mysqld.replayed = null;
     this.disk.empty();
     this.keptMembers = [];
