@@ -53,6 +53,8 @@ export function otherServers(
 export function hasUsableData(status: NodeStatus): boolean {
   const { role, repair } = status.mysql;
   if (status.raft.isRemoved) return false;
+  // An emptied node waits for a log, which a witness that leads may be unable to send.
+  if (role === 'undecided' && status.raft.lastIndex === 0) return false;
   if (role !== 'rebuilding') return flawOf(status) !== 'unusable';
   return repair?.state !== 'fetching' || repair.marked?.isKeeping === true;
 }
