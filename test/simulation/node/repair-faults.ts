@@ -68,15 +68,19 @@ export function strikeRepair(kind: string, context: RepairFaultContext): boolean
 /** All servers have the same data, none lacks the row, and none is in doubt or awaits a repair. */
 export function isRepaired(machines: readonly Machine[]): boolean {
   const servers = machines.filter(({ isWitness }) => !isWitness);
-  const versions = new Set(servers.map(({ mysqld }) => mysqld.flaws.diverged.join()));
   return (
-    versions.size === 1 &&
+    resultCount(servers) === 1 &&
     !servers.some(isInDoubt) &&
     servers.every(({ mysqld }) => mysqld.ailments.files === null) &&
     servers.every(
       ({ mysqld, node }) => !mysqld.flaws.lacksRow && node?.bridge?.status.repair.state === 'idle',
     )
   );
+}
+
+/** How many different results the diverging statements have left on these servers. */
+export function resultCount(servers: readonly Machine[]): number {
+  return new Set(servers.map(({ mysqld }) => mysqld.flaws.diverged.join())).size;
 }
 
 function createTable({ cluster, asRoot }: RepairFaultContext, prefix: string): string {

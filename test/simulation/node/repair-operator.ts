@@ -1,5 +1,6 @@
 import { mayReseed } from '../../../mysql-bridge/replication/repair/core/verdict.ts';
 import type { Machine } from './machine.ts';
+import { resultCount } from './repair-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { contentOf } from './sim-copy.ts';
 
@@ -27,10 +28,9 @@ export function attendRepairs(cluster: SimCluster): void {
  * use, and clients have seen both results. The primary must have asked for the decision.
  */
 function havePrimariesDiffered({ machines, operator, primary }: SimCluster): boolean {
-  const versions = new Set(machines.map(({ mysqld }) => mysqld.flaws.diverged.join()));
   return (
     operator.everyMember.some(({ ruin }) => ruin !== null) &&
-    versions.size > 1 &&
+    resultCount(machines) > 1 &&
     !mayReseed(primary?.node?.verification?.status.disputes ?? [])
   );
 }
