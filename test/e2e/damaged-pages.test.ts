@@ -133,10 +133,12 @@ test('a replica that cannot start without the file of a busy table is cloned, an
   expect(await readdir(mysqlPath(id, 'data.previous/bank'))).toEqual(['archive.ibd']);
 });
 
-async function replicaId(): Promise<string> {
-  const replica = (await untilVerified(cluster)).find(({ mysql }) => mysql.role === 'replica');
-  if (replica === undefined) throw new Error('a settled cluster has replicas');
-  return replica.node;
+/** A server that was rebuilt for its crashes stays suspect for a while, and would not stay primary. */
+function replicaId(): Promise<string> {
+  return eventually(async () => {
+    const statuses = await untilVerified(cluster);
+    return statuses.find(({ mysql }) => mysql.role === 'replica' && !mysql.isSuspect)?.node ?? null;
+  }, 'a replica is not suspected of damage');
 }
 
 function serverPid(id: string): Promise<number> {
