@@ -179,7 +179,8 @@ function switchover({ outcome, reason }: LogFields, cause: string): EventDraft {
 
 function rankCause({ target, why }: LogFields): string {
   if (why === 'priority') return `${target} has a higher priority`;
-  if (why === 'data-in-doubt') return 'the leader may have writes that bypassed the log';
+  if (why === 'data-in-doubt')
+    return 'the leader may have damaged files, or writes that bypassed the log';
   if (why === 'full-disk') return "the leader's disk is full";
   return why === 'slow-disk' ? "the leader's disk is slow" : 'the leader is drained';
 }

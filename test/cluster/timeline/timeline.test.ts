@@ -97,6 +97,15 @@ test('an election is recorded by its winner, with the reason', () => {
   ]);
 });
 
+test('a switchover for data in doubt names both causes of such a doubt', () => {
+  const timeline = timelineOf('n1');
+  const logger = recordingLogger(silentLogger, { self: 'n1', timeline, clock });
+  logger.warn('transfer-to-better-node', { why: 'data-in-doubt', outcome: 'handed-over' });
+  expect(texts(timeline)).toEqual([
+    'Switchover, because the leader may have damaged files, or writes that bypassed the log',
+  ]);
+});
+
 test('a problem is recorded once it lasts, and is not resolved by the silence of its node', () => {
   const timeline = timelineOf('n1');
   const observer = new ChangeObserver(timeline, 'n1');
