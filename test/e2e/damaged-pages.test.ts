@@ -133,7 +133,7 @@ test('a replica that cannot start without the file of a busy table is cloned, an
   expect(await readdir(mysqlPath(id, 'data.previous/bank'))).toEqual(['archive.ibd']);
 });
 
-/** A server that was rebuilt for its crashes stays suspect for a while, and would not stay primary. */
+/** A server that was rebuilt for crashes is suspect for a while, and would not stay primary. */
 function replicaId(): Promise<string> {
   return eventually(async () => {
     const statuses = await untilVerified(cluster);
