@@ -1,10 +1,11 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { inspectServer } from '../../mysql-bridge/replication/space/server-inspection.ts';
 import { SpaceGuard } from '../../mysql-bridge/replication/space/space-guard.ts';
 import { until } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
@@ -15,10 +16,17 @@ import { greedyData, greedyStatements } from '../support/space-hogs.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'binraft-tmpdir-'));
 const ended = new Map<number, string>();
+const clock = new SystemClock();
+const endedEarlier = new Set<number>();
 let level = 'ample';
 let disk: SmallDisk;
 let mysql: TestMySql;
 let guard: SpaceGuard;
+
+function adminConnection(): SqlConnection {
+  const endpoint = { kind: 'port', port: mysql.server.adminPort } as const;
+  return new SqlConnection({ ...mysql.account, endpoint }, clock);
+}
 
 beforeAll(async () => {
   disk = await SmallDisk.mount(directory, 400);
@@ -30,16 +38,17 @@ beforeAll(async () => {
   await session.query('SET sql_log_bin = 0');
   await session.query(`INSERT INTO shop.notes (text)
     SELECT LEFT(a.text, 750) FROM shop.items a, shop.items b LIMIT 100000`);
-  const clock = new SystemClock();
-  const endpoint = { kind: 'port', port: mysql.server.adminPort } as const;
   disk.fill(100);
   guard = new SpaceGuard({
     server: mysql.server,
     logDirectory: small,
     temporaryDirectories: [small],
-    connection: new SqlConnection({ ...mysql.account, endpoint }, clock),
+    connection: adminConnection(),
     ownUser: 'nobody',
-    announce: (connectionId, ends) => Promise.resolve(void ended.set(connectionId, ends)),
+    announce: (connectionId, ends) => {
+      if (!endedEarlier.has(connectionId)) ended.set(connectionId, ends);
+      return Promise.resolve();
+    },
     onLevel: (next) => {
       level = next;
     },
@@ -48,7 +57,11 @@ beforeAll(async () => {
   });
 });
 
-afterEach(() => ended.clear());
+// The guard names a victim until MySQL has closed its files, which can be during the next test.
+afterEach(() => {
+  for (const connectionId of ended.keys()) endedEarlier.add(connectionId);
+  ended.clear();
+});
 
 afterAll(async () => {
   guard?.close();
@@ -70,6 +83,27 @@ test.each([
   await greedy.query('DO RELEASE_ALL_LOCKS()');
   expect((await waiting)[0]).toEqual([{ got: 1 }]);
   expect([...ended]).toEqual([[greedy.threadId, 'statement']]);
+});
+
+test('a binlog cache that a commit empties during an inspection is not taken for a sort file', async () => {
+  const session = await mysql.connect();
+  const server = { pid: mysql.server.pid ?? 0, connection: adminConnection(), ownUser: 'nobody' };
+  onTestFinished(() => server.connection.close());
+  const kinds = new Set<string>();
+  let commitsLeft = 100;
+
+  async function commit(): Promise<void> {
+    for (; commitsLeft > 0; commitsLeft -= 1)
+      await session.query(`UPDATE shop.items SET n = ${commitsLeft} LIMIT 150`);
+  }
+  async function inspect(): Promise<void> {
+    while (commitsLeft > 0)
+      for (const { kind } of (await inspectServer(server)).files) kinds.add(kind);
+  }
+  await Promise.all([commit(), inspect()]);
+
+  expect(kinds).toContain('binlog-cache');
+  expect(kinds).not.toContain('work');
 });
 
 test('a transaction whose commit would fill the disk loses its session, even if it goes idle', async () => {

@@ -16,6 +16,7 @@ import type { ServerThread, TemporaryFile } from './core/file-owners.ts';
 
 const deadline = { timeoutMs: scaledDeadline(2000) };
 const fileBytesMin = 512 * 1024;
+const headBytes = 1024;
 /** So many reads of /proc hold the event loop for a few milliseconds. */
 const readsAtOnce = 256;
 /** An unlinked file, the new table of an ALTER TABLE, or the temporary tables of a session. */
@@ -78,11 +79,14 @@ async function readOpenFile(link: string): Promise<OpenTemporaryFile | null> {
   const name = basename(readlinkSync(link));
   if (!temporaryName.test(name)) return null;
   const isUnlinked = !name.includes('.');
-  const [{ birthtimeMs, dev, ino, size }, connectionId] = await Promise.all([
+  const [{ birthtimeMs, dev, ino, size }, head] = await Promise.all([
     stat(link),
-    isUnlinked ? binlogCacheOwner(link) : null,
+    isUnlinked ? readHead(link) : null,
   ]);
-  if (size < fileBytesMin) return null;
+  // A commit may empty a binlog cache between the two reads. It would then pass for a sort file.
+  const wasEmptied = head !== null && head.length < headBytes;
+  if (size < fileBytesMin || wasEmptied) return null;
+  const connectionId = head === null ? null : binlogCacheOwner(head);
   const file = {
     name,
     key: `${dev}:${ino}:${birthtimeMs}:${connectionId}`,
@@ -93,13 +97,17 @@ async function readOpenFile(link: string): Promise<OpenTemporaryFile | null> {
   return { ...file, kind: connectionId === null ? 'work' : 'binlog-cache', connectionId };
 }
 
-/** A binlog cache starts with the query event BEGIN, which names its connection. */
-async function binlogCacheOwner(link: string): Promise<number | null> {
+async function readHead(link: string): Promise<Buffer> {
   await using file = await open(link, 'r');
-  const { buffer } = await file.read({ buffer: Buffer.alloc(1024), position: 0 });
-  const [type, eventSize] = [buffer.readUInt8(4), buffer.readUInt32LE(9)];
-  const isBegin = type === EventType.query && buffer.subarray(0, eventSize).includes('\0BEGIN');
-  return isBegin ? buffer.readUInt32LE(eventHeaderBytes) : null;
+  const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(headBytes), position: 0 });
+  return buffer.subarray(0, bytesRead);
+}
+
+/** A binlog cache starts with the query event BEGIN, which names its connection. */
+function binlogCacheOwner(head: Buffer): number | null {
+  const [type, eventSize] = [head.readUInt8(4), head.readUInt32LE(9)];
+  const isBegin = type === EventType.query && head.subarray(0, eventSize).includes('\0BEGIN');
+  return isBegin ? head.readUInt32LE(eventHeaderBytes) : null;
 }
 
 async function withTableOwners(

@@ -34,7 +34,7 @@ interface Claim {
   readonly heldBytes: number;
   /** With the copies that a commit would write. */
   readonly bytes: number;
-  /** Follows `bytes` in steps of at least `growthBytesMin`. */
+  /** The size of the file when its growth was last counted. */
   readonly countedBytes: number;
   /** Since the last inspection. */
   readonly grownBytes: number;
@@ -134,12 +134,20 @@ export class DiskAccount {
   }
 
   #claimOf(file: TemporaryFile, owner: ServerThread | undefined): Claim {
-    const heldBytes = file.device === this.#disk.device ? file.bytes : 0;
+    const heldCopies = file.device === this.#disk.device ? 1 : 0;
     const mayCommit = file.kind === 'binlog-cache' && canBeEnded(owner);
-    const bytes = heldBytes + (mayCommit ? this.#disk.commitCopies * file.bytes : 0);
-    const before = Math.min(bytes, this.#claims.get(file.key)?.countedBytes ?? 0);
-    const countedBytes = bytes - before < growthBytesMin ? before : bytes;
-    return { file, owner, heldBytes, bytes, countedBytes, grownBytes: countedBytes - before };
+    const copies = heldCopies + (mayCommit ? this.#disk.commitCopies : 0);
+    // The number of copies changes with the owner's activity, and that is no growth.
+    const before = Math.min(file.bytes, this.#claims.get(file.key)?.countedBytes ?? 0);
+    const countedBytes = copies * (file.bytes - before) < growthBytesMin ? before : file.bytes;
+    return {
+      file,
+      owner,
+      heldBytes: heldCopies * file.bytes,
+      bytes: copies * file.bytes,
+      countedBytes,
+      grownBytes: copies * (countedBytes - before),
+    };
   }
 
   #blame(claims: readonly Claim[], floorBytes: number): readonly Claim[] {

@@ -63,6 +63,18 @@ test('a transaction is ended while its commit would not fit, and never in its co
   expect(run('400, 50 350', { kind: 'binlog-cache', activity: 'commit' })).toBe('nearly-full');
 });
 
+test('the end of a commit does not count as growth of its binlog cache', () => {
+  const disk = { device: 1, commitCopies: 2, totalBytes: 10_000 * mebibyte };
+  const account = new DiskAccount({ ...disk, freeBytes: 900 * mebibyte });
+  const cache = { ...fileOf(1, 10), kind: 'binlog-cache' } as const;
+  account.inspected([cache], [threadOf(1)]);
+  account.measured({ ...disk, freeBytes: 2 * mebibyte });
+  account.inspected([cache], [threadOf(1, { activity: 'commit' })]);
+
+  // The file was read before the commit emptied it, and the thread afterwards.
+  expect(account.inspected([cache], [threadOf(1, { activity: 'idle' })])).toEqual([]);
+});
+
 test('an applier is not ended, and no small statement in its place', () => {
   expect(run('500, 10 480 10', { user: null })).toBe('full');
 });
