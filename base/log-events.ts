@@ -184,6 +184,8 @@ export const logEvents = {
     'plugin-installed': 'The node installed a MySQL plugin that a replicated transaction needs.',
     'plugin-missing':
       'A replicated transaction needs a MySQL plugin that the node could not install. Install it on this host.',
+    'promotion-deferred':
+      'This node was elected, but `target` would be a better primary, for the cause in `why`. It hands over, or first waits up to 10 seconds for that node.',
     'rebuild-not-asked':
       "This node's data must be repaired, but the node could not start the rebuild. It tries again.",
     'rebuild-waits':

@@ -43,6 +43,7 @@ type MemberAnswer<Kind extends QueryKind> =
   | UnreachableMember;
 
 const queryTimeoutMs = scaledDeadline(1500);
+const briefTimeoutMs = scaledDeadline(200);
 /** Shorter than a query, because the node that asked for the relay is waiting. */
 const relayTimeoutMs = scaledDeadline(1000);
 const broadcastTimeoutMs = scaledDeadline(60_000);
@@ -63,12 +64,16 @@ export class Peers {
 
   /**
    * The current status of every member. With `mayRelay`, a member that does not answer is also
-   * queried through a third node that has a Raft connection to it.
+   * queried through a third node that has a Raft connection to it. With `awaited`, the other
+   * members get only a moment to answer.
    */
-  async status({ mayRelay = false } = {}): Promise<ClusterStatus> {
-    const direct = (await this.#queryAll((peer) => this.#statusOf(peer))).map((member) =>
-      this.#withHistory(member),
-    );
+  async status(
+    options: { readonly mayRelay?: boolean; readonly awaited?: readonly string[] } = {},
+  ): Promise<ClusterStatus> {
+    const { mayRelay = false, awaited } = options;
+    const ask = (peer: AdminPeer): Promise<MemberStatus> =>
+      this.#statusOf(peer, (awaited?.includes(peer.id) ?? true) ? queryTimeoutMs : briefTimeoutMs);
+    const direct = (await this.#queryAll(ask)).map((member) => this.#withHistory(member));
     const nodes = mayRelay
       ? await Promise.all(direct.map((member) => this.#relayed(member, direct)))
       : direct;
@@ -148,13 +153,17 @@ export class Peers {
     return answers.flat();
   }
 
-  #ask<Kind extends QueryKind>(peer: AdminPeer, kind: Kind): Promise<MemberAnswer<Kind>> {
-    return peer.id === this.#options.self ? this.#own(kind) : this.#query(peer, kind);
+  #ask<Kind extends QueryKind>(
+    peer: AdminPeer,
+    kind: Kind,
+    timeoutMs?: number,
+  ): Promise<MemberAnswer<Kind>> {
+    return peer.id === this.#options.self ? this.#own(kind) : this.#query(peer, kind, timeoutMs);
   }
 
-  async #statusOf(peer: AdminPeer): Promise<MemberStatus> {
+  async #statusOf(peer: AdminPeer, timeoutMs: number): Promise<MemberStatus> {
     const sentMs = this.#options.clock.wallMs();
-    const answer = await this.#ask(peer, 'status');
+    const answer = await this.#ask(peer, 'status', timeoutMs);
     return answer.kind === 'reached' ? this.#reached(peer.id, answer.report, sentMs) : answer;
   }
 
@@ -190,9 +199,13 @@ export class Peers {
     return { kind: 'reached', id: self, report: (await local[kind]()) as NodeAnswers[Kind] };
   }
 
-  async #query<Kind extends QueryKind>(peer: AdminPeer, kind: Kind): Promise<MemberAnswer<Kind>> {
+  async #query<Kind extends QueryKind>(
+    peer: AdminPeer,
+    kind: Kind,
+    timeoutMs: number = queryTimeoutMs,
+  ): Promise<MemberAnswer<Kind>> {
     const { id } = peer;
-    const reply = await this.#options.link.send(peer, { kind }, { timeoutMs: queryTimeoutMs });
+    const reply = await this.#options.link.send(peer, { kind }, { timeoutMs });
     if (reply.kind === 'answered')
       return { kind: 'reached', id, report: reply.answer as NodeAnswers[Kind] };
     const address = addressText(peer.host, peer.adminPort);

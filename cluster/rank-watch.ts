@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
-import { scaledDeadline } from '../base/deadline.ts';
 import type { Logger } from '../base/logger.ts';
+import { takeOverMsMax } from '../mysql-bridge/replication/flow/backlog-limits.ts';
 import type { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
 import type { TransferReport } from './local-member.ts';
 import { slowDisks } from './status/disk-speed.ts';
@@ -11,13 +11,14 @@ import {
   withoutRelays,
 } from './status/node-status.ts';
 import {
-  compareRanks,
+  bestFirst,
+  type Candidate,
+  candidatesOf,
   isOutOfService,
-  type Rank,
   type RankReason,
-  rankOf,
   whyBetter,
 } from './status/rank.ts';
+import { canTakeOver, serverHealthOf } from './status/server-health.ts';
 import { chooseSuccessor } from './status/successor.ts';
 
 /** The pause after a failed transfer, because each attempt holds statements for seconds. */
@@ -31,7 +32,6 @@ const settleMs = 60_000;
 const slowMemoryMs = 300_000;
 /** A primary whose data is in doubt stays this long, because a comparison may end the doubt. */
 const doubtMs = 60_000;
-const takeOverMsMax = scaledDeadline(2000);
 
 export interface RankWatchParts {
   readonly bridge: Pick<Bridge, 'letOthersGoFirst' | 'state'>;
@@ -43,9 +43,7 @@ export interface RankWatchParts {
 }
 
 /** A replica that would be a better leader than this node. */
-interface Challenger {
-  readonly node: string;
-  readonly rank: Rank;
+interface Challenger extends Candidate {
   readonly why: RankReason;
 }
 
@@ -70,21 +68,17 @@ export class RankWatch {
   update(polled: ClusterStatus): void {
     const { askedNode: self, nodes } = withoutRelays(polled);
     const all = reachedOf({ nodes });
-    const own = all.find(({ node }) => node === self);
+    const candidates = candidatesOf(all);
+    const own = candidates.find(({ node }) => node === self);
     if (own === undefined) return;
-    this.#remember(all);
-    const ownRank = rankOf(own, all);
-    this.#doubtSinceMs = ownRank.isInDoubt
-      ? (this.#doubtSinceMs ?? this.#parts.clock.monotonicMs())
-      : null;
-    const challengers = this.#challengers(ownRank, all).filter(({ node }) => node !== self);
+    this.#remember(all, own);
+    const challengers = this.#challengers(own, candidates, all);
     this.#parts.bridge.letOthersGoFirst(challengers.length > 0);
     if (!this.#mayTransfer) return;
     const best = challengers.find(
       (challenger) =>
-        (challenger.why === 'data-in-doubt'
-          ? this.#isDueInDoubt(challenger, own)
-          : this.#isDue(challenger, ownRank)) &&
+        challenger.isOk &&
+        this.#isDue(challenger, own, all) &&
         chooseSuccessor(nodes, { self, target: challenger.node, takeOverMsMax }).kind === 'ready',
     );
     if (best !== undefined) void this.#transfer(best);
@@ -99,15 +93,17 @@ export class RankWatch {
     );
   }
 
-  #remember(all: readonly NodeStatus[]): void {
+  #remember(all: readonly NodeStatus[], own: Candidate): void {
     const nowMs = this.#parts.clock.monotonicMs();
     this.#primarySinceMs =
       this.#parts.bridge.state.kind === 'primary' ? (this.#primarySinceMs ?? nowMs) : null;
+    const leadsInDoubt = this.#primarySinceMs !== null && own.data !== 'trusted';
+    this.#doubtSinceMs = leadsInDoubt ? (this.#doubtSinceMs ?? nowMs) : null;
     for (const { node } of slowDisks(all)) this.#lastSlowMs.set(node, nowMs);
     const before = new Map(this.#healthySinceMs);
     this.#healthySinceMs.clear();
     for (const status of all) {
-      if (status.mysql.health !== 'ok' || isOutOfService(status)) continue;
+      if (!serverHealthOf(status).isOk || isOutOfService(status)) continue;
       // A node may have restarted between two polls.
       const sinceMs = Math.max(before.get(status.node) ?? nowMs, nowMs - status.uptimeMs);
       this.#healthySinceMs.set(status.node, sinceMs);
@@ -115,23 +111,34 @@ export class RankWatch {
   }
 
   /** The best comes first. */
-  #challengers(own: Rank, all: readonly NodeStatus[]): readonly Challenger[] {
-    return all
-      .filter(mayTakeOver)
-      .flatMap((status) => {
-        const { node } = status;
-        const hasSlowDisk = this.#msSince(this.#lastSlowMs.get(node) ?? -Infinity) < slowMemoryMs;
-        // Otherwise disks that fill together would make leadership go round in circles.
-        const hasFullDisk = status.space?.level === 'full' || status.space?.level === 'nearly-full';
-        const rank = { ...rankOf(status, all), hasFullDisk, hasSlowDisk };
-        const why = whyBetter(rank, own);
-        return why === null ? [] : [{ node, rank, why }];
-      })
-      .toSorted((left, right) => compareRanks(left.rank, right.rank));
+  #challengers(
+    own: Candidate,
+    candidates: readonly Candidate[],
+    all: readonly NodeStatus[],
+  ): readonly Challenger[] {
+    // Otherwise disks that fill together would make leadership go round in circles.
+    const filling = all
+      .filter(({ space }) => space?.level === 'nearly-full')
+      .map(({ node }) => node);
+    const replicas = candidates
+      .filter((one) => one !== own && canTakeOver(one, own.takeOverMs + takeOverMsMax))
+      .map((one) => ({
+        ...one,
+        hasFullDisk: one.hasFullDisk || filling.includes(one.node),
+        hasSlowDisk: this.#msSince(this.#lastSlowMs.get(one.node) ?? -Infinity) < slowMemoryMs,
+      }));
+    return bestFirst(replicas).flatMap((one) => {
+      const why = whyBetter(one, own);
+      return why === null ? [] : [{ ...one, why }];
+    });
   }
 
-  /** Only a higher priority can wait, unless this node's priority is 0. */
-  #isDue({ node, why }: Challenger, own: Rank): boolean {
+  /** A doubt can wait, and so can a higher priority, unless this node's priority is 0. */
+  #isDue(challenger: Challenger, own: Candidate, all: readonly NodeStatus[]): boolean {
+    const { node, why } = challenger;
+    // The repair of a damaged primary first makes sure that the others do not share the fault.
+    if (why === 'faulty-data') return false;
+    if (why === 'data-in-doubt') return this.#isDueInDoubt(challenger, own, all);
     if (why !== 'priority' || own.priority === 0) return true;
     return [this.#healthySinceMs.get(node), this.#primarySinceMs].every(
       (sinceMs) => this.#msSince(sinceMs ?? Infinity) >= settleMs,
@@ -139,10 +146,12 @@ export class RankWatch {
   }
 
   /** If most servers differ from this one, it becomes a replica, which the majority can repair. */
-  #isDueInDoubt({ rank }: Challenger, { verification }: NodeStatus): boolean {
-    const disputes = verification?.disputes ?? [];
+  #isDueInDoubt({ priority }: Challenger, own: Candidate, all: readonly NodeStatus[]): boolean {
+    // An operator has chosen this server's data, and the others are getting it.
+    if (all.some(({ check }) => check?.keeps === own.node)) return false;
+    const disputes = all.find(({ node }) => node === own.node)?.verification?.disputes ?? [];
     if (disputes.length > 0) return disputes.some(({ ruling }) => ruling === 'contested');
-    return rank.priority > 0 && this.#msSince(this.#doubtSinceMs ?? Infinity) >= doubtMs;
+    return priority > 0 && this.#msSince(this.#doubtSinceMs ?? Infinity) >= doubtMs;
   }
 
   async #transfer({ node: target, why }: Challenger): Promise<void> {
@@ -158,9 +167,4 @@ export class RankWatch {
   #msSince(monotonicMs: number): number {
     return this.#parts.clock.monotonicMs() - monotonicMs;
   }
-}
-
-function mayTakeOver({ raft, mysql, drain }: NodeStatus): boolean {
-  const isHealthyReplica = mysql.role === 'replica' && mysql.health === 'ok';
-  return isHealthyReplica && raft.memberKind === 'voter' && drain !== 'stopping';
 }

@@ -6,11 +6,11 @@ import {
   reachedOf,
   withoutRelays,
 } from './status/node-status.ts';
-import { defaultPriority, isOutOfService } from './status/rank.ts';
+import { defaultPriority } from './status/rank.ts';
+import { isFitForLongReads, serverHealthOf } from './status/server-health.ts';
 
 // Chooses the replicas that can do a long read in place of the primary.
 
-const lagSecondsMax = scaledDeadline(5000) / 1000;
 /** The primary verifies an ordinary statement within a few seconds. */
 const verificationMsMax = scaledDeadline(15_000);
 const pollMs = 500;
@@ -52,16 +52,9 @@ function healthyReplicas(cluster: ClusterStatus | null): readonly NodeStatus[] {
       ? -1
       : priority;
   return all
-    .filter((one) => isHealthyReplica(one) && !disputed.some(({ odd }) => odd.includes(one.node)))
+    .filter((one) => isFitForLongReads(serverHealthOf(one)))
+    .filter((one) => !disputed.some(({ odd }) => odd.includes(one.node)))
     .toSorted((left, right) => priorityOf(left) - priorityOf(right));
-}
-
-function isHealthyReplica(status: NodeStatus): boolean {
-  const { mysql, verification } = status;
-  const isRepairing = mysql.rebuild !== 'none' || Boolean(mysql.repair?.damage);
-  const isCurrent = (mysql.lagSeconds ?? Infinity) <= lagSecondsMax && mysql.standstill === null;
-  const isServing = mysql.role === 'replica' && mysql.health === 'ok' && !isOutOfService(status);
-  return isServing && isCurrent && !isRepairing && verification?.reseed === null;
 }
 
 /** Until a statement is verified, it may have had another result here than on the primary. */

@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
+import { takeOverMsMax } from '../mysql-bridge/replication/flow/backlog-limits.ts';
 import type { LocalMember, TransferReport } from './local-member.ts';
 import { awaitMoves } from './moved-sessions.ts';
 import type { Peers } from './peers.ts';
@@ -9,8 +10,6 @@ import { chooseSuccessor, type Successor } from './status/successor.ts';
 const pollMs = 50;
 /** How long to wait for a follower that has just joined, or that lags for a moment. */
 const readyWaitMs = scaledDeadline(3000);
-/** The most time that a successor may need to apply its backlog before it can serve. */
-const takeOverMsMax = scaledDeadline(2000);
 /** How long to wait for the latest DDL and account statements to be verified. */
 const verifyWaitMs = scaledDeadline(8000);
 const servingWaitMs = scaledDeadline(15_000);

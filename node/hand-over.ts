@@ -10,12 +10,12 @@ import {
   awaitedSuccessor,
   chooseSuccessor,
 } from '../cluster/status/successor.ts';
+import { takeOverMsMax } from '../mysql-bridge/replication/flow/backlog-limits.ts';
 import { writableTerm } from '../mysql-bridge/replication/role/core/role-machine.ts';
 import type { NodeParts } from './parts.ts';
 
 /** How long a primary that is stopping waits for its last statements to be verified. */
 const verifyMsMax = scaledDeadline(3000);
-const takeOverMsMax = scaledDeadline(2000);
 /** How long a server may need to take writes again after an aborted switchover. */
 const resumeMsMax = scaledDeadline(3000);
 /** In the last switchover before a stop, a statement or transaction may run for this long. */

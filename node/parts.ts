@@ -3,6 +3,7 @@ import type { ConsumerHost } from '../admin/consumer-routes.ts';
 import { directoryFormats } from '../base/new-formats.ts';
 import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
 import { otherServers } from '../cluster/other-servers.ts';
+import { PromotionCheck } from '../cluster/promotion-check.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { ZoneLag } from '../cluster/zones/zone-lag.ts';
@@ -84,6 +85,7 @@ export class NodeParts {
   readonly #replay: NodeReplay;
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
+  readonly #promotion: PromotionCheck;
   readonly #accountWatch: AccountWatch;
   readonly #move: MoveWatch | null;
   readonly #disk: DiskSpaceWatch;
@@ -140,6 +142,7 @@ export class NodeParts {
     this.bridge = this.#buildBridge();
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
+    this.#promotion = this.#buildPromotionCheck();
     this.zoneLag = lifetime.own(this.#buildZoneLag());
 
     const { proxy, bridge } = this;
@@ -194,6 +197,15 @@ export class NodeParts {
       logger: shell.logger,
     });
     return new NodeGate(this.proxy, hold, (term) => observer?.gateChanged(term));
+  }
+
+  #buildPromotionCheck(): PromotionCheck {
+    const { shell, storage } = this.#foundation;
+    const { clock, logger } = shell;
+    const { local, peers, watch } = this.control;
+    const check = new PromotionCheck({ raft: storage.raft, local, peers, clock, logger });
+    watch.subscribe((cluster) => check.update(cluster));
+    return check;
   }
 
   #buildStatementWatch(): StatementWatch {
@@ -372,9 +384,10 @@ export class NodeParts {
       {
         ...parts,
         ...(this.#replay.feed && { replay: this.#replay.feed }),
-        beforeServing: async () => {
+        beforeServing: async (signal) => {
           await this.comparison.rowRepairs.stop();
           await this.#statements.inherited;
+          await this.#promotion.run(signal);
         },
       },
       options,

@@ -14,6 +14,7 @@ import { Operations } from '../cluster/operations.ts';
 import { type ClusterOptions, Peers } from '../cluster/peers.ts';
 import type { LatencyReport } from '../cluster/status/latency-report.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { ranksIn } from '../cluster/status/rank.ts';
 import { SuccessorWait } from '../cluster/successor-wait.ts';
 import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
@@ -255,8 +256,12 @@ export class NodeShell {
   }
 
   /** Starts polling the status of all members, and the primary for the access of accounts. */
-  startPolling({ watch, access }: ControlPlane, raft: Pick<Raft, 'status'> | null): void {
+  startPolling(
+    { watch, access }: ControlPlane,
+    raft: Pick<Raft, 'setRanks' | 'status'> | null,
+  ): void {
     this.lifetime.defer(this.accessWatch.start(watch, access, raft));
+    watch.subscribe((cluster) => raft?.setRanks(ranksIn(cluster)));
     watch.subscribe((cluster) => void this.#halfOpen.update(cluster));
     watch.subscribe((cluster) => this.#dns.check(cluster));
     watch.subscribe((cluster) => this.#monitor?.update(cluster));

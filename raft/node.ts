@@ -200,6 +200,10 @@ export class RaftNode implements Raft {
     this.#loop.enqueue({ kind: 'set-server-up', isServerUp });
   }
 
+  setRanks(ranks: ReadonlyMap<string, number>): void {
+    this.#loop.enqueue({ kind: 'set-ranks', ranks });
+  }
+
   compact(upTo: LogIndex): void {
     const { snapshots, config } = this.#options;
     const mayCompact = snapshots !== undefined || config.isStateless === true;

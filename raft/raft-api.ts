@@ -72,7 +72,7 @@ export interface Raft {
    * (leadership was lost meanwhile) or RAFT_SHUTTING_DOWN.
    */
   changeMembership(changes: readonly MemberChange[]): Promise<LogIndex>;
-  /** Transfers leadership to `successor` or the most advanced follower, or else steps down. */
+  /** Transfers leadership to `successor` or the best follower, or else steps down. */
   abdicate(reason: string, successor?: NodeId): void;
   /**
    * Reports the newest entry that the local MySQL has applied, which decreases after a rebuild.
@@ -86,6 +86,8 @@ export interface Raft {
    * one that lags far behind does.
    */
   setServerUp(isServerUp: boolean): void;
+  /** A transfer without a target prefers the member with the lowest rank. No vote depends on it. */
+  setRanks(ranks: ReadonlyMap<string, number>): void;
   /**
    * Drops this node's entries up to `upTo`, but only those that are applied and durable here. The
    * caller must ensure that the applied data is durable, and that a node that needs the entries can

@@ -1,8 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { hasKnownFault } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import { hasDiskIds } from '../../raft/core/membership.ts';
 import type { Peers } from '../peers.ts';
 import { ClusterView, hasWorkingServer } from '../status/cluster-view.ts';
+import { serverHealthOf } from '../status/server-health.ts';
 
 // When a node whose Raft log is damaged may discard its data.
 
@@ -24,7 +26,7 @@ export function mayDiscard(view: ClusterView): boolean {
     if (status?.raft.term !== term || status.raft.waitsFor !== null) return false;
     const matchIndex = peers.find((peer) => peer.id === id)?.matchIndex ?? 0;
     const hasLog = status === primary || matchIndex >= commitIndex;
-    return hasLog && hasWorkingServer(status) && !status.mysql.repair?.damage;
+    return hasLog && hasWorkingServer(status) && !hasKnownFault(serverHealthOf(status).data);
   };
   return view.quorum(hasCopy).spare >= 0;
 }

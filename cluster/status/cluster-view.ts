@@ -1,3 +1,4 @@
+import { dataRules } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import { isServerReady } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import { type Member, type Membership, membershipOfVoters } from '../../raft/core/membership.ts';
 import { isCutOffLeader } from '../../raft/core/status.ts';
@@ -9,6 +10,7 @@ import {
   reachedOf,
   type UnreachableMember,
 } from './node-status.ts';
+import { serverHealthOf } from './server-health.ts';
 
 /** `mysql.role` of a node in degraded mode: its process answers, but it does not vote. */
 export const waitingRole = 'waiting';
@@ -22,19 +24,10 @@ export function leadersOf(statuses: readonly NodeStatus[]): readonly NodeStatus[
     .toSorted((left, right) => right.raft.term - left.raft.term);
 }
 
-/**
- * Whether the node's MySQL could be the primary. Version 0.1.0a does not report `standstill`.
- */
+/** Whether the node's MySQL could be the primary. */
 export function hasWorkingServer(status: NodeStatus): boolean {
-  const { role, standstill = null } = status.mysql;
-  return isServerReady(role) && standstill === null && hangOf(status) === null;
-}
-
-/** How the node's MySQL or its disk hangs; null if neither does. */
-export function hangOf({ problems = [] }: NodeStatus): string | null {
-  return (
-    problems.find(({ code }) => code === 'server-hangs' || code === 'disk-fault')?.text ?? null
-  );
+  const { data, hang } = serverHealthOf(status);
+  return isServerReady(status.mysql.role) && dataRules[data].mayLead !== 'no' && hang === null;
 }
 
 /** How many voters there are, and how many of them are available. */

@@ -5,6 +5,7 @@ import type {
 } from '../../mysql-bridge/consistency/compare/check-report.ts';
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
 import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
+import type { DataState } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import type { RepairStatus } from '../../mysql-bridge/replication/repair/core/repair-types.ts';
 import type { ServerActivity } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
@@ -224,6 +225,8 @@ export interface CheckStatus {
    */
   readonly progress?: CheckProgress | null;
   readonly background?: BackgroundStatus;
+  /** Present while `binraft repair --keep` runs here: the node whose data it keeps. */
+  readonly keeps?: string;
 }
 
 /** The MySQL server of a node, as its bridge sees it. */
@@ -313,6 +316,8 @@ export interface MySqlStatus {
   readonly lastCrash?: { readonly at: string; readonly reason: string; readonly count: number };
   /** It may be damaged, as after a crash that is not examined yet. Version 0.3.0 does not say. */
   readonly isSuspect?: boolean;
+  /** How far its data is trusted. Absent up to version 0.4.0, so decisions ask `serverHealthOf`. */
+  readonly dataState?: DataState;
 }
 
 /** The status of all members, as one node collected it. `GET /cluster` adds a `summary`. */

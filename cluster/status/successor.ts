@@ -1,12 +1,9 @@
-import { scaledDeadline } from '../../base/deadline.ts';
-import { mayReseed } from '../../mysql-bridge/replication/repair/core/verdict.ts';
-import { hangOf } from './cluster-view.ts';
-import { type MemberStatus, type MySqlStatus, type NodeStatus, reachedOf } from './node-status.ts';
-import { compareRanks, isOutOfService, rankOf } from './rank.ts';
-import { olderThan } from './version-order.ts';
+import { type MemberStatus, type NodeStatus, reachedOf } from './node-status.ts';
+import { candidatesOf, rankCandidates } from './rank.ts';
+import { serverHealthOf } from './server-health.ts';
+import { lagObstacle, switchoverObstacle } from './switchover-obstacle.ts';
 
-/** A replica that is further behind is not given a vote for a transfer to its zone. */
-const readyMsMax = scaledDeadline(5000);
+// The target of a switchover, and the replica that a planned stop waits for. Pure.
 
 /**
  * A node that leadership may go to; `target` null leaves the choice to Raft, which knows who has
@@ -30,36 +27,26 @@ export function chooseSuccessor(
   },
 ): Successor {
   const { self, target } = options;
+  const all = reachedOf({ nodes });
+  const switchover = { ...options, all, isNamed: target !== null };
   const assessed = nodes
     .filter(({ id }) => id !== self && (target === null || id === target))
-    .map((node) => ({
-      id: node.id,
-      ...assess(node, options.takeOverMsMax),
-      ...mustNotLead(nodes, { self, id: node.id }),
-      ...awaitsReseed(nodes, { self, id: node.id }),
-      ...tooNew(nodes, node.id),
-    }));
-  const ready = assessed.filter(({ obstacle }) => obstacle === null);
+    .map(({ id }) => ({ id, obstacle: switchoverObstacle(id, switchover)?.text }));
+  const ready = assessed.filter(({ obstacle }) => obstacle === undefined).map(({ id }) => id);
   if (ready.length === 0 && assessed.length > 0) {
     const reason = assessed.map(({ id, obstacle }) => `${id} cannot take over now: ${obstacle}`);
     return { kind: 'none', reason: reason.join('; ') };
   }
-  const ranked = ready.filter(({ id }) => !ready.some((other) => outranks(nodes, other.id, id)));
-  const fewest = Math.min(...ranked.map(({ id }) => unverifiedOn(nodes, id)));
-  const best = ranked.filter(({ id }) => unverifiedOn(nodes, id) === fewest);
+  const candidates = candidatesOf(all).filter(({ node }) => ready.includes(node));
+  const ranks = rankCandidates(candidates);
+  const ranked = ready.filter((id) => (ranks.get(id) ?? 0) === 0);
+  const fewest = Math.min(...ranked.map((id) => unverifiedOn(all, id)));
+  const best = ranked.filter((id) => unverifiedOn(all, id) === fewest);
   if (target !== null || best.length === assessed.length) return { kind: 'ready', target };
-  const [soonest] = best.sort((one, other) => one.takeOverMs - other.takeOverMs);
-  return { kind: 'ready', target: soonest?.id ?? null };
-}
-
-/** Why this replica could not take over soon if it had a vote; null if it could. */
-export function takeOverObstacle(status: NodeStatus): string | null {
-  if (isOutOfService(status)) return `it is ${status.drain}`;
-  const { standstill, lagSeconds } = status.mysql;
-  if (standstill) return `its replication has stopped at ${standstill.gtid}`;
-  const lagMs = 1000 * (lagSeconds ?? 0);
-  if (lagMs > readyMsMax) return `it is ${Math.ceil(lagMs / 1000)} s behind`;
-  return assess({ kind: 'reached', id: status.node, status }, readyMsMax).obstacle;
+  const [soonest] = candidates
+    .filter(({ node }) => best.includes(node))
+    .toSorted((one, other) => one.takeOverMs - other.takeOverMs);
+  return { kind: 'ready', target: soonest?.node ?? best[0] ?? null };
 }
 
 /** The replica that a planned stop waits for. */
@@ -70,122 +57,38 @@ export interface AwaitedSuccessor {
   readonly takeOverMs: number;
 }
 
-/** Roles of a MySQL that becomes a ready replica by itself. */
-const comingRoles = ['undecided', 'cutting', 'starting', 'joining', 'replica', 'rebuilding'];
-
 /**
  * The replica that will be ready soonest. Null if one is ready now, or if waiting would not help,
  * because the other nodes are down, stopping, stuck or unable to lead.
  */
 export function awaitedSuccessor(
   nodes: readonly MemberStatus[],
-  { self, takeOverMsMax }: { readonly self: string; readonly takeOverMsMax: number },
+  options: { readonly self: string; readonly takeOverMsMax: number },
 ): AwaitedSuccessor | null {
-  const candidates = reachedOf({ nodes })
-    .filter(({ node, mysql }) => node !== self && comingRoles.includes(mysql.role))
-    .filter(({ mysql }) => !mysql.standstill || mysql.standstill.kind === 'passing')
-    .filter(({ node: id }) => !mustNotLead(nodes, { self, id }) && !tooNew(nodes, id))
-    .map((status) => {
-      const { node: id, mysql } = status;
-      const reseed = awaitsReseed(nodes, { self, id });
-      const own = assess({ kind: 'reached', id, status }, takeOverMsMax);
-      const isOnlyBehind = own.obstacle === backlogText(takeOverMsOf(mysql)) && reseed === null;
-      const takeOverMs = isOnlyBehind ? own.takeOverMs : Number.MAX_VALUE;
-      const obstacle = reseed?.obstacle ?? own.obstacle;
-      // A replica may need longer for a statement than the estimate says, and a stop can wait.
-      const lagMs = 1000 * (mysql.lagSeconds ?? 0);
-      if (obstacle === null && lagMs > takeOverMsMax)
-        return { id, obstacle: `it is ${Math.ceil(lagMs / 1000)} s behind`, takeOverMs: lagMs };
-      return { id, obstacle, takeOverMs: Math.max(takeOverMs, lagMs) };
+  // The primary has not announced its stop yet, but is no alternative to any replica.
+  const all = reachedOf({ nodes }).map(
+    (status): NodeStatus =>
+      status.node === options.self ? { ...status, drain: 'stopping' } : status,
+  );
+  const awaited: AwaitedSuccessor[] = [];
+  for (const status of all) {
+    const obstacle =
+      switchoverObstacle(status.node, { ...options, all, isNamed: false }) ??
+      lagObstacle(status, options.takeOverMsMax);
+    if (obstacle === null) return null;
+    if (obstacle.kind === 'lasting') continue;
+    const { takeOverMs, lagMs } = serverHealthOf(status);
+    awaited.push({
+      reason: `${status.node} cannot take over now: ${obstacle.text}`,
+      takeOverMs: obstacle.kind === 'backlog' ? Math.max(takeOverMs, lagMs ?? 0) : Number.MAX_VALUE,
     });
-  const [soonest] = candidates.toSorted((one, other) => one.takeOverMs - other.takeOverMs);
-  if (soonest === undefined || candidates.some(({ obstacle }) => obstacle === null)) return null;
-  const reason = `${soonest.id} cannot take over now: ${soonest.obstacle}`;
-  return { reason, takeOverMs: soonest.takeOverMs };
-}
-
-interface Assessment {
-  readonly takeOverMs: number;
-  readonly obstacle: string | null;
+  }
+  return awaited.toSorted((one, other) => one.takeOverMs - other.takeOverMs)[0] ?? null;
 }
 
 /** The number of statements that may have left this node different from the primary. */
-function unverifiedOn(nodes: readonly MemberStatus[], id: string): number {
-  const counts = reachedOf({ nodes }).map(({ node, verification }) => ({
-    node,
-    count: verification?.unverifiedStatements ?? 0,
-  }));
-  const own = counts.find(({ node }) => node === id);
-  return own?.count ?? Math.max(0, ...counts.map(({ count }) => count));
-}
-
-/** False if either node does not answer. */
-function outranks(nodes: readonly MemberStatus[], better: string, worse: string): boolean {
-  const all = reachedOf({ nodes });
-  const [left, right] = [better, worse].map((id) => all.find(({ node }) => node === id));
-  if (left === undefined || right === undefined) return false;
-  return compareRanks(rankOf(left, all), rankOf(right, all)) < 0;
-}
-
-/** A drained node takes over only from a worse one, such as a primary with a newer MySQL. */
-function mustNotLead(
-  nodes: readonly MemberStatus[],
-  { self, id }: { readonly self: string; readonly id: string },
-): Pick<Assessment, 'obstacle'> | null {
-  const all = reachedOf({ nodes });
-  const status = all.find(({ node }) => node === id);
-  const member = all.find(({ node }) => node === self)?.raft.peers.find((peer) => peer.id === id);
-  if (member?.kind === 'learner') return { obstacle: 'it does not vote' };
-  if (status === undefined || !isOutOfService(status)) return null;
-  if (status.drain === 'stopping') return { obstacle: 'it is stopping' };
-  return outranks(nodes, id, self) ? null : { obstacle: 'it is drained' };
-}
-
-/** The primary compares all other tables before it orders the reseed, which can take long. */
-function awaitsReseed(
-  nodes: readonly MemberStatus[],
-  { self, id }: { readonly self: string; readonly id: string },
-): Pick<Assessment, 'obstacle'> | null {
-  const disputes =
-    reachedOf({ nodes }).find(({ node }) => node === self)?.verification?.disputes ?? [];
-  const own = disputes.find(({ odd }) => odd.includes(id));
-  if (own === undefined || !mayReseed(disputes)) return null;
-  return { obstacle: `it differs from the primary in ${own.name}, and will be reseeded` };
-}
-
-function tooNew(nodes: readonly MemberStatus[], id: string): Pick<Assessment, 'obstacle'> | null {
-  const older = olderThan({ nodes }, id);
-  return (
-    older && {
-      obstacle: `MySQL ${older.mysql.version} of ${older.node} cannot replicate from a newer version`,
-    }
-  );
-}
-
-function assess(node: MemberStatus, takeOverMsMax: number): Assessment {
-  if (node.kind === 'unreachable') return { takeOverMs: takeOverMsMax, obstacle: null };
-  const { mysql, verification } = node.status;
-  const takeOverMs = takeOverMsOf(mysql);
-  if (verification?.reseed) {
-    return { takeOverMs, obstacle: `it is being reseeded, because ${verification.reseed.reason}` };
-  }
-  const fault = mysql.repair?.damage ?? hangOf(node.status);
-  if (fault) return { takeOverMs, obstacle: fault };
-  if (mysql.role !== 'replica') {
-    return { takeOverMs, obstacle: `its MySQL is ${mysql.role}, ${mysql.reason}` };
-  }
-  if (mysql.heldBy !== null && mysql.heldBy !== undefined) {
-    return { takeOverMs, obstacle: mysql.heldBy };
-  }
-  if (takeOverMs <= takeOverMsMax) return { takeOverMs, obstacle: null };
-  return { takeOverMs, obstacle: backlogText(takeOverMs) };
-}
-
-function backlogText(takeOverMs: number): string {
-  return `it has to apply the log for about ${Math.ceil(takeOverMs / 1000)} s first`;
-}
-
-/** Version 0.1.0a reports no estimate. */
-function takeOverMsOf({ takeOverSeconds }: MySqlStatus): number {
-  return 1000 * (takeOverSeconds ?? 0);
+function unverifiedOn(all: readonly NodeStatus[], id: string): number {
+  const countOf = ({ verification }: NodeStatus): number => verification?.unverifiedStatements ?? 0;
+  const own = all.find(({ node }) => node === id);
+  return own === undefined ? Math.max(0, ...all.map(countOf)) : countOf(own);
 }

@@ -15,15 +15,3 @@ export function serversOf(cluster: Pick<ClusterStatus, 'nodes'>): readonly NodeS
     .filter(({ raft, mysql }) => mysql.version !== '' && !raft.isRemoved)
     .toSorted((left, right) => versionOrder(left.mysql.version, right.mysql.version, 3));
 }
-
-/** A voter that runs an older series than this node and could be the primary now; null if none. */
-export function olderThan(cluster: Pick<ClusterStatus, 'nodes'>, node: string): NodeStatus | null {
-  const own = reachedOf(cluster).find((status) => status.node === node)?.mysql.version ?? '';
-  if (reachedOf(cluster).every(({ mysql }) => ['', own].includes(mysql.version))) return null;
-  const older = serversOf(cluster).filter(({ mysql }) => versionOrder(mysql.version, own, 2) < 0);
-  const able = older.filter(
-    ({ raft, mysql, drain }) =>
-      raft.memberKind === 'voter' && mysql.health === 'ok' && drain !== 'stopping',
-  );
-  return able.find(({ mysql }) => mysql.role === 'replica') ?? able[0] ?? null;
-}

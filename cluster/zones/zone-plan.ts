@@ -1,8 +1,8 @@
 import { isJoint, isVoting, isWithoutState, type Member } from '../../raft/core/membership.ts';
 import { type ClusterView, hasWorkingServer } from '../status/cluster-view.ts';
 import type { NodeStatus } from '../status/node-status.ts';
-import { compareRanks, defaultPriority, rankOf } from '../status/rank.ts';
-import { takeOverObstacle } from '../status/successor.ts';
+import { candidatesOf, defaultPriority, rankCandidates } from '../status/rank.ts';
+import { takeOverObstacle } from '../status/switchover-obstacle.ts';
 import { versionOrder } from '../status/version-order.ts';
 
 // Plans `binraft transfer --zone` from the status alone, so that an interrupted transfer needs no
@@ -171,12 +171,19 @@ function switchoverTo(servers: readonly Member[], { view, zone, primary }: Layou
 /** Nodes that are ready come first, in the order of their rank. */
 function bestFirst(view: ClusterView, members: readonly Member[]): readonly Member[] {
   const isLate = ({ id }: Member): number => Number(obstacleOf(view, id) !== null);
-  return members.toSorted((left, right) => {
-    const [one, other] = [view.statusOf(left.id), view.statusOf(right.id)];
-    const byRank =
-      one && other ? compareRanks(rankOf(one, view.reached), rankOf(other, view.reached)) : 0;
-    return isLate(left) - isLate(right) || byRank || left.id.localeCompare(right.id);
-  });
+  // They are ranked as the voters that they will be.
+  const ranks = rankCandidates(
+    candidatesOf(view.reached)
+      .filter(({ node }) => members.some(({ id }) => id === node))
+      .map((candidate) => ({ ...candidate, isVoter: true })),
+  );
+  const rankOf = ({ id }: Member): number => ranks.get(id) ?? ranks.size;
+  return members.toSorted(
+    (left, right) =>
+      isLate(left) - isLate(right) ||
+      rankOf(left) - rankOf(right) ||
+      left.id.localeCompare(right.id),
+  );
 }
 
 /** A voter outside the zone whose priority is above that of all these servers. */

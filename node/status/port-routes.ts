@@ -1,4 +1,6 @@
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import { isFitForReads, serverHealthOf } from '../../cluster/status/server-health.ts';
+import { dataRules } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
@@ -6,7 +8,7 @@ import type { ProxyView } from '../../proxy/proxy-api.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';
 import { IsolationWatch } from './isolation-watch.ts';
-import { isFitReplica, proxyView } from './proxy-view.ts';
+import { proxyView } from './proxy-view.ts';
 
 export interface PortRoutesOptions {
   readonly shell: Pick<NodeShell, 'clock' | 'config' | 'logger'>;
@@ -15,7 +17,7 @@ export interface PortRoutesOptions {
   /** Null on a witness. */
   readonly freshness: Pick<Freshness, 'lagMs' | 'onChange'> | null;
   /** Absent on a witness. */
-  readonly bridge?: Pick<Bridge, 'condition' | 'repairs'>;
+  readonly bridge?: Pick<Bridge, 'condition' | 'dataState'>;
   /** The view may have changed for another reason than Raft or the role of the server. */
   readonly onChange: () => void;
 }
@@ -73,7 +75,7 @@ export class PortRoutes {
     this.#fitness = new Map(
       nodes.map((member) => [
         member.id,
-        member.kind === 'reached' && isFitReplica(member.status, lagMaxMs),
+        member.kind === 'reached' && isFitForReads(serverHealthOf(member.status), lagMaxMs),
       ]),
     );
     this.#options.onChange();
@@ -82,9 +84,9 @@ export class PortRoutes {
   #observeLag(lagMs: number | null): void {
     const { bridge, shell } = this.#options;
     const isHung = bridge?.condition.fault?.kind === 'no-answer';
-    const isDifferent = Boolean(bridge?.repairs.current.reseedRequest);
+    const mayServe = bridge !== undefined && dataRules[bridge.dataState].mayServe === 'yes';
     const isCurrent = lagMs !== null && lagMs <= shell.config.proxy.replicaLagMaxMs;
-    const isFit = isCurrent && !isHung && !isDifferent;
+    const isFit = isCurrent && !isHung && mayServe;
     if (isFit === this.#isLocalFit) return;
     this.#isLocalFit = isFit;
     this.#options.onChange();

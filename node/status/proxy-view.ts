@@ -1,5 +1,3 @@
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import { isOutOfService } from '../../cluster/status/rank.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { LeaderLoss, ProxyTarget, ProxyView, ReplicaTarget } from '../../proxy/proxy-api.ts';
 import { isJoint } from '../../raft/core/membership.ts';
@@ -24,7 +22,7 @@ export function proxyView(facts: {
   readonly reason?: string | null;
   /** Whether the local server, if it is a replica, lags little enough for new sessions. */
   readonly isLocalFit?: boolean;
-  /** See `isFitReplica`. A node that has not been polled yet is absent. */
+  /** See `isFitForReads`. A node that has not been polled yet is absent. */
   readonly fitness?: ReadonlyMap<string, boolean>;
   readonly leaderLoss?: LeaderLoss | null;
   readonly isPatient?: boolean;
@@ -40,14 +38,6 @@ export function proxyView(facts: {
     ...(leaderLoss !== null && { leaderLoss }),
     ...(facts.isPatient === true && !raft.isRemoved && { isPatient: true }),
   };
-}
-
-/** Whether another node should get new read-only sessions. Version 0.1.0 reports no lag. */
-export function isFitReplica(status: NodeStatus, lagMaxMs: number): boolean {
-  if (isOutOfService(status)) return false;
-  const { mysql } = status;
-  const lagMs = (mysql.lagSeconds ?? 0) * 1000;
-  return mysql.role === 'replica' && mysql.health === 'ok' && lagMs <= lagMaxMs;
 }
 
 type Facts = Parameters<typeof proxyView>[0];

@@ -76,6 +76,7 @@ export class NodeComparison implements CheckHost {
   readonly #ages: TablespaceAges;
   /** The progress of each check that an operator has started here. */
   readonly #running = new Map<object, CheckProgress>();
+  #keeps: string | null = null;
   #last: CheckSummary | null = null;
   #ended: Promise<void> = Promise.resolve();
 
@@ -132,7 +133,13 @@ export class NodeComparison implements CheckHost {
     const background = this.#background.status;
     const [progress = null] = this.#running.values();
     const isRunning = (progress ?? background.progress) !== null;
-    return { isRunning, last: this.#last, progress, background };
+    return {
+      isRunning,
+      last: this.#last,
+      progress,
+      background,
+      ...(this.#keeps !== null && { keeps: this.#keeps }),
+    };
   }
 
   compare(request: CompareRequest): Promise<CompareReply> {
@@ -154,9 +161,12 @@ export class NodeComparison implements CheckHost {
       throw new OperationalError('ADMIN_REFUSED', `${request.primary} must be the primary first`);
     }
     const nodes = this.nodes(request.signal);
+    this.#keeps = request.primary;
     const report = await this.#run({ ...request, wanted: [] }, (onProgress) =>
       keepPrimary({ ...request, ...plan, nodes, copies, clock: world.clock, onProgress }),
-    );
+    ).finally(() => {
+      this.#keeps = null;
+    });
     verification()?.recheck();
     return report;
   }

@@ -8,9 +8,11 @@ import type { ClusterWatch } from '../../cluster/cluster-watch.ts';
 import type { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
+import { isFitForCopies, serverHealthOf } from '../../cluster/status/server-health.ts';
 import { hasSnapshotSpace } from '../../cluster/status/snapshot-space.ts';
 import type { TransactionLedgerOptions } from '../../mysql-bridge/replication/ledger/ledger-options.ts';
 import type { CopySource } from '../../mysql-bridge/replication/repair/copy-source.ts';
+import { distrustOf } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
@@ -38,7 +40,6 @@ const pollMs = 5000;
 const logBytesMin = 32 * mebibyte;
 /** For a node with standing snapshots whose `node.yaml` does not set them. */
 const standingDefaults = { everyHours: 24, kept: 2 } as const;
-const rolesWithoutData: readonly string[] = ['condemning', 'rebuilding'];
 
 /**
  * The snapshots of a node. Raft, the ledger, the bridge and the admin port need the snapshot
@@ -224,6 +225,7 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
     if (snapshots === undefined) return [];
     if (theirs.isRemoved && raft.peers.every(({ id }) => id !== member.id)) return [];
     const { firstIndex, commitIndex, persistedIndex } = theirs;
+    const health = serverHealthOf(member.status);
     const reported = {
       firstIndex,
       commitIndex,
@@ -231,18 +233,12 @@ export function snapshotPeers({ nodes }: ClusterStatus, raft: RaftStatus): reado
       appliedIndex: mysql.appliedIndex,
       snapshots,
       mysqlVersion: mysql.version,
-      hasData: mysql.version !== '' && !rolesWithoutData.includes(mysql.role),
+      hasData: health.data !== 'discarded',
+      distrust: distrustOf(health.data),
       hasSnapshotSpace: hasSnapshotSpace(member.status),
-      isDamaged: Boolean(mysql.repair?.damage),
       isLeader: theirs.role === 'leader',
-      isPrimary: mysql.role === 'primary',
-      isInDoubt: Boolean(member.status.verification?.doubt || mysql.isSuspect),
-      isReplica:
-        mysql.role === 'replica' &&
-        !member.status.verification?.differsIn?.length &&
-        mysql.rebuild === 'none' &&
-        mysql.standstill === null &&
-        !mysql.repair?.damage,
+      isPrimary: health.phase === 'primary',
+      isReplica: isFitForCopies(health),
     };
     return [{ id: member.id, reported }];
   });

@@ -1,5 +1,6 @@
 import { otherServers } from '../../cluster/other-servers.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import { isFitForComparisons, serverHealthOf } from '../../cluster/status/server-health.ts';
 import { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
 import type { VerificationParts } from '../../mysql-bridge/consistency/verify/verification-parts.ts';
 import { VerificationState } from '../../mysql-bridge/consistency/verify/verification-state.ts';
@@ -8,9 +9,6 @@ import { RebuildHistory } from '../../mysql-bridge/replication/repair/rebuild-hi
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
-
-/** A comparison waits only a few seconds for a replica to catch up. */
-const behindSecondsMax = 2;
 
 export interface VerifyWiring extends Omit<VerificationParts, 'otherServers' | 'peers'> {
   readonly cluster: () => Promise<ClusterStatus>;
@@ -49,14 +47,14 @@ function verifiedPeers({ nodes }: ClusterStatus, raft: RaftStatus): readonly Ver
   });
 }
 
-function reportOf({ mysql, verification }: NodeStatus): VerifiedPeer['reported'] {
-  const { role, appliedIndex, standstill, takeOverSeconds = 0 } = mysql;
-  const isHealthy = !standstill && !mysql.repair?.damage;
+function reportOf(status: NodeStatus): VerifiedPeer['reported'] {
+  const { mysql, verification } = status;
+  const { role, appliedIndex } = mysql;
   return {
     role,
     appliedIndex,
     verification,
     mysqlVersion: mysql.version,
-    isCurrent: role === 'replica' && isHealthy && takeOverSeconds <= behindSecondsMax,
+    isCurrent: isFitForComparisons(serverHealthOf(status)),
   };
 }

@@ -1,4 +1,4 @@
-import { beginTransfer, bestTarget } from './leadership-transfer.ts';
+import { beginTransfer, bestTarget, rankOf } from './leadership-transfer.ts';
 import { lagDenialsMax } from './limits.ts';
 import type { PreVoteRequest } from './messages.ts';
 import { readyIndex } from './read-index.ts';
@@ -83,14 +83,16 @@ export function tickLagTransfer(state: RaftState, leader: LeaderState): void {
   const bound = lagBound(state);
   const isLate = state.tick - leader.sinceTick >= 2 * state.config.electionTicksMax;
   if (applyLag(state) <= bound && !isLate) return;
-  const target = bestTarget(state, leader);
-  if (target === null || leader.failedTransfers.has(target)) return;
-  const theirs = progressOf(leader, target).appliedIndex;
-  if (theirs === null) return;
-  // Even a few entries can take long or forever: a schema change, or stopped replication. A voter
-  // that has applied them all can serve at once.
-  const isReady = isLate && theirs >= ready;
-  const isAhead = own !== null && theirs - own > bound;
-  if (!isAhead && !isReady) return;
-  beginTransfer(state, leader, { target, transferId: null });
+  const sooner = state.peers.filter((peer) => {
+    const theirs = progressOf(leader, peer).appliedIndex;
+    if (theirs === null || leader.failedTransfers.has(peer)) return false;
+    // Even a few entries can take long or forever: a schema change, or stopped replication. A voter
+    // that has applied them all can serve at once.
+    if (isLate && theirs >= ready) return true;
+    // A worse node may just have handed over to this one.
+    const isWorse = state.ranks.has(peer) && rankOf(state, peer) > rankOf(state, state.config.self);
+    return own !== null && theirs - own > bound && (isLate || !isWorse);
+  });
+  const target = bestTarget(state, leader, sooner);
+  if (target !== null) beginTransfer(state, leader, { target, transferId: null });
 }

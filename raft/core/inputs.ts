@@ -28,7 +28,7 @@ export type Input =
    */
   | { readonly kind: 'read-index-of-leader'; readonly readId: number }
   /**
-   * `target: null` lets the machine choose the most caught-up voter. Answered by `transfer-ended`
+   * `target: null` lets the machine choose the voter (`bestTarget`). Answered by `transfer-ended`
    * with the id.
    */
   | {
@@ -56,6 +56,8 @@ export type Input =
   | { readonly kind: 'set-electable'; readonly isElectable: boolean }
   /** Whether the local MySQL runs. If not, a failover to this node would wait for its startup. */
   | { readonly kind: 'set-server-up'; readonly isServerUp: boolean }
+  /** See `RaftState.ranks`. */
+  | { readonly kind: 'set-ranks'; readonly ranks: ReadonlyMap<string, number> }
   /** See `RaftConfig.needsBootstrapPermit`. */
   | { readonly kind: 'permit-bootstrap' }
   /** There is a new connection to the peer. */

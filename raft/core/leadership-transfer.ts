@@ -85,26 +85,45 @@ export function endTransfer(
 
 /**
  * Chooses a successor among the voters that responded within an election timeout, never a witness.
- * It prefers, in this order: fewer failed transfers, having all committed entries, and the highest
- * applied index, because that MySQL can be promoted soonest.
+ * It prefers, in this order: fewer failed transfers, not lagging far behind another, the rank,
+ * having all committed entries, and the highest applied index, because that MySQL can be promoted
+ * soonest.
  */
-export function bestTarget(state: RaftState, leader: LeaderState): NodeId | null {
-  const candidates = state.peers
-    .filter((peer) => mayLead(state, peer) && isRecentlyActive(state, leader, peer))
+export function bestTarget(
+  state: RaftState,
+  leader: LeaderState,
+  among: readonly NodeId[] = state.peers,
+): NodeId | null {
+  const able = among.filter(
+    (peer) => mayLead(state, peer) && isRecentlyActive(state, leader, peer),
+  );
+  const appliedBy = (peer: NodeId): number => progressOf(leader, peer).appliedIndex ?? 0;
+  const complete = able.filter(
+    (peer) => progressOf(leader, peer).matchIndex >= state.log.commitIndex,
+  );
+  const appliedMin = Math.max(...complete.map(appliedBy)) - state.config.applyLagMax;
+  const candidates = able
     .map((peer) => {
-      const { matchIndex, appliedIndex } = progressOf(leader, peer);
-      const lacks = matchIndex < state.log.commitIndex ? 1 : 0;
+      const { matchIndex } = progressOf(leader, peer);
+      const lags = appliedBy(peer) < appliedMin ? 1 : 0;
+      const lacks = complete.includes(peer) ? 0 : 1;
       const untaken = leader.failedTransfers.get(peer) ?? 0;
-      return { peer, untaken, lacks, applied: appliedIndex ?? 0, matchIndex };
+      return { peer, untaken, lags, lacks, matchIndex };
     })
     .sort(
       (one, other) =>
         one.untaken - other.untaken ||
+        one.lags - other.lags ||
+        rankOf(state, one.peer) - rankOf(state, other.peer) ||
         one.lacks - other.lacks ||
-        other.applied - one.applied ||
+        appliedBy(other.peer) - appliedBy(one.peer) ||
         other.matchIndex - one.matchIndex,
     );
   return candidates[0]?.peer ?? null;
+}
+
+export function rankOf({ ranks }: RaftState, id: NodeId): number {
+  return ranks.get(id) ?? ranks.size;
 }
 
 function refusalOf(state: RaftState, leader: LeaderState, target: NodeId | null): string | null {

@@ -141,6 +141,9 @@ function receive(state: RaftState, input: Input): void {
     case 'set-server-up':
       state.isServerUp = input.isServerUp;
       break;
+    case 'set-ranks':
+      state.ranks = input.ranks;
+      break;
     case 'permit-bootstrap':
       state.hasBootstrapPermit = true;
       break;

@@ -74,6 +74,8 @@ export class RaftState {
   isElectable = true;
   /** True by default: in a new cluster no MySQL runs yet, and some node must lead. */
   isServerUp = true;
+  /** A transfer prefers a member with a lower rank, and any ranked member to one without. */
+  ranks: ReadonlyMap<string, number> = new Map();
   /** The local MySQL needs seconds for the rest of the log, however few its entries are. */
   isLagging = false;
   /** The operator has not ended an upgrade yet, so version 0.1.0a must still read the log. */

@@ -142,4 +142,5 @@ export class ArrayRaft implements Raft {
   setApplied(): void {}
   setElectable(): void {}
   setServerUp(): void {}
+  setRanks(): void {}
 }

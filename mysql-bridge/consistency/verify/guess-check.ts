@@ -1,6 +1,7 @@
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
+import { takeOverMsMax } from '../../replication/flow/backlog-limits.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { RowGuess } from '../../replication/replay/row-guess.ts';
 import type { ZoneQuestion } from '../../replication/replay/settings/index-lookups.ts';
@@ -29,8 +30,6 @@ const restMsMin = 2000;
 const restMsMax = 600_000;
 /** A comparison is followed by a pause this many times as long. */
 const restFactor = 9;
-/** A comparison occupies the primary while it waits for this server. */
-const behindMsMax = 2000;
 /** The names must fit into a node's status. */
 const tablesMax = 100;
 
@@ -130,7 +129,7 @@ export class GuessCheck {
     const { bridge, nodes, raft, signal } = this.#parts;
     const { replicationStop, takeOverMs } = bridge.status;
     const isServing = ['replica', 'primary'].includes(bridge.state.kind);
-    if (!isServing || replicationStop !== null || takeOverMs > behindMsMax) return null;
+    if (!isServing || replicationStop !== null || takeOverMs > takeOverMsMax) return null;
     const peers = await this.#parts.peers();
     const primary = peers.find(({ reported }) => reported?.role === 'primary');
     const { guessed = [], retried = null } = primary?.reported?.verification ?? {};

@@ -1,5 +1,6 @@
 import { messageOf } from '../../../base/errors.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
+import { hasKnownFault } from '../../replication/repair/core/data-states.ts';
 import type { RepairPeer } from '../../replication/repair/core/repair-types.ts';
 import type { CompareRequest } from '../compare/compare-protocol.ts';
 import type { VerificationParts } from './verification-parts.ts';
@@ -75,5 +76,5 @@ export class OwnDifferences {
 /** While a difference from the primary is undecided, an operator may choose this node. */
 function hasBetterNode(others: readonly RepairPeer[]): boolean {
   if (others.some(({ server }) => server?.isPrimary && server.isDisputing)) return false;
-  return others.some(({ server }) => server?.isVoter && server.flaw === null);
+  return others.some(({ server }) => server?.isVoter && !hasKnownFault(server.data));
 }

@@ -47,9 +47,9 @@ export class DamageWatch {
     this.#repairs = repairs;
   }
 
-  get status(): Pick<DamageMachine, 'isSuspect' | 'repeatedCrashes'> {
-    const { isSuspect, repeatedCrashes } = this.#machine;
-    return { isSuspect, repeatedCrashes };
+  get status(): Pick<DamageMachine, 'mayBeDamaged' | 'repeatedCrashes'> {
+    const { mayBeDamaged, repeatedCrashes } = this.#machine;
+    return { mayBeDamaged, repeatedCrashes };
   }
 
   async open(): Promise<void> {

@@ -8,6 +8,8 @@ export interface RepairRecords {
   readonly saved: {
     readonly verifiedIndex: number;
     readonly disputes: readonly { readonly ruling: Ruling }[];
+    readonly differsIn: readonly string[];
+    readonly doubt: object | null;
     reseed: PendingReseed | null;
     damage: string | null;
     save(): Promise<void>;

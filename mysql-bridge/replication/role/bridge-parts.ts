@@ -55,8 +55,8 @@ export interface BridgeParts extends RepairParts {
   createIntake(): Intake;
   /** Absent: events keep the status that replication gave them. */
   createEventManager?(): ScheduledEvents;
-  /** A new leader waits for this before its server becomes writable. Never rejects. */
-  readonly beforeServing?: () => Promise<void>;
+  /** A new leader waits for this before its server becomes writable. It may hand over instead. */
+  readonly beforeServing?: (signal: AbortSignal) => Promise<void>;
   /** Called once for each transaction that the applier refuses. */
   readonly onRefusal?: () => void;
   /** Absent: a refused transaction is only retried as it is. */

@@ -1,4 +1,5 @@
 import type { LogIndex } from '../../../raft/core/types.ts';
+import type { DataState } from '../repair/core/data-states.ts';
 import type { RebuildStage } from '../repair/core/rebuild-turn.ts';
 import type { RepairStatus } from '../repair/core/repair-types.ts';
 import type { ReplicationStop } from './core/applier-policy.ts';
@@ -47,9 +48,10 @@ export interface BridgeStatus {
   readonly lastCrash: ServerCrash | null;
   /** See `DamageMachine` for these two. */
   readonly repeatedCrashes: string | null;
-  readonly isSuspect: boolean;
+  readonly mayBeDamaged: boolean;
   /** The transaction at which replication has stopped; null if it has not. */
   readonly replicationStop: ReplicationStop | null;
+  readonly dataState: DataState;
   readonly rebuild: RebuildStage;
   readonly repair: RepairStatus;
   readonly gtidExecuted: string;

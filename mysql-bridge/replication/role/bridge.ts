@@ -6,6 +6,7 @@ import { endOnAssertion } from '../../../base/fatal.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
 import { type LogIndex, nodeId } from '../../../raft/core/types.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
+import { type DataState, dataStateOf } from '../repair/core/data-states.ts';
 import { Repairs } from '../repair/repairs.ts';
 import type { AccountRow } from '../server/account-rows.ts';
 import type { ServerAdmin } from '../server/server-admin.ts';
@@ -13,11 +14,11 @@ import type { ServerHoldings } from '../server/session-holdings.ts';
 import { AppAccountManager, type ManagedAccounts } from './app-account-manager.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import type { BridgeStatus, TransferOutcome } from './bridge-status.ts';
+import { Candidacy } from './candidacy.ts';
 import { ConnectedServer } from './connected-server.ts';
 import { leadershipView } from './core/leadership-view.ts';
 import type { ServerCondition, ServerFinding } from './core/reaction-policy.ts';
 import { RoleMachine, writableTerm } from './core/role-machine.ts';
-import { isServerUp } from './core/role-servers.ts';
 import type {
   RebuildCause,
   RoleEffect,
@@ -62,9 +63,7 @@ export class Bridge {
   #isStepping = false;
   #isFirstPrimary = false;
   #isClosed = false;
-  #isDeferring = false;
-  /** The node is electable only if both the role machine and any pending repair allow it. */
-  readonly #electable = { byRole: true, byRepair: true };
+  readonly #candidacy: Candidacy;
   #stopTicks: () => void = () => undefined;
   #unsubscribe: () => void = () => undefined;
   #watching: Promise<void> = Promise.resolve();
@@ -78,6 +77,7 @@ export class Bridge {
     this.#parts = parts;
     this.#options = options;
     this.#sinceMs = parts.clock.wallMs();
+    this.#candidacy = new Candidacy(parts.raft);
     this.#failures = new FailureRecord(parts.clock);
     this.#appAccount = new AppAccountManager(options, parts);
     this.#server = new ConnectedServer(parts, options);
@@ -100,7 +100,7 @@ export class Bridge {
       appliedIndex: () => this.#server.appliedIndex,
       markForRebuild: (cause) => this.#tasks.feedErrant(cause.reason, cause),
       transfer: (target) => this.transfer(target),
-      setMayLead: (mayLead) => this.#setMayLead(mayLead),
+      setMayLead: (mayLead) => this.#candidacy.update({ mayLead }),
     });
     this.#watch = new ServerWatch(this.#server, {
       parts,
@@ -109,7 +109,7 @@ export class Bridge {
       state: () => this.#machine.state,
       report: events.report,
       feedTrust: (trust) => this.#tasks.feedTrust(trust),
-      onChange: () => this.#reportServerUp(),
+      onChange: () => this.#candidacy.update({ canApply: this.#watch.canApply }),
     });
   }
 
@@ -138,6 +138,16 @@ export class Bridge {
     return this.#watch.condition;
   }
 
+  get dataState(): DataState {
+    return dataStateOf({
+      role: this.state.kind,
+      isReplicationStopped: this.#watch.replicationStop !== null,
+      mayBeDamaged: this.repairs.damageWatch.status.mayBeDamaged,
+      repair: this.repairs.current.status,
+      verification: this.#parts.records?.saved,
+    });
+  }
+
   /** The number of health polls that the server has passed. */
   get trustedPolls(): number {
     return this.#watch.trustedPolls;
@@ -158,6 +168,7 @@ export class Bridge {
       lastCrash: this.#failures.lastCrash,
       ...this.repairs.damageWatch.status,
       replicationStop: this.#watch.replicationStop,
+      dataState: this.dataState,
       rebuild: this.repairs.current.stage,
       repair: this.repairs.current.status,
       gtidExecuted: this.#server.executed.toString(),
@@ -238,10 +249,8 @@ export class Bridge {
   }
 
   /** This node then campaigns as late as one without a server. */
-  letOthersGoFirst(isDeferring: boolean): void {
-    if (isDeferring === this.#isDeferring) return;
-    this.#isDeferring = isDeferring;
-    this.#reportServerUp();
+  letOthersGoFirst(isOutranked: boolean): void {
+    this.#candidacy.update({ isOutranked });
   }
 
   /** Starts a switchover, unless one is in progress. Never rejects. */
@@ -298,10 +307,7 @@ export class Bridge {
   /** A shutdown can take minutes. The node votes meanwhile, but must not lead without a server. */
   async #shutDownServer(): Promise<void> {
     const { server, raft, clock } = this.#parts;
-    const withdraw = (): void => {
-      this.#reportServerUp();
-      this.#reportElectable();
-    };
+    const withdraw = (): void => this.#candidacy.update({ isStopping: true });
     if (raft.status.role !== 'leader') withdraw();
     const cancel = after(clock, leaderStaysMs, withdraw);
     await server.stop({ deadlineMs: stopStallMs }).finally(cancel);
@@ -375,8 +381,7 @@ export class Bridge {
         raft.abdicate(effect.reason, effect.successor ? nodeId(effect.successor) : undefined);
         return;
       case 'set-electable':
-        this.#electable.byRole = effect.isElectable;
-        this.#reportElectable();
+        this.#candidacy.update({ isMarkedForRebuild: !effect.isElectable });
         return;
       case 'mark-for-rebuild':
         this.#markForRebuild(effect.rebuildCause);
@@ -461,7 +466,7 @@ export class Bridge {
     this.#marks.roleChanged(state);
     this.repairs.damageWatch.roleChanged(state);
     this.#parts.server.watchForCrash(writableTerm(state) !== null);
-    this.#reportServerUp();
+    this.#candidacy.update({ state, canApply: this.#watch.canApply });
     if (state.kind === 'primary') {
       this.#isFirstPrimary = this.#server.executed.isEmpty;
       this.repairs.promoted();
@@ -475,28 +480,5 @@ export class Bridge {
     const isPrimary = (): boolean => !this.#isClosed && this.state.kind === 'primary';
     const cluster = { isNew: this.#isFirstPrimary };
     this.#appAccount.ensure(() => (isPrimary() ? this.#server.admin : null), cluster);
-  }
-
-  /** A server that cannot apply the log is reported as down, so that other nodes campaign first. */
-  #reportServerUp(): void {
-    const isUp = !this.#isClosed && this.#isServerUp() && this.#watch.canApply;
-    this.#parts.raft.setServerUp(isUp && !this.#isDeferring);
-  }
-
-  #setMayLead(mayLead: boolean): void {
-    if (mayLead === this.#electable.byRepair) return;
-    this.#electable.byRepair = mayLead;
-    this.#reportElectable();
-  }
-
-  #reportElectable(): void {
-    this.#parts.raft.setElectable(
-      this.#electable.byRole && this.#electable.byRepair && !this.#isClosed,
-    );
-  }
-
-  /** False while the server is being killed or started. */
-  #isServerUp(): boolean {
-    return isServerUp(this.#machine.state.kind);
   }
 }

@@ -32,7 +32,7 @@ export class Reactions {
   /** Time is counted in ticks, so that a pause of this process adds nothing. */
   #nowMs = 0;
   #faultMs = 0;
-  /** Since when each node has been better off, in consecutive polls of the others. */
+  /** Since when each node has been better off, in consecutive polls. The best comes first. */
   #betterSinceMs: ReadonlyMap<string, number> = new Map();
   #polledMs = Number.NEGATIVE_INFINITY;
   #isPolling = false;
@@ -112,8 +112,9 @@ export class Reactions {
   }
 
   #better(): BetterNode | null {
-    const [longest] = [...this.#betterSinceMs].toSorted(([, one], [, other]) => one - other);
-    return longest === undefined ? null : { id: longest[0], forMs: this.#polledMs - longest[1] };
+    const [id] = this.#betterSinceMs.keys();
+    const forMs = this.#polledMs - Math.min(...this.#betterSinceMs.values());
+    return id === undefined ? null : { id, forMs };
   }
 
   async #pollOthers(): Promise<void> {
@@ -122,13 +123,17 @@ export class Reactions {
     const others = await this.#context.parts.otherServers();
     this.#isPolling = false;
     this.#polledMs = this.#nowMs;
+    const sinceMs = (id: string): number => this.#betterSinceMs.get(id) ?? this.#polledMs;
     this.#betterSinceMs = new Map(
       others
-        .filter(({ server }) => server?.isHealthyStandby === true)
+        .flatMap(({ id, server }) => (server?.isHealthyStandby ? { ...server, id } : []))
         .toSorted(
-          (one, other) => (other.server?.appliedIndex ?? 0) - (one.server?.appliedIndex ?? 0),
+          (one, other) =>
+            one.rank - other.rank ||
+            sinceMs(one.id) - sinceMs(other.id) ||
+            other.appliedIndex - one.appliedIndex,
         )
-        .map(({ id }) => [id, this.#betterSinceMs.get(id) ?? this.#polledMs]),
+        .map(({ id }) => [id, sinceMs(id)]),
     );
   }
 

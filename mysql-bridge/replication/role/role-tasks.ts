@@ -288,9 +288,16 @@ export class RoleTasks {
       lastIndex = raft.status.lastIndex;
       await this.#applyUpTo(lastIndex, signal);
       await readersGone;
-      await this.#parts.beforeServing?.();
+      await this.#parts.beforeServing?.(signal);
+      await this.#untilNoTransfer(signal);
       signal.throwIfAborted();
     } while (raft.status.lastIndex > lastIndex);
+  }
+
+  /** Raft refuses proposals during a transfer of its own, so the first commit would be fenced. */
+  async #untilNoTransfer(signal: AbortSignal): Promise<void> {
+    const { clock, raft } = this.#parts;
+    while (raft.status.isTransferring) await clock.delay(leaderPollMs, { signal });
   }
 
   async #applyUpTo(index: LogIndex, signal: AbortSignal): Promise<void> {
@@ -341,6 +348,7 @@ export class RoleTasks {
     await this.#server.reportApplied(executed);
     const faults = await admin.semisyncFaults();
     if (faults.length > 0) throw new RoleTaskError('MYSQL_SEMISYNC_OFF', faults.join('; '));
+    await this.#untilNoTransfer(signal);
     signal.throwIfAborted();
     if (!intake.beginProposing(term)) {
       throw new RoleTaskError('MYSQL_FENCED', 'its server wrote, or the dump was lost, first');

@@ -1,3 +1,4 @@
+import { dataRules } from '../repair/core/data-states.ts';
 import type { CloneDonor } from './clone-donor.ts';
 import { CloneRecipient } from './clone-recipient.ts';
 import { canGiveData } from './core/data-versions.ts';
@@ -167,8 +168,9 @@ export class SnapshotSchedule {
     if (closing.aborted) return 'this node is stopping';
     // MySQL runs one clone at a time.
     if (donor.recipient !== null) return `${donor.recipient} is cloning its MySQL`;
-    const { rebuild, replicationStop } = bridge.status;
+    const { dataState, rebuild, replicationStop } = bridge.status;
     if (replicationStop !== null) return 'its MySQL cannot apply the log';
-    return copyFault({ role: bridge.state.kind, isAlone, isRebuilding: rebuild !== 'none' });
+    const fault = copyFault({ role: bridge.state.kind, isAlone, isRebuilding: rebuild !== 'none' });
+    return fault ?? (dataRules[dataState].mayBeCopied === 'no' ? 'its data awaits a repair' : null);
   }
 }

@@ -70,7 +70,9 @@ export const damageMutations: readonly Mutation[] = [
     id: 'rebuilt-for-shared-damage',
     rule: 'G5',
     breaks: 'Replicas are rebuilt for a table that the primary cannot read either.',
-    edits: [{ file: plan, find: 'primary.flaw !== null || primary.isSuspect', replace: 'false' }],
+    edits: [
+      { file: plan, find: 'hasKnownFault(primary.data) || primary.mayBeDamaged', replace: 'false' },
+    ],
     ...withFault('table-lost-everywhere'),
   },
 ];

@@ -56,7 +56,9 @@ export function strikeDamage(kind: string, context: DamageContext): boolean {
 function damage({ cluster, machine }: DamageContext, files: Ailments['files']): boolean {
   const intact = cluster.machines.filter(
     (one) =>
-      one.mysqld.ailments.files === null && isServing(one) && !one.node?.bridge?.status.isSuspect,
+      one.mysqld.ailments.files === null &&
+      isServing(one) &&
+      !one.node?.bridge?.status.mayBeDamaged,
   );
   if (intact.length < 3 || !intact.includes(machine)) return false;
   machine.mysqld.ailments.files = files;

@@ -73,7 +73,7 @@ export class DamageMachine {
   }
 
   /** The server may be damaged, so others should lead and be cloned. */
-  get isSuspect(): boolean {
+  get mayBeDamaged(): boolean {
     const isUnread = this.#unexplained !== null && this.#role !== 'primary';
     return isUnread || this.#symptom !== null || this.repeatedCrashes !== null;
   }

@@ -2,6 +2,7 @@ import { assertNever } from '../../../../base/assert.ts';
 import type { RebuildCause } from '../../role/core/role-types.ts';
 import { rereadEveryMs } from './damage-machine.ts';
 import type { Symptom } from './damage-types.ts';
+import { compareDataStates } from './data-states.ts';
 import { LastCopy } from './last-copy.ts';
 import { mayDeleteFirst, patienceMs, type RebuildStage, rebuildTurn } from './rebuild-turn.ts';
 import { planRepair, primaryOf, type RepairPlan } from './repair-plan.ts';
@@ -236,15 +237,13 @@ export class RepairMachine {
     const { overruled } = this.#causes;
     this.#isWritable = facts.server === 'writable';
     // Intact pages count for more than the primary's result of a statement: they can be copied.
-    const hasBetter = others
-      .filter(({ server }) => server?.isVoter)
-      .some(
-        ({ server }) =>
-          server?.flaw === null || (damaged !== undefined && server?.flaw === 'differs'),
-      );
+    const own = damaged === undefined ? 'differs' : 'damaged';
+    const hasBetter = others.some(
+      ({ server }) => server?.isVoter && compareDataStates(server.data, own) < 0,
+    );
     const primary = primaryOf(facts);
     // A damaged primary is not waited for: it wants to hand over.
-    const earlierMs = primary?.flaw === 'damaged' ? -Infinity : (this.#better?.seenMs ?? nowMs);
+    const earlierMs = primary?.data === 'damaged' ? -Infinity : (this.#better?.seenMs ?? nowMs);
     const seenMs = hasBetter ? nowMs : earlierMs;
     this.#better = { seenMs, isGone: nowMs - seenMs > this.#leadPatienceMs };
     if (overruled && primary) this.#causes.overruled = { ...overruled, primary: primary.id };

@@ -1,6 +1,7 @@
 import { messageWithoutValues } from '../../../formats/sql/without-values.ts';
 import type { RebuildCause } from '../../role/core/role-types.ts';
 import type { Symptom } from './damage-types.ts';
+import { compareDataStates, hasKnownFault } from './data-states.ts';
 import type { PeerServer, RepairCause, RepairEffect, RepairFacts } from './repair-types.ts';
 
 // Decides which data may replace that of a server that is not marked for rebuild.
@@ -49,7 +50,7 @@ function planForSymptom(
   crashIndex: number,
 ): RepairPlan {
   if (symptom.wasRebuilt) return keep('a rebuild has not cured this; read the MySQL error log');
-  if (primary.flaw !== null || primary.isSuspect)
+  if (hasKnownFault(primary.data) || primary.mayBeDamaged)
     return keepShared(
       `the primary ${primary.id} is damaged or crashes too, so no better data is known`,
     );
@@ -57,7 +58,7 @@ function planForSymptom(
   const replicas = facts.others.filter(({ id }) => id !== primary.id);
   const neededIndex = Math.min(crashIndex + 1, primary.appliedIndex);
   const isAnotherWell = replicas.some(
-    ({ server }) => server?.isUp && !server.isSuspect && server.appliedIndex >= neededIndex,
+    ({ server }) => server?.isUp && !server.mayBeDamaged && server.appliedIndex >= neededIndex,
   );
   if (symptom.kind === 'crashes' && replicas.length > 0 && !isAnotherWell)
     return keepShared('no other replica is seen to apply the log without crashing');
@@ -73,13 +74,12 @@ export function primaryOf({ others }: Pick<RepairFacts, 'others'>): Primary | nu
 function planForPrimary(cause: Cause, { hasDisputes, others }: RepairFacts): RepairPlan {
   if (cause.kind !== 'damaged') return keep('it is the primary');
   if (hasDisputes) return keep(`the replicas differ from it; ${operatorDecides}`);
-  const able = others.filter(({ server }) => server?.canTakeOver && server.isCompatible);
-  const target =
-    able.find(({ server }) => server?.flaw === null && !server.isSuspect) ??
-    able.find(({ server }) => server?.flaw === null) ??
-    able.find(({ server }) => server?.flaw === 'differs');
+  const [target] = others
+    .flatMap(({ id, server }) => (server?.canTakeOver ? { ...server, id } : []))
+    .filter(({ isCompatible, data }) => isCompatible && compareDataStates(data, 'damaged') < 0)
+    .toSorted((left, right) => left.rank - right.rank);
   if (target !== undefined) return { kind: 'hand-over', target: target.id };
-  const isShared = others.every(({ server }) => server?.flaw === 'damaged');
+  const isShared = others.every(({ server }) => server?.data === 'damaged');
   return { kind: 'keep', reason: 'no replica with intact pages can take over yet', isShared };
 }
 

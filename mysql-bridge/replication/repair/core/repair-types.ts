@@ -1,6 +1,7 @@
 import type { ReplicationStop } from '../../role/core/applier-policy.ts';
 import type { RebuildCause } from '../../role/core/role-types.ts';
 import type { Symptom } from './damage-types.ts';
+import type { DataState } from './data-states.ts';
 import type { OtherServer } from './rebuild-turn.ts';
 
 /** A replica's need for a copy of the primary's data. */
@@ -88,10 +89,9 @@ export interface RepairPeer extends OtherServer {
 export interface PeerServer extends NonNullable<OtherServer['server']> {
   /** A copy of it could run on this node's version of MySQL. */
   readonly isCompatible: boolean;
-  /** The known fault of its data, if any. */
-  readonly flaw: 'unusable' | 'damaged' | 'differs' | null;
-  /** It may have the flaw `damaged`. See `DamageMachine.isSuspect`. */
-  readonly isSuspect: boolean;
+  readonly data: DataState;
+  /** See `DamageMachine.mayBeDamaged`. A worse state of its data would hide this. */
+  readonly mayBeDamaged: boolean;
   /** It runs a server that others can be rebuilt from, or will without an operator's help. */
   readonly hasUsableData: boolean;
   readonly isVoter: boolean;
@@ -99,6 +99,8 @@ export interface PeerServer extends NonNullable<OtherServer['server']> {
   readonly canTakeOver: boolean;
   /** It could replace a faulty primary within seconds, and shows no sign of a fault itself. */
   readonly isHealthyStandby: boolean;
+  /** The number of nodes that would be a better primary. */
+  readonly rank: number;
   /** Null for version 0.1.0, which neither verifies statements nor reseeds replicas. */
   readonly verifiedIndex: number | null;
   /** It has found that this node's data differs from its own, and nobody knows which is right. */

@@ -51,3 +51,11 @@ export function ruleOn(evidence: DifferenceEvidence): Ruling {
 export function mayReseed(differences: readonly { readonly ruling: Ruling }[]): boolean {
   return differences.every(({ ruling }) => ruling === 'explained' || ruling === 'outvoted');
 }
+
+/** Whether the replica differs from the primary, and nobody knows which of them is right. */
+export function isDisputing(
+  disputes: readonly { readonly ruling: Ruling; readonly odd: readonly string[] }[],
+  replica: string,
+): boolean {
+  return !mayReseed(disputes.filter(({ odd }) => odd.includes(replica)));
+}

@@ -41,10 +41,10 @@ export type ServerFinding =
   /** The data is shown to differ from the log. */
   | ({ readonly kind: 'wrong-data' } & RebuildCause);
 
-/** Another node whose server could take over, and shows no sign of a fault. */
+/** The best of the nodes whose servers could take over, and show no sign of a fault. */
 export interface BetterNode {
   readonly id: string;
-  /** For how long it has been seen so while this server was unwell. */
+  /** For how long there has been such a node while this server was unwell. */
   readonly forMs: number;
 }
 

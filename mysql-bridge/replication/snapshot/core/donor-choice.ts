@@ -96,8 +96,8 @@ export function chooseCloneDonor(
   const isCloneable = (peer: { readonly mysqlVersion: string }): boolean =>
     canClone(peer.mysqlVersion, mysqlVersion);
   const untried = preferring(compatible, ({ id }) => !failed.has(id));
-  const intact = preferring(untried, ({ isDamaged }) => isDamaged !== true);
-  const trusted = preferring(intact, ({ isInDoubt }) => isInDoubt !== true);
+  const least = Math.min(...untried.map(({ distrust }) => distrust));
+  const trusted = untried.filter(({ distrust }) => distrust === least);
   const best = preferring(preferring(trusted, isCloneable), ({ isReplica }) => isReplica);
   const idle = best.find(
     ({ snapshots }) => !snapshots.isTaking && (snapshots.clonedBy ?? recipient) === recipient,

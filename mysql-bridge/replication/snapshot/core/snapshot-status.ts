@@ -99,9 +99,8 @@ export interface SnapshotPeer {
     readonly isPrimary: boolean;
     /** Its server is a replica that follows, and so can be copied. */
     readonly isReplica: boolean;
-    /** Its data may differ, and has yet to be compared. */
-    readonly isInDoubt?: boolean;
-    readonly isDamaged?: boolean;
+    /** See `distrustOf`. */
+    readonly distrust: number;
     /** The member has a server that is not marked for rebuild. */
     readonly hasData: boolean;
     readonly hasSnapshotSpace: boolean;

@@ -51,14 +51,14 @@ test.for([
 
 test('files are not suspected when the kernel kills the server', () => {
   expect(after(killed, killed, killed).due).toBeNull();
-  expect(after(role('replica'), killed, role('replica')).isSuspect).toBe(false);
+  expect(after(role('replica'), killed, role('replica')).mayBeDamaged).toBe(false);
 });
 
 test("a table is blamed only if the node's own read of it has crashed", () => {
   const suspect = [role('replica'), ...crashes(99), reading];
 
-  expect(after(suspect, crashes(99))).toMatchObject({ confirmed: null, isSuspect: true });
-  expect(after(suspect, { kind: 'pass-ended', depth: 'rows' }).isSuspect).toBe(false);
+  expect(after(suspect, crashes(99))).toMatchObject({ confirmed: null, mayBeDamaged: true });
+  expect(after(suspect, { kind: 'pass-ended', depth: 'rows' }).mayBeDamaged).toBe(false);
   const blamed = after(suspect, crashes(7));
   expect(blamed.confirmed?.reason).toContain('crashes when it reads the table shop.orders');
   expect(blamed.due).toMatchObject({ earlier: { mayRepeat: false } });

@@ -140,7 +140,7 @@ test('a replica that serves is not reseeded beside another one, however long tha
 test('a damaged primary hands over to the best replica, unless an operator has to choose', () => {
   const facts = {
     server: 'writable',
-    others: others({ ...healthyReplica, flaw: 'differs' }),
+    others: others({ ...healthyReplica, data: 'differs', rank: 1 }),
   } as const;
 
   expect(run(damaged, facts).effects[0]).toEqual({ kind: 'hand-over', target: 'n3' });
@@ -151,7 +151,7 @@ test('a replica that differs may lead only when no voter has better data', () =>
   const mayLead = (replica: Partial<PeerServer>): boolean =>
     run(overruled, { copy: noCopy, others: others(null, replica) }).machine.status.mayLead;
 
-  expect([mayLead({}), mayLead({ flaw: 'differs' }), mayLead({ isVoter: false })]).toEqual([
+  expect([mayLead({}), mayLead({ data: 'differs' }), mayLead({ isVoter: false })]).toEqual([
     false,
     true,
     true,
@@ -191,7 +191,7 @@ test('a symptom causes one rebuild, once the primary has been seen without it fo
   expect(run(cause, { server: 'down' }).kinds).toContain('mark-for-rebuild');
   expect(run(cause, { server: 'down' }, 4).kinds).toEqual([]);
   expect(run(cause, { server: 'down', copy: noCopy }).kinds).toEqual([]);
-  expect(run(cause, { others: others({ flaw: 'damaged' }) }).kinds).toEqual([]);
+  expect(run(cause, { others: others({ data: 'damaged' }) }).kinds).toEqual([]);
   expect(run({ ...cause, symptom: { ...symptom, wasRebuilt: true } }).kinds).toEqual([]);
 });
 

@@ -91,6 +91,7 @@ async function managerOf(directory: string, how: { copies: 'at once' | 'never' }
           appliedIndex: node.index,
           rebuild: 'none',
           replicationStop: null,
+          dataState: 'trusted',
           repair: { cause: null },
         };
       },

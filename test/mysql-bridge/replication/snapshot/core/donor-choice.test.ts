@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { distrustOf } from '../../../../../mysql-bridge/replication/repair/core/data-states.ts';
 import type {
   CloneCriteria,
   SnapshotCriteria,
@@ -52,7 +53,7 @@ test.each<[string, SnapshotPeer, Partial<CloneCriteria>, string]>([
   ['the primary after the replica has failed', follower, { failed: new Set(['n2']) }, 'n1'],
   [
     'the primary before a replica in doubt',
-    reportingPeer('n2', 50, {}, { isInDoubt: true }),
+    reportingPeer('n2', 50, {}, { distrust: distrustOf('in-doubt') }),
     {},
     'n1',
   ],
@@ -90,9 +91,9 @@ test('a damaged primary is cloned only after a replica in doubt', () => {
     'n1',
     50,
     {},
-    { isPrimary: true, isReplica: false, isDamaged: true },
+    { isPrimary: true, isReplica: false, distrust: distrustOf('damaged') },
   );
-  const inDoubt = reportingPeer('n2', 50, {}, { isInDoubt: true });
+  const inDoubt = reportingPeer('n2', 50, {}, { distrust: distrustOf('in-doubt') });
   const criteria = { mysqlVersion: '9.7.4', onlyFrom: null, failed: new Set<string>() };
 
   expect(chooseCloneDonor([damaged, inDoubt], criteria)).toEqual({ donor: 'n2' });

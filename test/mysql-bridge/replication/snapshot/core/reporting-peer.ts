@@ -19,6 +19,7 @@ export function reportingPeer(
     isLeader: false,
     isPrimary: false,
     isReplica: true,
+    distrust: 0,
     hasData: more?.mysqlVersion !== '',
     hasSnapshotSpace: true,
     mysqlVersion: '9.7.4',
