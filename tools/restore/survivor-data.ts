@@ -77,7 +77,7 @@ async function dataOf(node: SurvivingNode, newest: SurvivingNode): Promise<Survi
     return `has data whose place in the log is unknown: ${mark.reason}`;
   const known = new VerificationState(stateFile(dataPath(directory, 'verification')));
   await known.load(0);
-  if (known.damage !== null) return `has damaged pages: ${known.damage}`;
+  if (known.record.damage !== null) return `has damaged pages: ${known.record.damage}`;
   const base = firstIndexOf(node) >= firstIndexOf(newest) ? node : newest;
   if (Math.min(node.last.index, newest.last.index) < firstIndexOf(base) - 1)
     return `has data that the log of ${newest.identity.node} does not continue`;
@@ -98,7 +98,7 @@ async function dataOf(node: SurvivingNode, newest: SurvivingNode): Promise<Survi
     ...storedCopy(manifest, data),
     node,
     bytes,
-    flaw: mark?.reason ?? known.reseed?.reason ?? null,
+    flaw: mark?.reason ?? known.record.reseed?.reason ?? null,
     isMarked: mark !== null,
     copyOwnData: async (target, onShare) => {
       await checkServerStopped(node);

@@ -49,7 +49,7 @@ export class GuessCheck {
 
   /** Takes over what was on disk. Later transactions, up to `lastIndex`, may have added rows. */
   open(lastIndex: number): void {
-    for (const guessed of this.#parts.saved.guessed) {
+    for (const guessed of this.#parts.saved.record.guessed) {
       const { table, first } = guessed;
       const cause = causeOf(guessed);
       for (const index of [first, lastIndex])
@@ -66,8 +66,8 @@ export class GuessCheck {
   /** The table's name is on disk when the promise settles, unless the disk fails. Never rejects. */
   async add(index: number, guess: RowGuess): Promise<void> {
     const { saved, save, escalate } = this.#parts;
-    const known = saved.guessed.filter(({ table }) => nameOf(table) === nameOf(guess.table));
-    if (known.length === 0 && saved.guessed.length >= tablesMax)
+    const known = saved.record.guessed.filter(({ table }) => nameOf(table) === nameOf(guess.table));
+    if (known.length === 0 && saved.record.guessed.length >= tablesMax)
       return await escalate(index, guess.table);
     this.#waiting.add(index, guess);
     this.#publish();
@@ -98,7 +98,7 @@ export class GuessCheck {
           logger.warn('verification-failed', { reason: messageOf(thrown) });
       });
       restMs = Math.min(restMsMax, restMsMin + (clock.monotonicMs() - begunMs) * restFactor);
-    } while (!signal.aborted && saved.guessed.length > 0);
+    } while (!signal.aborted && saved.record.guessed.length > 0);
     this.#running = null;
   }
 
@@ -141,11 +141,11 @@ export class GuessCheck {
   }
 
   #publish(): readonly GuessedTable[] {
-    const { saved } = this.#parts;
-    saved.guessed = [...this.#current, ...this.#waiting.tables].map(
+    const tables = [...this.#current, ...this.#waiting.tables].map(
       ({ groups: _, ...guessed }) => guessed,
     );
-    return saved.guessed;
+    this.#parts.saved.apply({ kind: 'guesses-changed', tables });
+    return tables;
   }
 }
 
@@ -161,7 +161,7 @@ export function retriesAndGuesses(
   peers: readonly VerifiedPeer[],
 ): ReadonlyMap<string, RetriedRows | null> {
   const all = [
-    { id: raft.status.id, state: saved },
+    { id: raft.status.id, state: saved.record },
     ...peers.map(({ id, reported }) => ({ id, state: reported?.verification })),
   ];
   const retried = joinRetriedRows(all.map(({ state }) => state?.retried));

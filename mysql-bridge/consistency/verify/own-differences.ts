@@ -5,8 +5,6 @@ import type { RepairPeer } from '../../replication/repair/core/repair-types.ts';
 import type { CompareRequest } from '../compare/compare-protocol.ts';
 import type { VerificationParts } from './verification-parts.ts';
 
-/** The names are part of the node's status. */
-const namesMax = 100;
 const pollMs = 500;
 
 /** The objects in which this replica is known to differ. Meanwhile it lets an equal node lead. */
@@ -22,22 +20,21 @@ export class OwnDifferences {
   /** See the request `differs`. Rejects with CompareError. */
   async change({ add, remove, isUnexplained }: CompareRequest<'differs'>['with']): Promise<void> {
     const { bridge, logger, raft, saved } = this.#parts;
-    const added = add.filter((name) => !saved.differsIn.includes(name));
+    const added = add.filter((name) => !saved.record.differsIn.includes(name));
     if (isUnexplained) await this.#recordRepair(added);
     if (bridge.state.kind !== 'replica')
       throw new CompareError('moment', `${raft.status.id} is not a replica now`);
-    saved.differsIn = [...saved.differsIn, ...added].slice(0, namesMax);
+    saved.apply({ kind: 'differences-found', names: added });
     if (added.length > 0) this.#setOutranked(true);
-    this.forget(remove);
+    saved.apply({ kind: 'differences-gone', names: remove });
+    this.reconsider();
     await saved
       .save()
       .catch((thrown) => logger.warn('verification-failed', { reason: messageOf(thrown) }));
   }
 
-  /** Without names, it forgets all. After a crash they may be back, and are then compared again. */
-  forget(names: readonly string[] = this.#parts.saved.differsIn): void {
-    const { saved } = this.#parts;
-    saved.differsIn = saved.differsIn.filter((name) => !names.includes(name));
+  /** Call this when differences are gone. The node is electable again after the last one. */
+  reconsider(): void {
     if (!this.#isKnownToDiffer) this.#setOutranked(false);
   }
 
@@ -54,8 +51,8 @@ export class OwnDifferences {
   /** Once a reseed is ordered, the repair decides whether this node may lead. */
   get #isKnownToDiffer(): boolean {
     const { bridge, saved } = this.#parts;
-    if (saved.reseed !== null) return false;
-    return saved.differsIn.length > 0 || bridge.repairs.current.status.cause === 'outvoted';
+    if (saved.record.reseed !== null) return false;
+    return saved.record.differsIn.length > 0 || bridge.repairs.current.status.cause === 'outvoted';
   }
 
   #setOutranked(isOutranked: boolean): void {

@@ -1,11 +1,13 @@
 import { z } from 'zod';
 import type { StateFile } from '../../../base/state-file.ts';
-import type { PendingReseed } from '../../replication/repair/core/repair-types.ts';
 import { rulings } from '../../replication/repair/core/verdict.ts';
-import type { Doubt } from './core/doubts.ts';
-import type { RetriedRows } from './core/retried-rows.ts';
-import type { GuessedTable } from './pending-guesses.ts';
-import type { Dispute } from './verification-status.ts';
+import {
+  emptyRecord,
+  nextRecord,
+  type Transition,
+  type VerificationRecord,
+  wholeIndexOf,
+} from './verification-record.ts';
 
 const stateSchema = z.object({
   version: z.literal(1),
@@ -19,7 +21,7 @@ const stateSchema = z.object({
     })
     .nullable(),
   // Version 0.2.0 ignores the fields below.
-  damage: z.string().nullish(),
+  damage: z.string().nullable().default(null),
   disputes: z
     .array(
       z.object({
@@ -32,7 +34,8 @@ const stateSchema = z.object({
     .default([]),
   retried: z
     .object({ first: z.number(), last: z.number(), tables: z.array(z.string()).nullable() })
-    .nullish(),
+    .nullable()
+    .default(null),
   // Version 0.3.0 ignores the fields below.
   differsIn: z.array(z.string()).default([]),
   guessed: z
@@ -46,27 +49,27 @@ const stateSchema = z.object({
       }),
     )
     .default([]),
-  doubt: z.object({ id: z.number(), reason: z.string() }).nullish(),
+  doubt: z.object({ id: z.number(), reason: z.string() }).nullable().default(null),
 });
 
 /** The state of verification and repair that a node keeps on disk across restarts. */
 export class VerificationState {
-  verifiedIndex = 0;
-  reseed: PendingReseed | null = null;
-  retried: RetriedRows | null = null;
-  guessed: readonly GuessedTable[] = [];
-  doubt: Doubt | null = null;
-  damage: string | null = null;
-  differsIn: readonly string[] = [];
-  disputes: readonly Dispute[] = [];
-  /** Some objects are verified only up to here, so this is where a restart must begin. */
-  postponedAfter: number | null = null;
+  #record = emptyRecord;
   readonly #file: StateFile;
   #saved = '';
   #saving: Promise<unknown> = Promise.resolve();
 
   constructor(file: StateFile) {
     this.#file = file;
+  }
+
+  get record(): VerificationRecord {
+    return this.#record;
+  }
+
+  /** The result reaches the disk with the next `save`. */
+  apply(transition: Transition): void {
+    this.#record = nextRecord(this.#record, transition);
   }
 
   /**
@@ -76,38 +79,19 @@ export class VerificationState {
   async load(lastIndex: number): Promise<void> {
     try {
       const text = await this.#file.read();
-      this.verifiedIndex = lastIndex;
-      if (text === null) return;
-      const stored = stateSchema.parse(JSON.parse(text));
-      this.verifiedIndex = stored.verifiedIndex;
-      this.reseed = stored.reseed;
-      this.guessed = stored.guessed;
-      this.retried = stored.retried ?? null;
-      this.doubt = stored.doubt ?? null;
-      this.damage = stored.damage ?? null;
-      this.disputes = stored.disputes;
-      this.differsIn = stored.differsIn;
+      const stored =
+        text === null ? { verifiedIndex: lastIndex } : stateSchema.parse(JSON.parse(text));
+      this.#record = { ...emptyRecord, ...stored };
     } catch {
-      this.verifiedIndex = 0;
+      this.#record = emptyRecord;
     }
   }
 
   /** The present values are durable when it settles. */
   save(): Promise<void> {
     const saved = this.#saving.then(async () => {
-      const { reseed, retried, damage, disputes, doubt, differsIn, guessed } = this;
-      const verifiedIndex = Math.min(this.verifiedIndex, this.postponedAfter ?? Infinity);
-      const fields = {
-        version: 1,
-        verifiedIndex,
-        reseed,
-        retried,
-        damage,
-        disputes,
-        doubt,
-        differsIn,
-        guessed,
-      };
+      const { postponedAfter: _, ...stored } = this.#record;
+      const fields = { version: 1, ...stored, verifiedIndex: wholeIndexOf(this.#record) };
       const text = `${JSON.stringify(fields)}\n`;
       if (text !== this.#saved) await this.#file.replace(text);
       this.#saved = text;

@@ -6,13 +6,13 @@ import { CompareError } from '../../replication/repair/compare-error.ts';
 import { mayReseed } from '../../replication/repair/core/verdict.ts';
 import type { RoleState } from '../../replication/role/core/role-types.ts';
 import type { CheckTicket, CompareRequest } from '../compare/compare-protocol.ts';
-import { nextDoubt } from './core/doubts.ts';
-import { joinRetriedRows, retriedRowsOf } from './core/retried-rows.ts';
+import { retriedRowsOf } from './core/retried-rows.ts';
 import { GuessCheck } from './guess-check.ts';
 import { OwnDifferences } from './own-differences.ts';
 import { RedoFlusher } from './redo-flusher.ts';
 import { StatementLog } from './statement-log.ts';
 import type { VerificationParts } from './verification-parts.ts';
+import { type Transition, wholeIndexOf } from './verification-record.ts';
 import type { VerificationState } from './verification-state.ts';
 import type { VerificationFinding, VerificationStatus } from './verification-status.ts';
 import { Verifier } from './verifier.ts';
@@ -67,23 +67,23 @@ export class Verification {
     const verifier = this.#primary?.verifier;
     const runs = [...(verifier?.postponed ?? []), ...this.#statements.runs];
     return {
-      verifiedIndex: this.#saved.verifiedIndex,
+      verifiedIndex: this.#saved.record.verifiedIndex,
       unverifiedStatements: runs.reduce((sum, { count }) => sum + count, 0),
       unverifiedSeconds: Math.floor((nowMs - (runs[0]?.seenMs ?? nowMs)) / 1000),
-      reseed: this.#saved.reseed,
+      reseed: this.#saved.record.reseed,
       pausedBecause: verifier?.pausedBecause ?? null,
       progress: verifier?.progress ?? null,
       findings: [...(verifier?.findings ?? []), ...this.#doubtFindings()],
-      disputes: this.#saved.disputes,
-      retried: this.#saved.retried,
-      guessed: this.#saved.guessed,
-      doubt: this.#saved.doubt,
-      differsIn: this.#saved.differsIn,
+      disputes: this.#saved.record.disputes,
+      retried: this.#saved.record.retried,
+      guessed: this.#saved.record.guessed,
+      doubt: this.#saved.record.doubt,
+      differsIn: this.#saved.record.differsIn,
     };
   }
 
   get ticket(): CheckTicket {
-    const { doubt, differsIn } = this.#saved;
+    const { doubt, differsIn } = this.#saved.record;
     return { stateSinceMs: this.#stateSinceMs, doubtId: doubt?.id ?? 0, differsIn };
   }
 
@@ -96,7 +96,7 @@ export class Verification {
   async open(): Promise<void> {
     const { bridge, ledger, raft } = this.#parts;
     await this.#saved.load(raft.status.lastIndex);
-    this.#setVerified(this.#saved.verifiedIndex);
+    this.#statements.beginAfter(this.#saved.record.verifiedIndex);
     ledger.onEntries((entries) => {
       const before = this.#statements.runs.at(-1);
       this.#statements.take(entries);
@@ -135,7 +135,7 @@ export class Verification {
    * on disk when the promise settles, unless the disk fails. Never rejects.
    */
   async compareRetried(index: number, tables: readonly TableName[] | null): Promise<void> {
-    this.#saved.retried = joinRetriedRows([this.#saved.retried, retriedRowsOf(index, tables)]);
+    this.#apply({ kind: 'retried', rows: retriedRowsOf(index, tables) });
     await this.#save();
   }
 
@@ -146,12 +146,12 @@ export class Verification {
    */
   async compareAll(reason: string): Promise<void> {
     const { clock, logger } = this.#parts;
-    const { disputes, doubt } = this.#saved;
+    const { disputes, doubt } = this.#saved.record;
     logger.warn('data-in-doubt', { reason });
     // A doubt would move leadership, and so decide a difference that is the operator's to decide.
     // `binraft repair --keep` compares all data anyway.
     if (doubt === null && this.#primary !== null && !mayReseed(disputes)) return;
-    this.#saved.doubt = nextDoubt(doubt, reason, clock.wallMs());
+    this.#apply({ kind: 'doubted', reason, wallMs: clock.wallMs() });
     await this.#save();
   }
 
@@ -175,32 +175,27 @@ export class Verification {
 
   /** The primary has found this server equal to its own. Rejects with CompareError. */
   verified(request: CompareRequest<'verified'>['with']): void {
-    const { primary, after: from, upTo, retriedUpTo = 0, hasDisputes } = request;
+    const { primary, after: from, upTo, retriedUpTo = 0, doubtId, hasDisputes } = request;
     this.#expectReplicaOf(primary);
-    if (from > this.#saved.verifiedIndex) {
+    if (from > this.#saved.record.verifiedIndex) {
       throw new CompareError('moment', `the data of ${this.#parts.raft.status.id} is new`);
     }
-    this.#setVerified(Math.max(this.#saved.verifiedIndex, upTo));
-    if ((this.#saved.retried?.last ?? 0) <= retriedUpTo) this.#saved.retried = null;
-    if (this.#saved.doubt?.id === request.doubtId) this.#saved.doubt = null;
-    if (hasDisputes === true) this.#saved.disputes = [];
+    this.#apply({ kind: 'verified', upTo });
+    this.#apply({ kind: 'found-equal', retriedUpTo, doubtId });
+    if (hasDisputes === true) this.#apply({ kind: 'disputes-passed-on' });
     this.#savedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** An operator's check has found all data equal on all servers, so no backlog is left. */
   async checked({ upTo, ticket }: CompareRequest<'checked'>['with']): Promise<void> {
-    const saved = this.#saved;
     // The server may have lost or replaced the data that was compared.
     if (ticket.stateSinceMs !== this.#stateSinceMs) return;
-    const known = Math.min(saved.verifiedIndex, saved.postponedAfter ?? Infinity);
-    if ((saved.retried?.last ?? 0) <= upTo) saved.retried = null;
-    if (saved.doubt?.id === ticket.doubtId) saved.doubt = null;
-    this.differences.forget(ticket.differsIn);
-    if (known <= upTo) {
+    this.#apply({ kind: 'found-equal', retriedUpTo: upTo, doubtId: ticket.doubtId });
+    this.#apply({ kind: 'differences-gone', names: ticket.differsIn });
+    if (wholeIndexOf(this.#saved.record) <= upTo) {
       // A table that was renamed during the check may have escaped it.
       const rowsReadUpTo = this.#statements.index;
-      saved.postponedAfter = null;
-      this.#setVerified(upTo);
+      this.#apply({ kind: 'all-verified', upTo });
       this.#primary?.stop.abort(new Error('all data was compared'));
       this.#primary &&= {
         verifier: new Verifier(this.#parts, this.#statements, rowsReadUpTo),
@@ -213,7 +208,7 @@ export class Verification {
 
   /** A single server keeps its doubt in silence, until it can be compared with a second one. */
   #doubtFindings(): readonly VerificationFinding[] {
-    const { doubt } = this.#saved;
+    const { doubt } = this.#saved.record;
     const isAlone = this.#parts.raft.status.peers.every(({ kind }) => kind === 'witness');
     if (doubt === null || isAlone) return [];
     const text = `${doubt.reason}. It keeps serving while the primary compares all data`;
@@ -236,27 +231,20 @@ export class Verification {
         this.#originIndex = found?.index ?? 0;
       });
     }
-    // A server that was rebuilt, or lost transactions in a crash, executes statements again.
     if (before === 'starting' && state === 'joining') {
-      const kept = Math.min(this.#saved.verifiedIndex, bridge.status.appliedIndex);
-      this.#setVerified(Math.max(kept, this.#originIndex));
+      const { appliedIndex } = bridge.status;
+      this.#apply({ kind: 'server-started', appliedIndex, originIndex: this.#originIndex });
       this.#savedMs = Number.NEGATIVE_INFINITY;
     }
-    // Disputes are about the data that was replaced.
-    if (before === 'rebuilding' && state === 'undecided') {
-      this.#saved.disputes = [];
-      this.differences.forget();
-    }
+    if (before === 'rebuilding' && state === 'undecided') this.#apply({ kind: 'data-replaced' });
     if (primaryStates.includes(state)) {
-      this.differences.forget();
+      this.#apply({ kind: 'promoted' });
       this.#primary ??= { verifier: null, stop: new AbortController() };
     } else {
       this.#primary?.stop.abort(new Error('this node is no longer the primary'));
       this.#primary = null;
       this.#flusher.disconnect();
-      // The next primary takes up the objects that this one has postponed.
-      if (this.#saved.postponedAfter !== null) this.#setVerified(this.#saved.postponedAfter);
-      this.#saved.postponedAfter = null;
+      this.#apply({ kind: 'demoted' });
     }
   }
 
@@ -286,8 +274,7 @@ export class Verification {
     if (this.#state === 'replica' || this.#state === 'primary') {
       // Row events need no verification, so everything before the next statement is verified.
       const next = this.#statements.runs[0]?.first ?? this.#statements.index + 1;
-      const reached = Math.min(next - 1, bridge.status.appliedIndex);
-      if (reached > this.#saved.verifiedIndex) this.#setVerified(reached);
+      this.#apply({ kind: 'verified', upTo: Math.min(next - 1, bridge.status.appliedIndex) });
     }
     if (clock.monotonicMs() - this.#savedMs >= saveMs) await this.#save();
     const primary = this.#primary;
@@ -298,9 +285,12 @@ export class Verification {
     if (!isMoreToDo) for (const resolve of urgent) resolve();
   }
 
-  #setVerified(index: number): void {
-    this.#saved.verifiedIndex = index;
-    this.#statements.beginAfter(index);
+  #apply(transition: Transition): void {
+    const before = this.#saved.record;
+    this.#saved.apply(transition);
+    const { verifiedIndex, differsIn } = this.#saved.record;
+    if (verifiedIndex !== before.verifiedIndex) this.#statements.beginAfter(verifiedIndex);
+    if (differsIn !== before.differsIn) this.differences.reconsider();
   }
 
   async #save(): Promise<void> {

@@ -83,7 +83,7 @@ export class Verifier {
     // Others may have been verified against the former primary further than this node was.
     if (statements.runs.length > 0)
       for (const { id, kind } of parts.raft.status.peers)
-        if (kind !== 'witness') this.#owed.set(id, saved.verifiedIndex);
+        if (kind !== 'witness') this.#owed.set(id, saved.record.verifiedIndex);
   }
 
   get pausedBecause(): string | null {
@@ -96,7 +96,10 @@ export class Verifier {
   }
 
   get findings(): readonly VerificationFinding[] {
-    return [...disputeFindings(this.#saved.disputes), ...this.#findings].slice(0, namesShownMax);
+    return [...disputeFindings(this.#saved.record.disputes), ...this.#findings].slice(
+      0,
+      namesShownMax,
+    );
   }
 
   get postponed(): readonly StatementRun[] {
@@ -121,16 +124,17 @@ export class Verifier {
     this.#polledMs = begunMs;
     const peers = this.#slow.withPauses(await this.#parts.peers(), begunMs);
     signal.throwIfAborted();
-    this.#saved.disputes = gatherDisputes(this.#saved.disputes, raft.status.id, peers);
+    const disputes = gatherDisputes(this.#saved.record.disputes, raft.status.id, peers);
+    this.#saved.apply({ kind: 'disputes-ruled', disputes });
     // A single server has nothing to be compared with.
     if (peers.length === 0) {
       this.#advance(this.#statements.index);
-      this.#saved.retried = null;
+      this.#saved.apply({ kind: 'found-equal', retriedUpTo: Infinity });
     }
     this.#pausedBecause = pauseReason(peers, mysqlVersion);
     if (this.#pausedBecause !== null || !peers.some(mayBeCompared)) return false;
     const round = await this.#plan(peers, signal);
-    if (round === null) return this.#saved.verifiedIndex < known;
+    if (round === null) return this.#saved.record.verifiedIndex < known;
     const hasSlow = (): boolean => round.replicas.some((id) => this.#slow.has(id));
     const hadSlow = hasSlow();
     await this.#run(round);
@@ -138,7 +142,9 @@ export class Verifier {
     // A slow replica has pauses of its own, which the others do not share.
     if (!hadSlow && !hasSlow())
       this.#restUntilMs = nowMs + Math.min(restMsMax, (nowMs - begunMs) * restFactor);
-    return this.#saved.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id));
+    return (
+      this.#saved.record.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id))
+    );
   }
 
   #isDue(): boolean {
@@ -156,7 +162,7 @@ export class Verifier {
   /** Null when no replica both needs a round and is ready for one. */
   async #plan(peers: readonly VerifiedPeer[], signal: AbortSignal): Promise<Round | null> {
     const { bridge, clock, raft } = this.#parts;
-    const own = this.#saved.verifiedIndex;
+    const own = this.#saved.record.verifiedIndex;
     const recheck = this.#recheckOf(peers);
     const isRecheckDue = this.#rechecks.isDue(recheck, clock.monotonicMs());
     if (isRecheckDue)
@@ -181,7 +187,7 @@ export class Verifier {
   }
 
   #recheckOf(peers: readonly VerifiedPeer[]): Recheck {
-    const { disputes } = this.#saved;
+    const { disputes } = this.#saved.record;
     const comparable = peers.filter(mayBeCompared);
     const retried = this.#retriedOf(comparable);
     const doubts = this.#doubtsOf(comparable);
@@ -199,7 +205,7 @@ export class Verifier {
 
   #doubtsOf(peers: readonly VerifiedPeer[]): ReadonlyMap<string, Doubt> {
     const all = [
-      { id: this.#parts.raft.status.id, doubt: this.#saved.doubt },
+      { id: this.#parts.raft.status.id, doubt: this.#saved.record.doubt },
       ...peers.map(({ id, reported }) => ({ id, doubt: reported?.verification?.doubt })),
     ];
     return new Map(all.flatMap(({ id, doubt }) => (doubt ? [[id, doubt]] : [])));
@@ -209,7 +215,7 @@ export class Verifier {
     const others = peers.map(
       ({ id, reported }) => [id, reported?.verification?.retried ?? null] as const,
     );
-    return new Map([[this.#parts.raft.status.id, this.#saved.retried], ...others]);
+    return new Map([[this.#parts.raft.status.id, this.#saved.record.retried], ...others]);
   }
 
   #withEscapedRows(run: StatementRun): StatementRun {
@@ -234,7 +240,7 @@ export class Verifier {
     if (recheck !== null) this.#rechecks.done(recheck, begunMs, clock.monotonicMs());
     const isSupported = await this.#recordDisputes(round, report, scope);
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
-    const { disputes } = this.#saved;
+    const { disputes } = this.#saved.record;
     const isRepairDue =
       mayReseed(disputes) &&
       disputes.some(({ name }) => report.differences.some((one) => one.name === name));
@@ -311,7 +317,7 @@ export class Verifier {
       .filter((peer) => mayBeCompared(peer) && (peer.reported?.appliedIndex ?? 0) >= upTo)
       .map(({ id }) => id)
       .filter((id) => !replicas.includes(id) && !this.#owed.has(id) && !this.#slow.has(id));
-    this.#owe(others, this.#saved.verifiedIndex);
+    this.#owe(others, this.#saved.record.verifiedIndex);
     return others.length > 0;
   }
 
@@ -324,7 +330,7 @@ export class Verifier {
     report: CheckReport,
     scope: StatementScope,
   ): Promise<boolean> {
-    const open = [report.differences, this.#saved.disputes, round.recheck?.differing ?? []];
+    const open = [report.differences, this.#saved.record.disputes, round.recheck?.differing ?? []];
     if (open.every(({ length }) => length === 0)) return true;
     // A replica may have retried a transaction during the comparison.
     const retried = retriesAndGuesses(this.#parts, await this.#parts.peers());
@@ -336,17 +342,18 @@ export class Verifier {
       later: this.#laterThan(round),
       retried,
     };
-    this.#saved.disputes = updateDisputes(this.#saved.disputes, evidence);
+    const disputes = updateDisputes(this.#saved.record.disputes, evidence);
+    this.#saved.apply({ kind: 'disputes-ruled', disputes });
     await this.#saved.save();
     const compared = this.#parts.nodes(round.signal).filter(({ id }) => report.nodes.includes(id));
-    await announceDisputes(this.#saved.disputes, compared, round);
+    await announceDisputes(disputes, compared, round);
     round.signal.throwIfAborted();
-    return supportsRepair(this.#saved.disputes, evidence);
+    return supportsRepair(disputes, evidence);
   }
 
   /** Replaces the differing rows if that is enough. The next round verifies them again. */
   async #repair(round: Round, report: CheckReport): Promise<void> {
-    const { disputes } = this.#saved;
+    const { disputes } = this.#saved.record;
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     const begunMs = this.#parts.clock.monotonicMs();
     const result = await this.#reseeds
@@ -369,7 +376,7 @@ export class Verifier {
 
   /** The range of log entries that contains the cause of the disputes. */
   #causesOf({ upTo, statements, peers }: Round): ReplayBarrier {
-    const { disputes } = this.#saved;
+    const { disputes } = this.#saved.record;
     const retried = joinRetriedRows([...retriesAndGuesses(this.#parts, peers).values()]);
     const last = Math.max(statements?.last ?? 0, retried?.last ?? 0) || upTo;
     const causes = [
@@ -387,7 +394,7 @@ export class Verifier {
     if (report === null) return;
     const isSupported = await this.#recordDisputes(round, report, wholeScope);
     if (!isSupported) return;
-    const { disputes } = this.#saved;
+    const { disputes } = this.#saved.record;
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     // The new data is compared too.
     this.#owe(replicas, after);
@@ -396,7 +403,7 @@ export class Verifier {
       { replicas, after, entries: this.#causesOf(round) },
       signal,
     );
-    this.#saved.disputes = disputes.filter(({ odd }) => odd.some((id) => !accepting.includes(id)));
+    this.#saved.apply({ kind: 'reseeds-accepted', by: accepting });
     if (accepting.length > 0) this.#advance(upTo);
   }
 
@@ -409,7 +416,7 @@ export class Verifier {
       statements === null
         ? []
         : this.#postponed.update(report, { after, statements }, this.#laterThan(round));
-    this.#saved.postponedAfter = this.#postponed.after;
+    this.#saved.apply({ kind: 'postponed', after: this.#postponed.after });
     const unchecked = round.recheck ? recheckFindings(round.recheck, report) : [];
     this.#findings = [...this.#reseeds.findings(report), ...givenUp, ...unchecked];
   }
@@ -417,7 +424,7 @@ export class Verifier {
   async #confirm(round: Round, replicas: readonly string[], isEqual: boolean): Promise<void> {
     const { nodes, raft } = this.#parts;
     const { after, upTo, peers, recheck, signal } = round;
-    const own = this.#saved.retried;
+    const own = this.#saved.record.retried;
     // If the primary has retried too, only an absent server may have run the original.
     const isSettled = isEqual && (own === null || replicas.length === peers.length);
     const retriedUpTo = isSettled ? Math.min(upTo, recheck?.retried?.last ?? 0) : 0;
@@ -431,8 +438,8 @@ export class Verifier {
       this.#slow.verified(replica.id);
       this.#advance(upTo);
     }
-    if (own !== null && own.last <= retriedUpTo) this.#saved.retried = null;
-    if (this.#saved.doubt?.id === settled?.get(raft.status.id)?.id) this.#saved.doubt = null;
+    const doubtId = settled?.get(raft.status.id)?.id;
+    this.#saved.apply({ kind: 'found-equal', retriedUpTo, doubtId });
     if (this.#postponed.after !== null) this.#owe(replicas, upTo);
   }
 
@@ -453,7 +460,7 @@ export class Verifier {
   }
 
   #advance(index: number): void {
-    this.#saved.verifiedIndex = Math.max(this.#saved.verifiedIndex, index);
-    this.#statements.beginAfter(this.#saved.verifiedIndex);
+    this.#saved.apply({ kind: 'verified', upTo: index });
+    this.#statements.beginAfter(this.#saved.record.verifiedIndex);
   }
 }

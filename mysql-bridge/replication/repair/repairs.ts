@@ -72,7 +72,7 @@ export class Repairs {
   }
 
   async open(): Promise<void> {
-    const { reseed, damage } = this.#parts.records?.saved ?? {};
+    const { reseed, damage } = this.#parts.records?.saved.record ?? {};
     if (await this.#replay.open()) this.#machine.step({ kind: 'replaced' });
     if (reseed) this.#machine.step({ kind: 'found', cause: { kind: 'overruled', ...reseed } });
     if (damage) this.#machine.step({ kind: 'found', cause: { kind: 'damaged', reason: damage } });
@@ -286,8 +286,8 @@ export class Repairs {
     copies?.wantSeed(request && { takenBy: request.primary, fromIndex: request.fromIndex });
     this.#server.setMayLead(status.mayLead);
     if (records !== undefined) {
-      records.saved.reseed = request;
-      records.saved.damage = this.#machine.pageDamage;
+      const damage = this.#machine.pageDamage;
+      records.saved.apply({ kind: 'repair-changed', reseed: request, damage });
       records.saved
         .save()
         .catch((thrown) => logger.warn('verification-failed', { reason: messageOf(thrown) }));
@@ -348,9 +348,9 @@ export class Repairs {
       nowMs: clock.monotonicMs(),
       server: serverIn(this.#server.state()),
       appliedIndex: this.#server.appliedIndex(),
-      verifiedIndex: records?.saved.verifiedIndex ?? 0,
+      verifiedIndex: records?.saved.record.verifiedIndex ?? 0,
       firstUnverified: records?.firstUnverified() ?? null,
-      hasDisputes: !mayReseed(records?.saved.disputes ?? []),
+      hasDisputes: !mayReseed(records?.saved.record.disputes ?? []),
       isLogWhole: copies?.isLogWhole() ?? true,
     };
   }

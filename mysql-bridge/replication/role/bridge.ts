@@ -144,7 +144,7 @@ export class Bridge {
       isReplicationStopped: this.#watch.replicationStop !== null,
       mayBeDamaged: this.repairs.damageWatch.status.mayBeDamaged,
       repair: this.repairs.current.status,
-      verification: this.#parts.records?.saved,
+      verification: this.#parts.records?.saved.record,
     });
   }
 

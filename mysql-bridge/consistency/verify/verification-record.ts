@@ -1,0 +1,125 @@
+import { assertNever } from '../../../base/assert.ts';
+import type { PendingReseed } from '../../replication/repair/core/repair-types.ts';
+import { type Doubt, nextDoubt } from './core/doubts.ts';
+import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
+import type { GuessedTable } from './pending-guesses.ts';
+import type { Dispute } from './verification-status.ts';
+
+// What a node knows about its own data, and every way in which that changes. Pure.
+
+/** `VerificationStatus` explains the fields that it shares. */
+export interface VerificationRecord {
+  readonly verifiedIndex: number;
+  /** Some objects are verified only up to here, so this is where a restart must begin. */
+  readonly postponedAfter: number | null;
+  readonly retried: RetriedRows | null;
+  readonly guessed: readonly GuessedTable[];
+  readonly doubt: Doubt | null;
+  readonly differsIn: readonly string[];
+  readonly disputes: readonly Dispute[];
+  readonly reseed: PendingReseed | null;
+  readonly damage: string | null;
+}
+
+export const emptyRecord: VerificationRecord = {
+  verifiedIndex: 0,
+  postponedAfter: null,
+  retried: null,
+  guessed: [],
+  doubt: null,
+  differsIn: [],
+  disputes: [],
+  reseed: null,
+  damage: null,
+};
+
+export type Transition =
+  | { readonly kind: 'verified'; readonly upTo: number }
+  | { readonly kind: 'postponed'; readonly after: number | null }
+  /** An operator's check, which began at `upTo`, has found all data equal. */
+  | { readonly kind: 'all-verified'; readonly upTo: number }
+  | { readonly kind: 'retried'; readonly rows: RetriedRows }
+  | { readonly kind: 'guesses-changed'; readonly tables: readonly GuessedTable[] }
+  | { readonly kind: 'doubted'; readonly reason: string; readonly wallMs: number }
+  /** A comparison settles only the retries and the doubt that were known when it began. */
+  | {
+      readonly kind: 'found-equal';
+      readonly retriedUpTo: number;
+      readonly doubtId?: number | undefined;
+    }
+  | { readonly kind: 'differences-found'; readonly names: readonly string[] }
+  | { readonly kind: 'differences-gone'; readonly names: readonly string[] }
+  | { readonly kind: 'disputes-ruled'; readonly disputes: readonly Dispute[] }
+  | { readonly kind: 'reseeds-accepted'; readonly by: readonly string[] }
+  /** A later primary has taken over the disputes. */
+  | { readonly kind: 'disputes-passed-on' }
+  | ({ readonly kind: 'repair-changed' } & Pick<VerificationRecord, 'damage' | 'reseed'>)
+  /** `originIndex` is that of the copy from which the data began. */
+  | { readonly kind: 'server-started'; readonly appliedIndex: number; readonly originIndex: number }
+  | { readonly kind: 'data-replaced' }
+  | { readonly kind: 'promoted' }
+  | { readonly kind: 'demoted' };
+
+/** The names are part of the node's status. */
+const namesMax = 100;
+
+export function nextRecord(record: VerificationRecord, transition: Transition): VerificationRecord {
+  return { ...record, ...changeOf(record, transition) };
+}
+
+/** Every object is verified up to this log index. */
+export function wholeIndexOf({ verifiedIndex, postponedAfter }: VerificationRecord): number {
+  return Math.min(verifiedIndex, postponedAfter ?? Infinity);
+}
+
+function changeOf(record: VerificationRecord, transition: Transition): Partial<VerificationRecord> {
+  const { verifiedIndex, retried, doubt, differsIn, disputes } = record;
+  switch (transition.kind) {
+    case 'verified':
+      return { verifiedIndex: Math.max(verifiedIndex, transition.upTo) };
+    case 'postponed':
+      return { postponedAfter: transition.after };
+    case 'all-verified':
+      return { verifiedIndex: transition.upTo, postponedAfter: null };
+    case 'retried':
+      return { retried: joinRetriedRows([retried, transition.rows]) };
+    case 'guesses-changed':
+      return { guessed: transition.tables };
+    case 'doubted':
+      return { doubt: nextDoubt(doubt, transition.reason, transition.wallMs) };
+    case 'found-equal':
+      return {
+        retried: (retried?.last ?? 0) <= transition.retriedUpTo ? null : retried,
+        doubt: doubt?.id === transition.doubtId ? null : doubt,
+      };
+    case 'differences-found':
+      return { differsIn: [...new Set([...differsIn, ...transition.names])].slice(0, namesMax) };
+    case 'differences-gone':
+      return { differsIn: differsIn.filter((name) => !transition.names.includes(name)) };
+    case 'disputes-ruled':
+      return { disputes: transition.disputes };
+    case 'reseeds-accepted':
+      return {
+        disputes: disputes.filter(({ odd }) => odd.some((id) => !transition.by.includes(id))),
+      };
+    case 'disputes-passed-on':
+      return { disputes: [] };
+    case 'repair-changed':
+      return { reseed: transition.reseed, damage: transition.damage };
+    case 'server-started': {
+      // A server that was rebuilt, or lost transactions in a crash, executes statements again.
+      const kept = Math.min(verifiedIndex, transition.appliedIndex);
+      return { verifiedIndex: Math.max(kept, transition.originIndex) };
+    }
+    case 'data-replaced':
+      // A doubt stays, because the new data may come from a copy of the old.
+      return { disputes: [], differsIn: [] };
+    case 'promoted':
+      return { differsIn: [] };
+    case 'demoted':
+      // The next primary takes up the objects that this one has postponed.
+      return { verifiedIndex: wholeIndexOf(record), postponedAfter: null };
+    default:
+      return assertNever(transition);
+  }
+}
