@@ -46,7 +46,7 @@ export function commitComparison(options: ComparisonOptions): Comparison {
       ...bars(insert, loopback, group, { 1: 0.7, 16: 1, 64: 1 }),
       ...bars(insert, near, group, { 1: 1.15, 16: 1.15, 64: 1.1 }),
       ...bars(insert, loopback, durable, { 1: 1.2, 16: 2, 64: 2.2 }),
-      ...bars(readWrite, loopback, routed, { 1: 0.8, 16: 0.8, 64: 0.8 }),
+      ...bars(readWrite, loopback, routed, { 1: 0.8, 16: 0.95, 64: 0.95 }),
       ...bars(insert, loopback, lastRelease.name, { 1: 1, 16: 1, 64: 1 }),
       ...bars(readWrite, far, group, { 1: 0.65 }),
       ...bars(readWrite, farWithOwnDisk, group, { 1: 0.65 }),
