@@ -96,6 +96,7 @@ export class NodeComparison implements CheckHost {
       intake: () => intake.current,
       ticket: () => wiring.verification()?.ticket,
       onFlush: () => wiring.verification()?.flush(),
+      onDamage: (damage) => bridge.repairs.damaged(damage),
       onRecord: (record) => this.#background.receive(record),
       onRepair: (request) => this.rowRepairs.step(request),
       repairProgress: () => this.rowRepairs.progress,

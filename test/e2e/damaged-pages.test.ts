@@ -16,8 +16,8 @@ import { queryEach, untilVerified } from '../support/verified-nodes.ts';
 // Goal: damage reaches no other node and no snapshot, and its node is repaired (G11).
 // Method: the files of tables are changed or removed while their server runs.
 
-/** The root pages in the table's file. No comparison reads the copy of the table's definition. */
-const rootPages = { definition: 3, primaryKey: 4, secondaryIndex: 5 } as const;
+/** The root pages in the table's file. */
+const rootPages = { primaryKey: 4, secondaryIndex: 5 } as const;
 
 let cluster: BinraftCluster;
 
@@ -44,20 +44,21 @@ afterAll(async () => {
   await cluster?.[Symbol.asyncDispose]();
 });
 
-test('a reseed refuses the copy of a damaged primary, which hands over and is repaired', async () => {
+test('a reseed takes no copy of a damaged primary, which hands over without a crash and is repaired', async () => {
   const replicas = (await untilVerified(cluster)).filter(({ mysql }) => mysql.role === 'replica');
   const { node } = await cluster.leader();
-  await flipBit(node, rootPages.definition);
+  await flipBit(node, rootPages.secondaryIndex);
   for (const status of replicas)
     await writeHidden(cluster.node(status.node), status, ['UPDATE bank.rate SET percent = 6']);
 
   await run('ALTER TABLE bank.rate MODIFY percent BIGINT');
 
-  expect(await reportedDamage(node)).toContain('page 3 of bank/archive.ibd is damaged');
+  expect(await reportedDamage(node)).toContain('page 5 of bank/archive.ibd is damaged');
   await eventually(
     async () => ((await cluster.leader()).node === node ? null : true),
     'another node is the primary',
   );
+  expect((await cluster.nodeStatus(node)).mysql.lastCrash).toBeUndefined();
   await expectIntactNodes();
 });
 
@@ -133,12 +134,10 @@ test('a replica that cannot start without the file of a busy table is cloned, an
   expect(await readdir(mysqlPath(id, 'data.previous/bank'))).toEqual(['archive.ibd']);
 });
 
-/** A server that was rebuilt for crashes is suspect for a while, and would not stay primary. */
-function replicaId(): Promise<string> {
-  return eventually(async () => {
-    const statuses = await untilVerified(cluster);
-    return statuses.find(({ mysql }) => mysql.role === 'replica' && !mysql.isSuspect)?.node ?? null;
-  }, 'a replica is not suspected of damage');
+async function replicaId(): Promise<string> {
+  const replica = (await untilVerified(cluster)).find(({ mysql }) => mysql.role === 'replica');
+  if (replica === undefined) throw new Error('a settled cluster has replicas');
+  return replica.node;
 }
 
 function serverPid(id: string): Promise<number> {

@@ -2,6 +2,7 @@ import { mkdir, open, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
+import { checkTablePages } from '../../mysql-bridge/consistency/compare/table-pages.ts';
 import { MySqlExaminer } from '../../mysql-bridge/consistency/examine/mysql-examiner.ts';
 import {
   blamesHost,
@@ -10,6 +11,7 @@ import {
 import type { TableReader } from '../../mysql-bridge/replication/repair/server-examiner.ts';
 import type { MySqlExit } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { kill } from '../support/processes.ts';
 
@@ -70,6 +72,27 @@ test('a table that lacks a file is damaged, and one that is discarded or dropped
     expect(await reader.read(tableOf(name), 'open')).toContain('Tablespace is missing');
   for (const name of ['intact', 'discarded', 'dropped'])
     expect(await reader.read(tableOf(name), 'trees')).toBeNull();
+});
+
+test('a wrong checksum is found in any partition before MySQL reads the page', async () => {
+  await openReader();
+  const root = await mysql.connect();
+  onTestFinished(() => root.destroy());
+  await root.query(`SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; USE shop;
+    CREATE TABLE \`ä-b\` (id INT PRIMARY KEY, body LONGBLOB) PARTITION BY HASH (id) PARTITIONS 2;
+    INSERT INTO \`ä-b\` VALUES (0, REPEAT('a', 35000000)), (2, REPEAT('b', 35000000));
+    FLUSH LOCAL TABLES \`ä-b\` FOR EXPORT; UNLOCK TABLES`);
+  const ask = async (sql: string) => (await root.query(sql))[0] as SqlRow[];
+  const check = (file: number, page: number) =>
+    checkTablePages(ask, { table: tableOf('ä-b'), from: { file, page } }, clock);
+  const intact = [await check(0, 0), await check(0, 4096), await check(1, 0)];
+  await using partition = await open(fileOf('@0k@002db#p#p1'), 'r+');
+
+  await partition.write('x', 4 * 16_384 + 5000);
+
+  expect(intact).toEqual([{ next: { file: 0, page: 4096 } }, { next: { file: 1, page: 0 } }, {}]);
+  expect(await check(1, 0)).toEqual({ damage: 'page 4 of shop/@0k@002db#p#p1.ibd is damaged' });
+  await root.query('DROP TABLE `ä-b`');
 });
 
 test('an empty file is found without a read, which might never end', async () => {

@@ -22,9 +22,9 @@ export const compareMethod = 2;
  * Identifies the requests that a node supports. Version 0.2.0 names no revision: it lacks
  * `progress`, `sample`, `rows` and `repair`, and ignores unknown fields. Version 0.3.0 has
  * revision 1: it lacks `indexes`, `differs`, `checked`, `chosenRows` and `entryZone`, and ignores
- * `rowFormat` and the `accounts` of a range.
+ * `rowFormat` and the `accounts` of a range. Version 0.4.0 has revision 3, and lacks `pages`.
  */
-export const compareRevision = 3;
+export const compareRevision = 4;
 
 /** The best format that a node of this revision computes. */
 export function rowFormatOf(revision = 0): RowFormat {
@@ -110,6 +110,12 @@ export type RowRepairStep =
     }
   | { readonly step: 'commit' };
 
+/** A page in the files of a table, which has one file for each partition. */
+export interface PagePosition {
+  readonly file: number;
+  readonly page: number;
+}
+
 /** A node's state at the start of a comparison. What arises later is not settled by the result. */
 export interface CheckTicket {
   /** When its server last changed its role, on its wall clock. */
@@ -152,6 +158,8 @@ export interface CompareAnswers {
   };
   readonly hash: { readonly rows: number; readonly text: string };
   readonly indexes: { readonly reads: readonly IndexRead[] };
+  /** Verifies the checksums of some pages in a table's files. Without `next`, none are left. */
+  readonly pages: { readonly next?: PagePosition; readonly damage?: string };
   /** Waits briefly until the transactions that are now writing to a table have ended. */
   readonly awaitWriters: Record<string, never>;
   /** The checksum of a few rows. */
@@ -227,6 +235,7 @@ interface CompareArguments {
     readonly isLatest?: boolean;
   };
   readonly awaitWriters: { readonly table: TableName };
+  readonly pages: { readonly table: TableName; readonly from: PagePosition };
   /** `rows` is the size of the table. */
   readonly indexes: { readonly table: TableName; readonly rows: number };
   /** `columns` were added or converted, and are given in lower case. */

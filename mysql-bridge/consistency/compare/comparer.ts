@@ -22,6 +22,7 @@ import { CompareSession } from './compare-session.ts';
 import { EntryZones } from './entry-zones.ts';
 import type { PausableFeed } from './pausable-feed.ts';
 import { readPage } from './row-pages.ts';
+import { checkTablePages } from './table-pages.ts';
 import type { TablespaceAges } from './tablespace-ages.ts';
 
 /** The primary's intake, which can delay commits by withholding their acks. */
@@ -47,6 +48,7 @@ export interface ComparerParts {
   connect(): SqlConnection;
   ticket(): CheckTicket | undefined;
   onFlush(): void;
+  onDamage(damage: string): void;
   onRecord(record: unknown): Promise<void>;
   /** Throws CompareError. */
   onRepair(request: CompareRequest<'repair'>): Promise<CompareAnswers['repair']>;
@@ -196,6 +198,8 @@ export class Comparer {
       case 'awaitWriters':
         await session.current((ask) => awaitWriters(ask, request.with.table, this.#parts.clock));
         return {};
+      case 'pages':
+        return await this.#pages(session, request.with);
       case 'indexes':
         return { reads: await session.indexReads(request.with) };
       case 'end':
@@ -278,6 +282,15 @@ export class Comparer {
     const objects = await session.definitions(wanted, mentions);
     if (statementsAfter === undefined) return objects;
     return await session.withRewritten(objects, statementsAfter, this.#parts.ages);
+  }
+
+  async #pages(
+    session: CompareSession,
+    request: CompareRequest<'pages'>['with'],
+  ): Promise<CompareAnswers['pages']> {
+    const answer = await session.current((ask) => checkTablePages(ask, request, this.#parts.clock));
+    if (answer.damage !== undefined) this.#parts.onDamage(answer.damage);
+    return answer;
   }
 
   async #lead(

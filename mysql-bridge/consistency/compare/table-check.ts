@@ -1,10 +1,13 @@
 import { CompareError } from '../../replication/repair/compare-error.ts';
-import type { IndexRead } from './compare-protocol.ts';
+import type { CompareAnswers, IndexRead } from './compare-protocol.ts';
 import { RowCheck, type RowCheckOptions, type RowFindings } from './row-check.ts';
 
 /** Compares the rows of a table, and then each secondary index, up to the first difference. */
 export async function checkRowsAndIndexes(options: RowCheckOptions): Promise<RowFindings> {
   const { resume, views } = options;
+  const damage = resume === null ? await damageOnPrimary(options) : null;
+  if (damage !== null)
+    return { rows: 0, difference: null, reason: `on ${views.primary}, ${damage}` };
   const found = resume?.inIndex
     ? { rows: resume.rows, difference: null, reason: null }
     : await new RowCheck(options).run();
@@ -28,6 +31,24 @@ export async function checkRowsAndIndexes(options: RowCheckOptions): Promise<Row
       firstReason ??= `its index ${through.index}: ${reason}`;
   }
   return { ...found, reason: firstReason };
+}
+
+/** The damaged page on which the comparison would crash the primary; null if none is found. */
+async function damageOnPrimary({ table, views, pause }: RowCheckOptions): Promise<string | null> {
+  if (views.revision < 4) return null;
+  let answer: CompareAnswers['pages'] = { next: { file: 0, page: 0 } };
+  while (answer.next !== undefined) {
+    const request = { table, from: answer.next };
+    await pause(null);
+    answer = await views
+      .withRetries(() => views.askPrimary('pages', request))
+      .catch((thrown: unknown) => {
+        // The comparison of the rows meets the same trouble, and reports it.
+        if (thrown instanceof CompareError && views.gtids !== null) return {};
+        throw thrown;
+      });
+  }
+  return answer.damage ?? null;
 }
 
 /** The reads that every server offers. Rejects if the views cannot be opened. */

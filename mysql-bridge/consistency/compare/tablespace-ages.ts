@@ -137,9 +137,7 @@ async function storageOf(
   const whole = `${table.schema}/${table.name}`;
   const partitions = await ask(`SELECT PARTITION_NAME AS part, SUBPARTITION_NAME AS subpart
     FROM information_schema.PARTITIONS WHERE ${isTableSql(table)}`);
-  const isOfTable = `(NAME = ${textSql(whole)}
-    OR NAME BETWEEN ${textSql(`${whole}#p#`)} AND ${textSql(`${whole}#p$`)})`;
-  const own = await ask(`${tablespacesSql} AND ${isOfTable}`);
+  const own = await ask(`${tablespacesSql} AND ${isTablespaceOfSql(table)}`);
   const rows = own.length > 0 ? own : await readShared();
   const ids = new Map(rows.map((row) => [textOf(row, 'name'), textOf(row, 'id')]));
   return partitions.map((row) => ({
@@ -151,4 +149,11 @@ async function storageOf(
 function suffixOf(partition: SqlRow): string {
   const [part, subpart] = [textOf(partition, 'part'), textOf(partition, 'subpart')];
   return `${part && `#p#${part}`}${subpart && `#sp#${subpart}`}`.toLowerCase();
+}
+
+/** The condition for the tablespace of a table, and for those of its partitions. */
+export function isTablespaceOfSql({ schema, name }: TableName): string {
+  const whole = `${schema}/${name}`;
+  return `(NAME = ${textSql(whole)}
+    OR NAME BETWEEN ${textSql(`${whole}#p#`)} AND ${textSql(`${whole}#p$`)})`;
 }
