@@ -78,9 +78,12 @@ export function updateDisputes(
   });
   const kept = known
     .filter(({ name }) => found.every((dispute) => dispute.name !== name))
-    .map((dispute) => {
+    .map((dispute): Dispute => {
       const isEqual = round.covers(dispute.name) && !unsettled.has(dispute.name);
-      return isEqual ? { ...dispute, odd: absentOf(dispute.odd) } : dispute;
+      if (!isEqual) return dispute;
+      // The difference may have stopped the replica, which then takes part in no comparison again.
+      const isOutvoted = dispute.ruling === 'tied' && 2 * nodes.length > retried.size;
+      return { ...dispute, odd: absentOf(dispute.odd), ...(isOutvoted && { ruling: 'outvoted' }) };
     });
   return [...kept, ...found]
     .filter(({ odd }) => odd.length > 0)

@@ -55,3 +55,25 @@ test.for([
     expect(supportsRepair([explained], round)).toBe(isOnlyComputed);
   },
 );
+
+test.for([
+  ['tied', 3, 'outvoted'],
+  ['tied', 5, 'tied'],
+  ['contested', 3, 'contested'],
+] as const)(
+  'a %s difference of a stopped replica, on which two of %i servers agree, is %s',
+  ([ruling, serverCount, expected]) => {
+    const report = { primary: 'n1', nodes: ['n1', 'n2'], differences: [], notCompared: [] };
+    const round = {
+      report: report as unknown as CheckReport,
+      covers: () => true,
+      statements: null,
+      later: [],
+      retried: new Map(Array.from({ length: serverCount }, (_, at) => [`n${at + 1}`, null])),
+    };
+
+    expect(updateDisputes([{ ...explained, odd: ['n3'], ruling }], round)).toMatchObject([
+      { odd: ['n3'], ruling: expected },
+    ]);
+  },
+);
