@@ -133,21 +133,24 @@ test('a replica that crashes in the middle of a repair has all its old rows or a
   expect(JSON.stringify(cluster.logOf(replica.node))).not.toContain('server-condemned');
 });
 
-test('a replica that becomes the primary in the middle of a repair has all its old rows', async () => {
+test('a replica in the middle of a repair does not become the primary, and the next primary repairs it', async () => {
   const replica = await withFlawedTable('promoted');
+  const { mysql, raft } = await cluster.leader();
   const { checking, reader } = await stalledRepair(replica, 'promoted');
 
-  expect(await cluster.transfer(replica.node)).toMatchObject({ outcome: 'handed-over' });
-
+  const during = await cluster.nodeStatus(replica.node);
+  await killAndAwait(mysql.pid);
+  const next = await eventually(async () => {
+    const leader = await cluster.leader();
+    return leader.raft.term > raft.term ? leader : null;
+  }, 'another server is the primary');
   reader.destroy();
-  expect(JSON.parse((await checking).output)).toMatchObject({
-    rebuilds: [{ refusal: `${replica.node} has become the primary` }],
-  });
-  expect((await totals('promoted')).toSorted()).toEqual(['100', '100', '98']);
+  await checking;
+
+  expect(during.mysql).toMatchObject({ dataState: 'differs', repair: { mayLead: false } });
+  expect(next.node).not.toBe(replica.node);
   await run('INSERT INTO shop.promoted VALUES (101, 0)');
-  expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
-  await cluster.settled();
-  await check();
+  await untilVerified(cluster);
   expect(await totals('promoted')).toEqual(['100', '100', '100']);
 });
 

@@ -2,14 +2,16 @@ import { rm } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { precondition } from '../../base/precondition.ts';
 import type { BootstrapBackup } from '../../cluster/declared/bootstrap.ts';
 import { awaitSafeDiscard } from '../../cluster/declared/discard.ts';
+import { reachedOf } from '../../cluster/status/node-status.ts';
 import type { OwnProblem } from '../../cluster/status/problems.ts';
 import type { EventTimeline } from '../../cluster/timeline/timeline.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { startDegradedMode } from '../../node/degraded-mode.ts';
-import { hasSpaceToStart } from '../../node/directory/data-directory.ts';
+import { hasSpaceToStart, readIdentity } from '../../node/directory/data-directory.ts';
 import { discardData } from '../../node/directory/discard-data.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { freeSpaceForStart } from '../../node/directory/start-space.ts';
@@ -63,6 +65,7 @@ export async function discardIfSafe(node: OfflineNode, message: string): Promise
     async ({ peers }) => {
       await pause(node, node.pauseMs);
       if (!(await awaitSafeDiscard(peers, clock, signal))) return;
+      precondition(isOwnDirectory(config), 'the data directory belongs to this node');
       logger.warn('data-discarded', { reason: 'its Raft log is damaged' });
       await discardData(config.dataDirectory);
     },
@@ -93,9 +96,12 @@ export async function restoreFirstNode(
     await inDegradedMode(
       node,
       () => ({ code: 'restoring', text }),
-      async () => {
+      async ({ peers }) => {
         const { planBootstrapRestore } = await import('../restore/bootstrap-restore.ts');
         const restore = await planBootstrapRestore(backup, node, shell);
+        const hasLog = reachedOf(await peers.status()).some(({ raft }) => raft.lastIndex > 0);
+        precondition(!hasLog, 'all members are empty');
+        precondition(isOwnDirectory(config), 'the data directory belongs to this node');
         await discardData(config.dataDirectory, async () => {
           // A restore refuses the directory of a node, and claims it again when it is done.
           await rm(dataPath(config.dataDirectory, 'identity'));
@@ -132,4 +138,10 @@ async function inDegradedMode(
 
 function pause({ clock, signal }: OfflineNode, ms: number): Promise<void> {
   return clock.delay(ms, { signal }).catch(() => undefined);
+}
+
+/** Another volume may have been mounted there while the node waited. */
+function isOwnDirectory({ clusterId, dataDirectory, node }: OfflineNode['config']): boolean {
+  const found = readIdentity(dataDirectory);
+  return found?.clusterId === clusterId && found.node === node;
 }

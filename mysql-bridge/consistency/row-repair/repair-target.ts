@@ -4,8 +4,9 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import type { Logger } from '../../../base/logger.ts';
+import { precondition } from '../../../base/precondition.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
-import { nameOf } from '../../formats/sql/table-sql.ts';
+import { nameOf, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { CopySource } from '../../replication/repair/copy-source.ts';
@@ -99,7 +100,9 @@ class OpenRepair {
   readonly #begin: Begin;
   readonly #admin: Admin;
   readonly #term: number;
-  readonly #counts = { deleted: 0, inserted: 0, unverifiedRanges: 0 };
+  readonly #counts = { deleted: 0, inserted: 0 };
+  /** The ranges that were deleted, and do not have the primary's checksum yet. */
+  readonly #unverified = new Set<string>();
   #running: Promise<unknown> = Promise.resolve();
   #isEnded = false;
 
@@ -146,21 +149,24 @@ class OpenRepair {
     this.#expectUnchanged();
     switch (step.step) {
       case 'begin':
+        precondition(step.primary !== this.#parts.raft.status.id, 'another node is the primary');
         await this.#refuseRepetition();
         await transaction.begin(step);
         this.#expectUnchanged();
         return await this.#admin.setSuperReadOnly(false);
       case 'delete':
-        this.#counts.unverifiedRanges += 1;
+        this.#expectNamed(step.table);
+        this.#unverified.add(rangeKey(step));
         this.#counts.deleted += await transaction.delete(step.table, step.range);
         return;
       case 'insert':
+        this.#expectNamed(step.table);
         this.#counts.inserted += step.page.rows.length;
         return await transaction.insert(step.table, step.page);
       case 'verify':
         if ((await transaction.checksum(step.table, step.range)) !== step.checksum)
           throw new CompareError('moment', `the copied rows of ${nameOf(step.table)} differ too`);
-        this.#counts.unverifiedRanges -= 1;
+        this.#unverified.delete(rangeKey(step));
         return;
       case 'commit':
         return await this.#commit();
@@ -172,8 +178,7 @@ class OpenRepair {
   async #commit(): Promise<void> {
     const { clock, copies, logger, history } = this.#parts;
     const { primary, tables, unexplained } = this.#begin;
-    if (this.#counts.unverifiedRanges !== 0)
-      throw new CompareError('moment', 'a range of the repair was not verified');
+    precondition(this.#unverified.size === 0, "each replaced range has the primary's checksum");
     await this.transaction.prepare();
     // No server may be built from a copy that has the old rows, even if this node crashes now.
     await copies?.distrust(clock.wallMs());
@@ -194,6 +199,14 @@ class OpenRepair {
     throw new CompareError('never', `${raft.status.id} was repaired for ${earlier} before`);
   }
 
+  /** Only the tables that `begin` names were checked for triggers and computed indexes. */
+  #expectNamed(table: TableName): void {
+    const isNamed = this.#begin.tables.some(
+      ({ schema, name }) => schema === table.schema && name === table.name,
+    );
+    precondition(isNamed, `${nameOf(table)} is among the tables of the repair`);
+  }
+
   #expectUnchanged(): void {
     const { admin, isReplica, raft } = this.#parts;
     const { id, leaderId, term } = raft.status;
@@ -203,6 +216,16 @@ class OpenRepair {
     if (!isSame || !isReplica())
       throw new CompareError('moment', `${id} is not a replica of ${primary} now`);
   }
+}
+
+function rangeKey({
+  table,
+  range,
+}: {
+  readonly table: TableName;
+  readonly range: RowRange;
+}): string {
+  return JSON.stringify([table.schema, table.name, range]);
 }
 
 /**

@@ -5,7 +5,12 @@ import type {
   RequestedRebuild,
 } from '../compare/check-report.ts';
 import { type ComparedNode, faultOf } from '../compare/compare-protocol.ts';
-import { type RowRepairOptions, repairRows, rowTablesOf } from './repair-rows.ts';
+import {
+  type RowRepairOptions,
+  type RowRepairResult,
+  repairRows,
+  rowTablesOf,
+} from './repair-rows.ts';
 
 type Options = Omit<RowRepairOptions, 'replicas' | 'tables'>;
 
@@ -38,7 +43,7 @@ export class ReplicaRepairs {
   ): Promise<void> {
     const options = this.#options;
     const tables = rowTablesOf(differences, () => options.primary !== undefined);
-    const result = tables && (await repairRows({ ...options, replicas: [node], tables }));
+    const result = tables && (await this.#repairRows(node, tables, differences));
     if (result?.kind === 'repaired') this.#repairs.push(...result.repairs);
     else if (result?.kind === 'kept') this.#rebuilds.push({ node, refusal: result.reason });
     else {
@@ -47,6 +52,24 @@ export class ReplicaRepairs {
       const refusal = (await faultOf(request))?.message ?? null;
       this.#rebuilds.push({ node, refusal, ...(result && { copyReason: result.reason }) });
     }
+  }
+
+  /**
+   * The replica first learns that it differs, so that it does not take over with its old rows. If
+   * the repair is broken off, it keeps that knowledge, and the primary compares the tables again.
+   */
+  async #repairRows(
+    node: string,
+    tables: RowRepairOptions['tables'],
+    differences: readonly CheckDifference[],
+  ): Promise<RowRepairResult> {
+    const names = differences.map(({ name }) => name);
+    const replica = this.#options.nodes.find(({ id }) => id === node);
+    if (replica) await faultOf(replica.ask('differs', { add: names, remove: [] }));
+    const result = await repairRows({ ...this.#options, replicas: [node], tables });
+    if (replica && result.kind !== 'kept')
+      await faultOf(replica.ask('differs', { add: [], remove: names }));
+    return result;
   }
 }
 

@@ -1,4 +1,6 @@
+import { precondition } from '../../../base/precondition.ts';
 import type { ReplayBarrier } from '../../replication/repair/core/repair-types.ts';
+import { mayReseed } from '../../replication/repair/core/verdict.ts';
 import type { CheckProgress, CheckReport } from '../compare/check-report.ts';
 import { faultOf } from '../compare/compare-protocol.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';
@@ -51,6 +53,7 @@ export class ReseedRequests {
   ): Promise<RowRepairResult['kind']> {
     const { clock, logger, nodes, raft } = this.#parts;
     const { replicas, entries, signal, onProgress } = round;
+    expectDecided(disputes);
     const rulingOf = (name: string): string | undefined =>
       disputes.find((dispute) => dispute.name === name)?.ruling;
     const disputed = differences.filter(({ name }) => rulingOf(name) !== undefined);
@@ -102,6 +105,7 @@ export class ReseedRequests {
   ): Promise<readonly string[]> {
     const { nodes, raft } = this.#parts;
     const { replicas, entries } = round;
+    expectDecided(disputes);
     await this.#forbidReplay(disputes, replicas, entries);
     const accepting: string[] = [];
     for (const replica of nodes(signal).filter(({ id }) => replicas.includes(id))) {
@@ -143,4 +147,8 @@ export class ReseedRequests {
   #isIncurable({ name, odd }: Pick<Dispute, 'name' | 'odd'>): boolean {
     return odd.every((id) => this.#incurable.has(`${id} ${name}`));
   }
+}
+
+function expectDecided(disputes: readonly Dispute[]): void {
+  precondition(mayReseed(disputes), 'the primary is right about every difference');
 }

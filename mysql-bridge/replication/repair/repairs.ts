@@ -13,6 +13,7 @@ import type { MySqlExit, RebuildMark } from '../server/mysql-server.ts';
 import { CompareError } from './compare-error.ts';
 import type { RebuildStart } from './copy-source.ts';
 import type { Symptom } from './core/damage-types.ts';
+import { expectDeletable, expectReplaceable, type PresentData } from './core/deletion-rules.ts';
 import { RepairMachine } from './core/repair-machine.ts';
 import type {
   MarkFacts,
@@ -100,7 +101,17 @@ export class Repairs {
     this.#server.setMayLead(this.#machine.status.mayLead);
   }
 
+  /**
+   * A replica that awaited a reseed makes its own result of a statement the right one. Copies of
+   * the former primary have the other result, so no server may be built from them any more.
+   */
   promoted(): void {
+    const { copies, logger, raft } = this.#parts;
+    const index = raft.status.commitIndex;
+    if (this.#machine.reseedRequest !== null)
+      copies
+        ?.forbidReplay({ first: index, last: index })
+        .catch((thrown) => logger.warn('verification-failed', { reason: messageOf(thrown) }));
     this.#step({ kind: 'promoted' });
   }
 
@@ -196,10 +207,15 @@ export class Repairs {
     const copy = await this.#untilReplaceable(signal);
     if (copy === 'kept') return;
     const mark = await server.rebuildMark();
+    const present = await this.#presentData();
     signal.throwIfAborted();
+    expectReplaceable(present, this.#hasTurn);
     await this.#replay.write('');
     // Data that is merely old, such as that of a new node, is not worth setting aside.
-    if (mark?.isOutdated === true && copy?.movableFrom !== undefined) await copies?.deleteData();
+    if (mark?.isOutdated === true && copy?.movableFrom !== undefined) {
+      expectDeletable(present, null);
+      await copies?.deleteData();
+    }
     try {
       await server.rebuild(copy);
     } catch (thrown) {
@@ -221,7 +237,7 @@ export class Repairs {
       const { start, facts } = await this.#factsWhenMarked(mark);
       const effects = this.#step({ kind: 'poll', facts });
       signal.throwIfAborted();
-      for (const effect of effects) await this.#carryOut(effect);
+      for (const effect of effects) await this.#carryOut(effect, facts);
       if (this.#machine.status.cause !== 'condemned') return 'kept';
       if (start.kind === 'ready' && this.#hasTurn && facts.spaceFault === null) return start.copy;
       if (effects.length === 0) await clock.delay(pollMs, { signal });
@@ -257,6 +273,13 @@ export class Repairs {
     const { reason = 'it has no data directory', atMs = 0, wasPrimary = false } = mark ?? {};
     const replay = await this.#parts.server.replay().catch(() => null);
     return { reason, atMs, wasPrimary, isUnfinished: replay?.isComplete === false };
+  }
+
+  async #presentData(): Promise<PresentData> {
+    const { server } = this.#parts;
+    const mark = await server.rebuildMark();
+    const isGivenUp = mark !== null || (await this.#markFacts(mark)).isUnfinished;
+    return { isGivenUp, isServerRunning: server.pid !== null };
   }
 
   async #keepData(): Promise<void> {
@@ -303,7 +326,6 @@ export class Repairs {
     while (!signal.aborted && (this.#machine.status.cause ?? 'condemned') !== 'condemned') {
       try {
         const effects = await this.#poll();
-        for (const effect of effects) await this.#carryOut(effect);
         if (effects.at(-1)?.kind === 'poll-again') continue;
       } catch (thrown) {
         endOnAssertion(thrown);
@@ -320,7 +342,9 @@ export class Repairs {
     const facts = await this.#facts(await this.#parts.otherServers(), await this.#copyAtHand());
     // The copy was chosen for the cause at the start of this poll.
     if (this.#closing.signal.aborted || cause !== this.#machine.status.cause) return [];
-    return this.#step({ kind: 'poll', facts });
+    const effects = this.#step({ kind: 'poll', facts });
+    for (const effect of effects) await this.#carryOut(effect, facts);
+    return effects;
   }
 
   async #copyAtHand(): Promise<CopyAtHand> {
@@ -361,7 +385,7 @@ export class Repairs {
     return start.copy?.movableFrom === undefined ? await server.rebuildFault() : null;
   }
 
-  async #carryOut(effect: RepairEffect): Promise<void> {
+  async #carryOut(effect: RepairEffect, facts: RepairFacts): Promise<void> {
     const { clock, copies, logger } = this.#parts;
     switch (effect.kind) {
       case 'distrust-copies':
@@ -374,6 +398,7 @@ export class Repairs {
       case 'mark-for-rebuild':
         return await this.#markForRebuild(effect.rebuildCause);
       case 'delete-data':
+        expectDeletable(await this.#presentData(), facts);
         await this.#replay.write('');
         await copies?.deleteData();
         logger.warn('data-deleted');

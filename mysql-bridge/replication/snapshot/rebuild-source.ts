@@ -1,3 +1,4 @@
+import { precondition } from '../../../base/precondition.ts';
 import type { CopySource, RebuildStart, SeedRequest } from '../repair/copy-source.ts';
 import type { ReplayBarrier } from '../repair/core/repair-types.ts';
 import { isServerReady } from '../role/core/role-servers.ts';
@@ -225,6 +226,7 @@ export class RebuildSource implements CopySource {
   }
 
   async deleteData(): Promise<void> {
+    precondition(this.#parts.bridge.state.kind === 'rebuilding', 'the server is being rebuilt');
     await this.#parts.storage.server.deleteData();
     this.#jobs.failure = null;
   }
@@ -312,7 +314,9 @@ export class RebuildSource implements CopySource {
       freeBytes: await storage.server.freeBytes(),
       neededBytes: isPending ? bytesForClone(cloneBytes, { isBesideOldData: true }) : 0,
     };
-    if (!mustDeleteSetAside(sizes)) return;
+    // A rebuild may have set other data aside meanwhile.
+    if (!mustDeleteSetAside(sizes) || bridge.status.rebuild !== rebuild) return;
+    precondition(bridge.status.repair.marked?.isKeeping !== true, 'no operator is rescuing data');
     await storage.server.deleteSetAside();
     logger.warn('set-aside-deleted', { path: setAside.path, bytes: setAside.bytes });
   }

@@ -1,6 +1,4 @@
-import { mayReseed } from '../../../mysql-bridge/replication/repair/core/verdict.ts';
 import type { Machine } from './machine.ts';
-import { resultCount } from './repair-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { contentOf } from './sim-copy.ts';
 
@@ -18,21 +16,9 @@ export function attendRepairs(cluster: SimCluster): void {
   const { primary } = cluster;
   const kept = servers.find(({ mysqld }) => !mysqld.flaws.lacksRow);
   if (primary?.mysqld.flaws.lacksRow) void primary.node?.transfer(kept?.id ?? null);
-  else if (servers.some(({ mysqld }) => mysqld.flaws.lacksRow) || havePrimariesDiffered(cluster))
+  else if (servers.some(({ mysqld }) => mysqld.flaws.lacksRow))
     primary?.node?.adminPort?.keep(primary.id).catch(() => undefined);
   cluster.simulation.after(visitUs, () => attendRepairs(cluster));
-}
-
-/**
- * A primary was lost, and its successor has another result of a statement. Copies of both may be in
- * use, and clients have seen both results. The primary must have asked for the decision.
- */
-function havePrimariesDiffered({ machines, operator, primary }: SimCluster): boolean {
-  return (
-    operator.everyMember.some(({ ruin }) => ruin !== null) &&
-    resultCount(machines) > 1 &&
-    !mayReseed(primary?.node?.verification?.status.disputes ?? [])
-  );
 }
 
 function hasIntactTable({ mysqld, node, snapshotDisk }: Machine, table: string): boolean {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { CopySource } from '../../../../mysql-bridge/replication/repair/copy-source.ts';
 import { Repairs } from '../../../../mysql-bridge/replication/repair/repairs.ts';
 import { FakeWorld, settle } from '../role/bridge-fakes.ts';
 import { replica } from '../role/test-bridge.ts';
@@ -7,14 +8,18 @@ import { healthyPrimary as healthy } from './repair-peers.ts';
 
 const uuid = '83e5dba5-e55d-11f1-b697-02fc00000001';
 
-async function opened(world: FakeWorld): Promise<Repairs> {
-  const repairs = new Repairs(world.parts, {
-    state: () => ({ kind: 'replica' }),
-    appliedIndex: () => 4,
-    markForRebuild: () => undefined,
-    transfer: () => Promise.resolve(),
-    setMayLead: () => undefined,
-  });
+async function opened(world: FakeWorld, source?: Partial<CopySource>): Promise<Repairs> {
+  const copies = { wantSeed: () => undefined, isLogWhole: () => false, ...source } as CopySource;
+  const repairs = new Repairs(
+    { ...world.parts, ...(source && { copies }) },
+    {
+      state: () => ({ kind: 'replica' }),
+      appliedIndex: () => 4,
+      markForRebuild: () => undefined,
+      transfer: () => Promise.resolve(),
+      setMayLead: () => undefined,
+    },
+  );
   await repairs.open();
   return repairs;
 }
@@ -94,4 +99,48 @@ test('a server that a comparison finds to differ runs until the others can spare
   expect(
     world.calls.list.filter((call) => ['mark-for-rebuild', 'kill', 'rebuild'].includes(call)),
   ).toEqual(['mark-for-rebuild', 'kill', 'rebuild']);
+});
+
+test('a rebuild that finds MySQL running fails, and leaves the server and its data alone', async () => {
+  await using node = await replica();
+
+  await expect(node.bridge.repairs.rebuild(new AbortController().signal)).rejects.toMatchObject({
+    code: 'PRECONDITION_FAILED',
+  });
+
+  expect([node.bridge.state.kind, node.world.calls.list]).toEqual(['replica', []]);
+});
+
+test('data without the rebuild mark is not deleted to make space', async () => {
+  const world = new FakeWorld();
+  world.others = ['n2', 'n3'].map((id) => ({ id, server: healthy }));
+  const repairs = await opened(world, {
+    replacementData: () => Promise.resolve({ kind: 'wait', reason: 'no copy' }),
+    cloneSpaceFault: () => 'a clone does not fit',
+    canDeleteData: () => Promise.resolve(true),
+    deleteData: () => world.calls.make('delete'),
+  });
+
+  await expect(repairs.rebuild(new AbortController().signal)).rejects.toThrow(
+    /PRECONDITION_FAILED.*marked for rebuild/,
+  );
+
+  expect(world.calls.list).toEqual([]);
+});
+
+test("a replica that is promoted before its reseed forbids the former primary's copies", async () => {
+  const world = new FakeWorld();
+  const barriers: unknown[] = [];
+  const repairs = await opened(world, {
+    origin: () => Promise.resolve(null),
+    distrustAfter: () => Promise.resolve(),
+    forbidReplay: async (barrier) => void barriers.push(barrier),
+  });
+  repairs.promoted();
+  await repairs.overruled({ primary: 'n2', reason: 'it differs', after: 3, fromIndex: 4 });
+  world.raft.commit(9);
+
+  repairs.promoted();
+
+  expect(barriers).toEqual([{ first: 9, last: 9 }]);
 });

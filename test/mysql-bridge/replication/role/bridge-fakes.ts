@@ -255,7 +255,7 @@ export class FakeIntake implements Intake {
 
 class FakeServer implements MySqlServer {
   state = 'stopped' as const;
-  pid = 1;
+  pid: number | null = null;
   socketPath = '';
   port = 1;
   adminPort = 2;
@@ -279,9 +279,11 @@ class FakeServer implements MySqlServer {
     return this.#calls.make('prepare');
   }
   start(): Promise<void> {
+    this.pid = 1;
     return this.#calls.make('start');
   }
   kill(): Promise<void> {
+    this.pid = null;
     return this.#calls.make('kill');
   }
   stop(): Promise<void> {

@@ -199,3 +199,16 @@ test('a new leader whose server answers late is promoted all the same', async ()
 
   expect([node.bridge.state.kind, fenceOf(node)]).toEqual(['primary', []]);
 });
+
+test('a new leader is not promoted while Raft is transferring its leadership', async () => {
+  await using node = await replica();
+  node.world.raft.change({ isTransferring: true });
+
+  node.world.lead(3);
+  await node.pass(1000);
+  const during = node.bridge.state.kind;
+  node.world.raft.change({ isTransferring: false });
+  await node.pass(200);
+
+  expect([during, node.bridge.state.kind, fenceOf(node)]).toEqual(['catching-up', 'primary', []]);
+});
