@@ -49,7 +49,12 @@ const describers: Readonly<Partial<Record<EventName, Describe>>> = {
   role: mysqlRoleChanged,
   'transfer-before-stop': (fields, { self }) => switchover(fields, `${self} is stopping`),
   'transfer-to-older-mysql': (fields) =>
-    switchover(fields, `${fields['target']} runs an older MySQL`),
+    switchover(fields, rankCause({ ...fields, why: 'older-mysql' })),
+  'promotion-deferred': (fields, { self }) =>
+    warn(
+      'election',
+      `${self} leads, but prefers ${fields['target']} as the primary: ${rankCause(fields)}`,
+    ),
   'transfer-to-better-node': (fields) => switchover(fields, rankCause(fields)),
   'operator-request': ({ what, by }) => ({ ...info('request', `${what} requested`), by: `${by}` }),
   'operator-request-failed': ({ what, by, outcome, reason }) => ({
@@ -178,6 +183,8 @@ function switchover({ outcome, reason }: LogFields, cause: string): EventDraft {
 }
 
 function rankCause({ target, why }: LogFields): string {
+  if (why === 'older-mysql') return `${target} runs an older MySQL`;
+  if (why === 'faulty-data') return "the leader's data differs or is damaged";
   if (why === 'priority') return `${target} has a higher priority`;
   if (why === 'data-in-doubt')
     return 'the leader may have damaged files, or writes that bypassed the log';

@@ -3,7 +3,9 @@ import { silentLogger } from '../../base/logger.ts';
 import type { TransferReport } from '../../cluster/local-member.ts';
 import { RankWatch } from '../../cluster/rank-watch.ts';
 import type { Ruling } from '../../mysql-bridge/replication/repair/core/verdict.ts';
+import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import { clusterWith, type NodeChange, syncing } from '../support/cluster-status.ts';
+import { verifying, withData } from '../support/data-states.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 const pollSeconds = 5;
@@ -14,6 +16,7 @@ class Watched {
   /** Each as the second of the attempt, its target and its reason. */
   readonly transfers: string[] = [];
   isDeferring = false;
+  readonly bridge: { state: RoleState; letOthersGoFirst(isDeferring: boolean): void };
   readonly #clock = new FakeClock();
   readonly #self: string;
   readonly #watch: RankWatch;
@@ -21,13 +24,14 @@ class Watched {
 
   constructor(self = 'n1', outcome: TransferReport['outcome'] = 'aborted') {
     this.#self = self;
-    this.#watch = new RankWatch({
-      bridge: {
-        state: self === 'n1' ? { kind: 'primary', term: 1 } : { kind: 'undecided' },
-        letOthersGoFirst: (isDeferring) => {
-          this.isDeferring = isDeferring;
-        },
+    this.bridge = {
+      state: self === 'n1' ? { kind: 'primary', term: 1 } : { kind: 'undecided' },
+      letOthersGoFirst: (isDeferring) => {
+        this.isDeferring = isDeferring;
       },
+    };
+    this.#watch = new RankWatch({
+      bridge: this.bridge,
       transfer: (to, why) => {
         this.transfers.push(`${this.#seconds} ${to} ${why}`);
         return Promise.resolve({ outcome, reason: '', from: self, to, durationMs: 0 });
@@ -71,11 +75,27 @@ test.each<[string, readonly NodeChange[], readonly string[]]>([
     [inDoubt('contested'), {}, {}],
     ['0 n2 data-in-doubt'],
   ],
+  [
+    'stays while an operator keeps its data',
+    [inDoubt('contested'), { check: { isRunning: true, last: null, keeps: 'n1' } }, {}],
+    [],
+  ],
   ['stays if all are in doubt', [inDoubt(), inDoubt(), inDoubt()], []],
   ['stays if nobody knows who is right', [inDoubt('tied'), {}], []],
   ['stays if the others should not lead', [inDoubt(), { priority: 0 }], []],
 ])('a primary whose data is in doubt %s', async (_what, nodes, first) => {
   expect((await new Watched().sees(90, ...nodes)).transfers.slice(0, 1)).toEqual(first);
+});
+
+test('a switchover to a node that has long been suspect is not undone at once', async () => {
+  const watched = new Watched();
+  watched.bridge.state = { kind: 'replica' };
+  await watched.sees(100, withData.suspect, {}, {});
+
+  watched.bridge.state = { kind: 'primary', term: 2 };
+  await watched.sees(55, withData.suspect, {}, {});
+
+  expect(watched.transfers).toEqual([]);
 });
 
 test('a transfer that failed is tried again after a minute', async () => {
@@ -124,16 +144,8 @@ test('a follower lets a better follower campaign first, and does not wait for th
 });
 
 function inDoubt(...rulings: readonly Ruling[]): NodeChange {
-  return {
-    verification: {
-      verifiedIndex: 0,
-      unverifiedStatements: 0,
-      unverifiedSeconds: 0,
-      reseed: null,
-      pausedBecause: null,
-      findings: [],
-      doubt: { id: 1, reason: 'root set sql_log_bin' },
-      disputes: rulings.map((ruling) => ({ name: 'd.t', detail: '', odd: ['n2', 'n3'], ruling })),
-    },
-  };
+  return verifying({
+    doubt: { id: 1, reason: 'root set sql_log_bin' },
+    disputes: rulings.map((ruling) => ({ name: 'd.t', detail: '', odd: ['n2', 'n3'], ruling })),
+  });
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
+import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { clusterSettings } from '../../mysql-bridge/formats/protocol/cluster-settings.ts';
 import { runSnapshot } from '../../tools/client/request-snapshot.ts';
 import type { Terminal } from '../../tools/text/terminal.ts';
@@ -14,7 +15,8 @@ import { deadlineScale } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill, killAndAwait, pause, whilePaused } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
-import { untilVerified } from '../support/verified-nodes.ts';
+import { runCommand } from '../support/run-command.ts';
+import { queryEach, untilVerified } from '../support/verified-nodes.ts';
 import { verify } from '../support/verify.ts';
 import { Workload, type WriteHistory } from '../support/workload.ts';
 
@@ -358,6 +360,61 @@ test('a primary whose mysqld hangs hands over as soon as a probe went unanswered
   expect(await violationsOf(history)).toEqual([]);
 });
 
+test.for(['SIGKILL', 'SIGSTOP'] as const)(
+  'a drained follower does not become the primary after a %s of MySQL',
+  async (signal) => {
+    await untilVerified(cluster);
+    const leader = await cluster.leader();
+    const drained = await someFollower();
+    const admin = ['--admin', String(drained.adminPort)];
+    const before = promotionsOf(drained);
+    expect(await runCommand(['drain', drained.id, ...admin])).toMatchObject({ status: 0 });
+
+    kill(leader.mysql.pid, signal);
+    await replaced(cluster.node(leader.node), leader.mysql.pid);
+
+    expect((await cluster.leader()).raft.term).toBeGreaterThan(leader.raft.term);
+    expect(promotionsOf(drained)).toBe(before);
+    expect(await runCommand(['undrain', drained.id, ...admin])).toMatchObject({ status: 0 });
+  },
+);
+
+test.for([
+  ['', 'lost', 1000],
+  [', also if the loss has stopped its replication', 'stopping', 1],
+] as const)(
+  'a follower in doubt with the longest log hands over before it serves, and is repaired%s',
+  async ([, name, updatedId]) => {
+    const table = `harm.${name}`;
+    const leader = await cluster.leader();
+    const [doubting, good] = cluster.nodes.filter(({ id }) => id !== leader.node) as [
+      TestNode,
+      TestNode,
+    ];
+    await queryAt(cluster.node(leader.node), `CREATE TABLE ${table} (id INT PRIMARY KEY, net INT)`);
+    const rows = Array.from({ length: 1000 }, (_, at) => `(${at + 1}, 0)`);
+    await queryAt(good, `INSERT INTO ${table} VALUES ${rows}`);
+    await untilVerified(cluster);
+    const before = promotionsOf(doubting);
+    const count = `SELECT CAST(COUNT(*) AS CHAR) AS n FROM ${table}`;
+
+    await cluster.whileDown(good.id, async () => {
+      await writeWithoutBinlog(doubting, `DELETE FROM ${table} WHERE id <= 100`);
+      await untilStatus(doubting, ({ mysql }) => mysql.dataState === 'in-doubt');
+      await queryAt(doubting, `UPDATE ${table} SET net = 1 WHERE id = 500`);
+      await pause(leader.pid);
+    });
+    await untilStatus(good, ({ verification }) => verification?.disputes?.[0]?.ruling === 'tied');
+    expect(await queryAt(doubting, count)).toEqual([{ n: '1000' }]);
+    await queryAt(good, `UPDATE ${table} SET net = 2 WHERE id = ${updatedId}`);
+    kill(leader.pid, 'SIGCONT');
+
+    await untilVerified(cluster);
+    expect(promotionsOf(doubting)).toBe(before);
+    expect(await queryEach(cluster, count)).toEqual(cluster.nodes.map(() => [{ n: '1000' }]));
+  },
+);
+
 test('an event runs on one server at a time, and moves with the primary (H20)', async () => {
   await using app = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
   await app.query(
@@ -516,4 +573,28 @@ async function untilGone(id: string): Promise<void> {
 
 function hasSetAside(node: TestNode): boolean {
   return existsSync(join(node.directory, 'mysql', 'data.previous'));
+}
+
+function promotionsOf({ id }: TestNode): number {
+  return cluster.logOf(id).filter((line) => JSON.stringify(line).includes('"taking-over"')).length;
+}
+
+async function queryAt({ readWritePort }: TestNode, sql: string): Promise<unknown> {
+  await using app = await connectApp(cluster, readWritePort);
+  return (await app.query(sql))[0];
+}
+
+async function writeWithoutBinlog(node: TestNode, sql: string): Promise<void> {
+  await using root = await connectRoot(node);
+  await whilePaused((await cluster.nodeStatus(node.id)).pid, async () => {
+    for (const one of ['SET GLOBAL super_read_only = 0', 'SET sql_log_bin = 0', sql])
+      await root.query(one);
+  });
+}
+
+async function untilStatus(
+  { id }: TestNode,
+  holds: (status: NodeStatus) => boolean,
+): Promise<void> {
+  await eventually(async () => holds(await cluster.nodeStatus(id)) || null, `${id}: ${holds}`);
 }

@@ -431,3 +431,32 @@ test('with equal logs a leader comes within bounded time, and is about as well a
     { numRuns: 150 },
   );
 });
+
+function rank(leader: LoneNode, ranks: Record<string, number>): void {
+  leader.step({ kind: 'set-ranks', ranks: new Map(Object.entries(ranks)) });
+}
+
+test.each([
+  [95, 'n3'],
+  [60, 'n2'],
+])('if the best-ranked follower has applied %i of 100 entries, %s takes over', (n3, to) => {
+  const leader = leaderWithReports(100, { n2: 100, n3 });
+  rank(leader, { n2: 1, n3: 0 });
+
+  leader.step({ kind: 'transfer-leadership', transferId: 1, target: null });
+
+  const sent = leader.takeSent().filter(({ message }) => message.kind === 'timeout-now');
+  expect(sent).toMatchObject([{ to }]);
+});
+
+test('a leader that lags passes leadership to a worse node only after two election timeouts', () => {
+  const applied = { n2: 100, n3: 20 };
+  const leader = leaderWithReports(20, { n2: 20, n3: 20 });
+  rank(leader, { n1: 0, n2: 2, n3: 0 });
+
+  reportFor(leader, config.electionTicksMax, applied);
+  expect(leader.takeSentOf('timeout-now')).toEqual([]);
+  reportFor(leader, config.electionTicksMax + 1, applied);
+
+  expect(leader.takeSentOf('timeout-now')).not.toEqual([]);
+});

@@ -1,0 +1,49 @@
+import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
+import type { DataState } from '../../mysql-bridge/replication/repair/core/data-states.ts';
+import type { NodeChange } from './cluster-status.ts';
+
+export function verifying(change: Partial<VerificationStatus>): NodeChange {
+  return {
+    verification: {
+      verifiedIndex: 0,
+      unverifiedStatements: 0,
+      unverifiedSeconds: 0,
+      reseed: null,
+      pausedBecause: null,
+      findings: [],
+      ...change,
+    },
+  };
+}
+
+/** What a node reports in each state of its data. */
+export const withData: Readonly<Record<DataState, NodeChange>> = {
+  trusted: {},
+  suspect: { mysql: { isSuspect: true } },
+  'in-doubt': verifying({ doubt: { id: 1, reason: 'root set sql_log_bin' } }),
+  differs: verifying({ differsIn: ['shop.orders'] }),
+  damaged: {
+    mysql: {
+      repair: {
+        state: 'given-up',
+        cause: 'damaged',
+        waitsFor: null,
+        damage: 'page 4',
+        mayLead: true,
+      },
+    },
+  },
+  stopped: {
+    mysql: {
+      standstill: {
+        gtid: 'u:5',
+        statement: '',
+        number: 1032,
+        error: '',
+        kind: 'data',
+        isReplayed: false,
+      },
+    },
+  },
+  discarded: { mysql: { role: 'rebuilding' } },
+};
