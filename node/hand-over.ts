@@ -82,7 +82,7 @@ export async function successorToAwait(parts: NodeParts): Promise<AwaitedSuccess
  */
 async function handOverForStop(parts: NodeParts, logger: Logger): Promise<string | null> {
   const { bridge, control, verification } = parts;
-  if (verification?.status.unverifiedStatements) await verification.verifyNow(verifyMsMax);
+  if (verification.status.unverifiedStatements) await verification.verifyNow(verifyMsMax);
   if (bridge.state.kind !== 'primary') return null;
   const { askedNode: self, nodes } = await control.peers.status();
   // A node that does not answer must not be preferred to one that is known to be behind.

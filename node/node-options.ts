@@ -36,7 +36,7 @@ export interface NodeObserver {
   built(parts: {
     readonly bridge: Bridge;
     readonly ledger: TransactionLedger;
-    readonly verification: Verification | null;
+    readonly verification: Verification;
   }): void;
   /** The term in which responses may now leave the node; null if none may. */
   gateChanged(term: number | null): void;

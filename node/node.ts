@@ -50,7 +50,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
     bootstrap: declared?.bootstrap,
     comparison,
     consumers: parts.buildConsumerHost(),
-    snapshots: snapshots?.forAdmin,
+    snapshots: snapshots.forAdmin,
     log: raft,
     entries: storage.store.repairer,
   });
@@ -71,8 +71,8 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   lifetime.own(comparison);
   parts.keepSettings();
   if (isNew) onProgress('initializing the MySQL data directory');
-  if (snapshots !== undefined) lifetime.own(snapshots.manager).open();
-  if (verification !== null) await lifetime.own(verification).open();
+  lifetime.own(snapshots.manager).open();
+  await lifetime.own(verification).open();
   await bridge.open();
   comparison.open();
   publishView();

@@ -46,7 +46,6 @@ import { buildSource, type SourceAccess, sourceAccounts } from './wiring/source-
 import { buildDiskSpaceWatch, buildSpace } from './wiring/space-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
 import { buildVerification, type RepairFiles, repairFiles } from './wiring/verify-wiring.ts';
-import { noSnapshots } from './without-server.ts';
 import type { NodeSource } from './world.ts';
 import type { WriteSpace } from './write-space.ts';
 
@@ -75,13 +74,12 @@ export class NodeParts {
   readonly control: ControlPlane;
   readonly zoneLag: ZoneLag;
   readonly comparison: NodeComparison;
-  /** Null in most runs of the simulation. */
-  readonly verification: Verification | null;
+  readonly verification: Verification;
   readonly #foundation: NodeFoundation;
   /** The account with which this process logs in to its own MySQL. */
   readonly #account: InternalAccount;
   readonly #intake: IntakeHolder = { current: null };
-  readonly #repairFiles: RepairFiles | null;
+  readonly #repairFiles: RepairFiles;
   readonly #replay: NodeReplay;
   readonly #gate: NodeGate;
   readonly #statements: StatementWatch;
@@ -152,8 +150,8 @@ export class NodeParts {
       bridge,
       access,
       connect: () => this.#connect(),
-      copies: storage.snapshots?.forRepairs,
-      rebuilds: this.#repairFiles?.rebuilds,
+      copies: storage.snapshots.forRepairs,
+      rebuilds: this.#repairFiles.rebuilds,
       verification: () => this.verification,
       cluster: () => peers.status(),
     });
@@ -240,7 +238,7 @@ export class NodeParts {
   #buildSnapshots(): void {
     const { storage, installation } = this.#foundation;
     const { bridge, server, source, control } = this;
-    storage.snapshots?.build({
+    storage.snapshots.build({
       ...storage,
       bridge,
       server,
@@ -307,10 +305,9 @@ export class NodeParts {
     if (manager !== undefined) shell.lifetime.own(manager);
   }
 
-  #buildVerification(): Verification | null {
+  #buildVerification(): Verification {
     const { shell, storage, installation } = this.#foundation;
     const { raft, ledger, snapshots } = storage;
-    if (this.#repairFiles === null || snapshots === undefined) return null;
     return buildVerification({
       raft,
       ledger,
@@ -360,13 +357,13 @@ export class NodeParts {
       dataDirectory: config.dataDirectory,
       otherServers: async () =>
         otherServers(await this.control.peers.status(), raft.status, installation.version),
-      copies: storage.snapshots?.forRepairs,
-      records: this.#repairFiles && {
+      copies: storage.snapshots.forRepairs,
+      records: {
         ...this.#repairFiles,
-        firstUnverified: () => this.verification?.firstUnverified ?? null,
+        firstUnverified: () => this.verification.firstUnverified,
       },
-      onRefusal: () => this.verification?.askPrimaryToFlush(),
-      compareAll: async (reason) => await this.verification?.compareAll(reason),
+      onRefusal: () => this.verification.askPrimaryToFlush(),
+      compareAll: async (reason) => await this.verification.compareAll(reason),
       dumpServerId: deriveServerId(config.clusterId, `${config.node} dump`),
       dumpUuid: deriveUuid(config.clusterId, `${config.node} dump`),
     });
@@ -406,14 +403,14 @@ export class NodeParts {
         blockers: await this.#gate.blockers(),
       }),
       transfer: (target) => this.#transfer(target),
-      verifyNow: async (msMax) => await this.verification?.verifyNow(msMax),
+      verifyNow: async (msMax) => await this.verification.verifyNow(msMax),
       keepMarked: () => this.bridge.repairs.keep(),
       drain: shell.drain,
       replay: this.#replay.decider,
       changeMembers: (request) => changeMembers(raft, shell.config, request),
       requireTls: () => requireTls(transport),
       formats: storage.formats,
-      takeSnapshot: () => snapshots?.manager.request() ?? noSnapshots,
+      takeSnapshot: () => snapshots.manager.request(),
       suspects: () => this.#statements.suspects(),
       applyStatementRequest: (event) => this.#statements.take(event),
     };
@@ -438,11 +435,11 @@ export class NodeParts {
       server: this.server,
       version: installation.version,
       check: this.comparison.status,
-      verification: this.verification?.status,
+      verification: this.verification.status,
       lostAccounts: this.#accountWatch.problem,
       space: this.#space.status,
       disk: this.#disk.status,
-      snapshots: storage.snapshots?.manager.status,
+      snapshots: storage.snapshots.manager.status,
       ...linkStatus(storage.transport),
       writes: this.control.watch.writes,
       refusedStatements: this.#statements.refused,

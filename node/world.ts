@@ -131,10 +131,9 @@ export interface World {
   readonly createMoveWatch?: (options: MoveWatchOptions) => MoveWatch;
   /** Without it the zones of unreachable members are forgotten at a restart. */
   openZonesFile?(dataDirectory: string): StateFile;
-  /** Without it a node has no snapshots, and keeps its whole log. */
-  openSnapshotStorage?(options: SnapshotDirectoryOptions): Promise<SnapshotStorage>;
-  /** Opens a state file of verification or repair. Without it, statements are not verified. */
-  readonly stateFile?: (path: string) => StateFile;
+  openSnapshotStorage(options: SnapshotDirectoryOptions): Promise<SnapshotStorage>;
+  /** Opens a state file of verification or repair. */
+  readonly stateFile: (path: string) => StateFile;
   /** Replaces the comparison of real servers over HTTP. */
   readonly comparedNode?: (id: string, session: string) => ComparedNode;
   /** Replaces the SQL with which a repair changes rows. */

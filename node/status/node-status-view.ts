@@ -49,11 +49,11 @@ export interface StatusFacts {
   /** The version of MySQL. */
   readonly version: string;
   readonly check: CheckStatus;
-  readonly verification: VerificationStatus | undefined;
+  readonly verification: VerificationStatus;
   readonly lostAccounts: string | null;
   readonly disk: DiskStatus | null;
   readonly space: SpaceStatus;
-  readonly snapshots: SnapshotStatus | undefined;
+  readonly snapshots: SnapshotStatus;
   readonly refusedStatements: readonly SuspectStatement[];
   readonly refusals: readonly PeerRefusal[];
   /** Whether links between nodes must use TLS. */
@@ -121,8 +121,8 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     flowControl: facts.flowControl,
     move: facts.move,
     zones: facts.zones,
-    ...(facts.verification && { verification: facts.verification }),
-    ...(facts.snapshots && { snapshots: facts.snapshots }),
+    verification: facts.verification,
+    snapshots: facts.snapshots,
   };
 }
 

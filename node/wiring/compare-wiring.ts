@@ -56,13 +56,12 @@ export interface CompareWiring {
   readonly intake: { readonly current: BinlogIntake | null };
   /** A new connection to this node's server. */
   readonly connect: () => SqlConnection;
-  /** Returns null in simulations that do not verify statements. */
-  readonly verification: () => Verification | null;
+  readonly verification: () => Verification;
   readonly cluster: () => Promise<ClusterStatus>;
   /** The credentials for the admin ports of other nodes. */
   readonly access: PeerAccess;
-  readonly copies: CopySource | undefined;
-  readonly rebuilds: RebuildHistory | undefined;
+  readonly copies: CopySource;
+  readonly rebuilds: RebuildHistory;
 }
 
 const minutesOfDay = 24 * 60;
@@ -94,24 +93,24 @@ export class NodeComparison implements CheckHost {
       node: config.node,
       role: () => bridge.state.kind,
       intake: () => intake.current,
-      ticket: () => wiring.verification()?.ticket,
-      onFlush: () => wiring.verification()?.flush(),
+      ticket: () => wiring.verification().ticket,
+      onFlush: () => wiring.verification().flush(),
       onDamage: (damage) => bridge.repairs.damaged(damage),
       onRecord: (record) => this.#background.receive(record),
       onRepair: (request) => this.rowRepairs.step(request),
       repairProgress: () => this.rowRepairs.progress,
       onEnd: () => void this.rowRepairs.stop(),
       onOutvoted: (names) => bridge.repairs.outvoted(names),
-      onVerified: (request) => wiring.verification()?.verified(request),
-      onChecked: async (request) => await wiring.verification()?.checked(request),
-      onDiffers: async (request) => await wiring.verification()?.differences.change(request),
+      onVerified: (request) => wiring.verification().verified(request),
+      onChecked: async (request) => await wiring.verification().checked(request),
+      onDiffers: async (request) => await wiring.verification().differences.change(request),
       onReseed: (request) => bridge.repairs.overruled(request),
     });
     const { percent, pauseMinutes, minutesPerDay } = config.check;
     this.#background = new BackgroundCheck({
       clock,
       logger: wiring.logger,
-      file: world.stateFile?.(dataPath(config.dataDirectory, 'check')) ?? null,
+      file: world.stateFile(dataPath(config.dataDirectory, 'check')),
       pauseMs: pauseMinutes * 60_000,
       share: percent / 100,
       dailyMs: (minutesPerDay ?? (minutesOfDay * percent) / 100) * 60_000,
@@ -168,7 +167,7 @@ export class NodeComparison implements CheckHost {
     ).finally(() => {
       this.#keeps = null;
     });
-    verification()?.recheck();
+    verification().recheck();
     return report;
   }
 

@@ -4,9 +4,10 @@ import {
   type NodeStatus,
   reachedOf,
 } from '../../cluster/status/node-status.ts';
-import { isOutOfService } from '../../cluster/status/rank.ts';
+import { serverHealthOf } from '../../cluster/status/server-health.ts';
 import { Backlog } from '../../mysql-bridge/replication/flow/backlog.ts';
 import { CommitFlowControl } from '../../mysql-bridge/replication/flow/flow-control.ts';
+import { dataRules } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { NodeShell } from '../shell.ts';
 import type { NodeStorage } from './storage-wiring.ts';
@@ -61,8 +62,7 @@ function roleOf({ state, isGateOpen }: ServerState): 'primary' | 'leaving' | 'ot
  * replication.
  */
 function mayLead(status: NodeStatus): boolean {
-  const { mysql, verification } = status;
-  const isFlawed = Boolean(verification?.reseed) || Boolean(mysql.repair?.damage);
-  const isAllowed = mysql.repair?.mayLead ?? true;
-  return mysql.role !== witnessRole && !isOutOfService(status) && isAllowed && !isFlawed;
+  const { data, drain, isElectable } = serverHealthOf(status);
+  const isLastResort = dataRules[data].mayLead === 'last-resort';
+  return status.mysql.role !== witnessRole && drain === 'none' && isElectable && !isLastResort;
 }

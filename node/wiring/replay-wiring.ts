@@ -29,7 +29,7 @@ export function buildReplay(wiring: {
   readonly version: string;
   readonly connect: DeciderOptions['connect'];
   readonly role: DeciderOptions['role'];
-  readonly verification: () => Verification | null;
+  readonly verification: () => Verification;
 }): NodeReplay {
   const { world, logger, raft, ledger, connect, version, role, verification } = wiring;
   const { clock } = world;
@@ -39,10 +39,10 @@ export function buildReplay(wiring: {
     feed: world.createReplay?.({
       ...shared,
       logger,
-      compare: async (index, guess) => await verification()?.guesses.add(index, guess),
+      compare: async (index, guess) => await verification().guesses.add(index, guess),
       askPrimary: async (index, question) =>
-        (await verification()?.guesses.askPrimary(index, question)) ?? null,
-      onReplaced: async (index) => await verification()?.compareRetried(index, null),
+        (await verification().guesses.askPrimary(index, question)) ?? null,
+      onReplaced: async (index) => await verification().compareRetried(index, null),
     }),
     decider: new Decider({ ...shared, raft, ledger, role, serverId }),
   };

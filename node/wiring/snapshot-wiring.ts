@@ -51,15 +51,14 @@ export class NodeSnapshots {
   readonly #options: Pick<NodeOptions, 'config' | 'logger' | 'world'>;
   #manager: SnapshotManager | null = null;
 
-  /** Undefined in a simulation without snapshots. */
-  static open(
+  static async open(
     options: Pick<NodeOptions, 'config' | 'logger' | 'world'>,
-  ): Promise<NodeSnapshots> | undefined {
+  ): Promise<NodeSnapshots> {
     const { config, logger, world } = options;
-    const opening = world.openSnapshotStorage?.(
+    const storage = await world.openSnapshotStorage(
       storageOptions(config, { clock: world.clock, logger }),
     );
-    return opening?.then((storage) => new NodeSnapshots(storage, options));
+    return new NodeSnapshots(storage, options);
   }
 
   private constructor(

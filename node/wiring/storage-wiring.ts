@@ -9,8 +9,7 @@ import { NodeSnapshots } from './snapshot-wiring.ts';
 
 /** The parts of a node that read their state from disk, and Raft on top of them. */
 export interface NodeStorage extends Consensus {
-  /** Undefined in a simulation without snapshots. */
-  readonly snapshots: NodeSnapshots | undefined;
+  readonly snapshots: NodeSnapshots;
   readonly ledger: TransactionLedger;
   readonly timings: CommitTimings;
 }
@@ -29,11 +28,11 @@ export async function openStorage(
   const snapshots = await NodeSnapshots.open(wiring);
   const consensus = buildRaft(store, wiring, {
     observer: timings,
-    ...(snapshots && { snapshots: snapshots.forRaft }),
+    snapshots: snapshots.forRaft,
   });
   const ledger = await TransactionLedger.open({
     raft: consensus.raft,
-    snapshots: snapshots?.forLedger,
+    snapshots: snapshots.forLedger,
     repairer: store.repairer,
     checkpointPath: dataPath(config.dataDirectory, 'ledger'),
     ...(world.files !== undefined && { checkpointFiles: world.files.checkpoint }),

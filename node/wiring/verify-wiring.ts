@@ -19,9 +19,7 @@ export interface RepairFiles {
   readonly rebuilds: RebuildHistory;
 }
 
-/** Null in simulations that do not verify statements. */
-export function repairFiles({ stateFile }: World, dataDirectory: string): RepairFiles | null {
-  if (stateFile === undefined) return null;
+export function repairFiles({ stateFile }: World, dataDirectory: string): RepairFiles {
   return {
     saved: new VerificationState(stateFile(dataPath(dataDirectory, 'verification'))),
     rebuilds: new RebuildHistory(stateFile(dataPath(dataDirectory, 'rebuildHistory'))),
