@@ -34,7 +34,7 @@ function numberOf(err: Uint8Array): number {
 export function asAnswer(bytes: Uint8Array, expectedSequence: number): Uint8Array {
   const isUnsolicited = bytes[sequenceAt] === 0 && bytes[wireHeaderBytes] === ResponseHeader.err;
   if (!isUnsolicited || expectedSequence === 0) return bytes;
-  const answer = bytes.slice();
+  const answer = new Uint8Array(bytes);
   answer[sequenceAt] = expectedSequence;
   return answer;
 }

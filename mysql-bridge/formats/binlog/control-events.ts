@@ -170,7 +170,8 @@ export function buildHeartbeat(
  * one out of place. Otherwise the receiver would assume that the server has restarted.
  */
 export function patchFormatDescription(event: Uint8Array): Uint8Array {
-  const patched = event.slice();
+  // The `slice` of a Buffer would share its memory.
+  const patched = new Uint8Array(event);
   const view = new DataView(patched.buffer);
   view.setUint32(createdOffset, 0, true);
   view.setUint32(logPosOffset, 0, true);

@@ -117,7 +117,10 @@ export class EventScanner {
     const isWhole = current.left === 0;
     // What arrives with the end of the event needs no copy.
     if (current.headHeld < current.headBytes) {
-      this.#keepHead(current, isWhole ? bytes : bytes.slice(0, current.headBytes));
+      this.#keepHead(
+        current,
+        isWhole ? bytes : new Uint8Array(bytes.subarray(0, current.headBytes)),
+      );
     }
     if (isWhole) this.#end(current);
   }

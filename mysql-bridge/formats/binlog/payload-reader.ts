@@ -55,7 +55,7 @@ export class PayloadReader {
     while (rest.length > 0) {
       if (this.#event === null) {
         if (rest.length < eventHeaderBytes) {
-          this.#heldHeader = rest.slice();
+          this.#heldHeader = new Uint8Array(rest);
           break;
         }
         this.#event = openEvent(rest);

@@ -222,7 +222,7 @@ export class TransactionAssembler {
             'events without checksums: binlog_checksum must be CRC32',
           );
         }
-        this.#effects.push({ kind: 'format-description', event: event.slice() });
+        this.#effects.push({ kind: 'format-description', event: new Uint8Array(event) });
         break;
       case EventType.heartbeat:
         this.#beat(readHeartbeat(reader, header.logPos));

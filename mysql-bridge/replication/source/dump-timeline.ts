@@ -198,7 +198,7 @@ function atHeadOfFile(
 }
 
 function withoutChecksum(event: Uint8Array): Uint8Array {
-  const bare = event.slice(0, -eventChecksumBytes);
+  const bare = new Uint8Array(event.subarray(0, -eventChecksumBytes));
   new DataView(bare.buffer).setUint32(eventSizeOffset, bare.length, true);
   return bare;
 }

@@ -352,7 +352,7 @@ export class SourceSession {
       file,
       offset,
       // Copy the bytes, which are a view on the socket's chunk.
-      exclude: exclude.slice(),
+      exclude: new Uint8Array(exclude),
       position,
       sequence,
       heartbeatPeriodNs: this.#heartbeatPeriodNs(),

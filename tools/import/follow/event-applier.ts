@@ -128,7 +128,7 @@ export class EventApplier {
     if (version === this.#sourceVersion) return;
     if (this.#sourceVersion !== '') await rows.commit();
     this.#sourceVersion = version;
-    await writer.run(binlogSql([patchFormatDescription(new Uint8Array(event))]));
+    await writer.run(binlogSql([patchFormatDescription(event)]));
     // The event leaves gtid_next to the next event, as it does on a replica.
     await writer.run("SET SESSION gtid_next = 'AUTOMATIC'");
   }

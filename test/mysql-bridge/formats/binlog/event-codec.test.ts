@@ -119,6 +119,12 @@ describe('events built here', () => {
 
     expect(header).toMatchObject({ logPos: 0, flags: 0 });
     expect(body).toMatchObject({ kind: 'format-description', created: 0 });
+
+    const chunk = Buffer.from(new ArrayBuffer(60 + inUse.length)).fill(0xff);
+    chunk.set(inUse, 60);
+    const before = Buffer.from(chunk);
+    expect(patchFormatDescription(chunk.subarray(60))).toEqual(patchFormatDescription(inUse));
+    expect(chunk).toEqual(before);
   });
 
   test('a GTID event with every optional field round-trips', () => {
