@@ -158,7 +158,10 @@ export class SecureLogin {
     const payload = packet.subarray(wireHeaderBytes);
     if (this.#phase === 'response') {
       this.#phase = 'log-in';
-      this.#capabilities = new DataView(packet.buffer).getUint32(wireHeaderBytes, true);
+      this.#capabilities = new DataView(packet.buffer, packet.byteOffset).getUint32(
+        wireHeaderBytes,
+        true,
+      );
       this.#toSession(
         withoutClearPassword(payload, readFirstLogin(payload)),
         sequence - this.#ahead,
