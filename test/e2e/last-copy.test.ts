@@ -82,7 +82,7 @@ test('data that version 0.3.0 has marked is kept, with one host dead and no binl
     const reason = 'a session turned its binlog off';
     const mark = { version: 1, reason, gtids: '', isFresh: true, at: new Date().toISOString() };
     writeFileSync(join(data, 'binraft-condemned.json'), encodeChecked(mark));
-    for await (const file of glob(join(data, 'binlog.0*'))) rmSync(file);
+    for await (const file of glob(join(data, 'binlog.[0-9]*'))) rmSync(file);
     nodes.start(id);
   }
 

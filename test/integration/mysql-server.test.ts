@@ -107,7 +107,7 @@ test('a new server has no GTIDs, has the internal account, and keeps its secrets
     asRoot.destroy();
 
     expect(rows).toEqual([{ executed: '', is_read_only: 1 }]);
-    expect(logs).toMatchObject([{ Log_name: 'binlog.000001' }]);
+    expect(logs).toMatchObject([{ Log_name: 'binlog.1000000001' }]);
     expect(users).toHaveLength(3);
     expect((await stat(join(directory, 'root.password'))).mode & 0o777).toBe(0o600);
     expect((await stat(join(directory, 'my.cnf'))).mode & 0o777).toBe(0o600);

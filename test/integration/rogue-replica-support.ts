@@ -16,8 +16,8 @@ const clock = new SystemClock();
 const traceDetail = 16;
 const acksPeriodMs = 20;
 
-/** A position after every binlog file. MySQL compares file names as strings. */
-export const farFile: BinlogPosition = { file: 'binlog.999999', offset: 4n };
+/** A position after every binlog file, whether MySQL compares the names as text or as numbers. */
+export const farFile: BinlogPosition = { file: 'binlog.2147483647', offset: 4n };
 
 export async function executedOn(connection: Connection): Promise<GtidSet> {
   const [rows] = await connection.query<RowDataPacket[]>('SELECT @@GLOBAL.gtid_executed AS e');

@@ -7,6 +7,7 @@ import { ProgressDeadline, whileProgressing } from '../../../base/progress-deadl
 import { classifyAccount, writeAccountMark } from './account-mark.ts';
 import { repairAccounts } from './account-repair.ts';
 import { type ActivityMeter, meterOf } from './activity-meter.ts';
+import { reserveBinlogNumbers } from './binlog-numbers.ts';
 import { serverEnvironment } from './client-address.ts';
 import { installSnapshot } from './copy/install-snapshot.ts';
 import type { SnapshotCopy } from './copy/snapshot-files.ts';
@@ -155,6 +156,7 @@ export class MysqldProcess implements MySqlServer {
     await rotateErrorLog(this.errorLogPath);
     await removeApplierFiles(this.#temporaryDirectory);
     await removeSocketFiles(this.socketPath);
+    await reserveBinlogNumbers(this.dataDirectory, this.#options);
     try {
       await this.#startOnce(endsAsked);
     } catch (error) {
