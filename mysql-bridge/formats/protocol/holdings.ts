@@ -2,6 +2,8 @@
 export interface SessionHoldings {
   /** The number of its user variables. */
   readonly variables: number;
+  /** It has a statement from PREPARE; null if MySQL keeps no complete list of statements. */
+  readonly hasNamedStatements: boolean | null;
   /**
    * The entries in its lists of prepared statements: one for each statement of a driver, two for
    * each made by PREPARE, and one for each of the two lists that has ever been long.

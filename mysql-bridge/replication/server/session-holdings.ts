@@ -8,7 +8,8 @@ import { readEnvironment } from './session-environment.ts';
 import type { SqlRow } from './sql-session.ts';
 
 // User variables are counted by their allocations, because MySQL's own list of them must never be
-// read: the server crashes if a session has a variable whose name is longer than 64 bytes.
+// read: the server crashes if a session has a variable whose name is longer than 64 bytes. Prepared
+// statements are counted too, unless MySQL lists them, for which it must instrument all statements.
 
 type Query = (sql: string) => Promise<readonly SqlRow[]>;
 
@@ -26,6 +27,8 @@ const statementMemory = 'memory/sql/Prepared_statement::infrastructure';
 const handlerMemory = 'memory/sql/THD::handler_tables_hash';
 /** A variable or a handler takes two allocations. Their list takes at most one more. */
 const allocationsPerEntry = 2;
+/** A list is allocated again when it grows beyond this many entries. */
+const shortListMax = 10;
 
 /** The instruments of `performance_schema` that this file needs, besides that of metadata locks. */
 export const holdingsInstruments: readonly string[] = [
@@ -48,19 +51,35 @@ export async function readHoldings(
   await query('SET @probe = 1');
   const [row] = await query('SELECT CONNECTION_ID() AS id');
   if (row === undefined) return null;
-  const own = (await readSessions(query, [idOf(row)])).get(idOf(row));
+  const own = (await readSessions(query, [idOf(row)], false)).get(idOf(row));
   const locks = await query(`SELECT 1 FROM performance_schema.metadata_locks
     WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()`);
   if (own?.variables !== 1 || own.statementEntries < 2 || locks.length === 0) return null;
+  const areListed = await listsStatements(query);
   return {
     environment: () => readEnvironment(query),
     locks: () => readLocks(query),
     sessions: async (connectionIds) => {
-      const sessions = await readSessions(query, connectionIds);
+      const sessions = await readSessions(query, connectionIds, areListed);
       return new Map([...sessions].filter(([id]) => !unmeasured.has(id)));
     },
   };
 }
+
+/** Whether MySQL lists every prepared statement. The session of `query` must have one. */
+async function listsStatements(query: Query): Promise<boolean> {
+  const rows = await query(`SELECT 1 FROM performance_schema.prepared_statements_instances
+    WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()
+      AND NOT EXISTS (SELECT 1 FROM performance_schema.setup_instruments
+        WHERE NAME LIKE 'statement/%' AND ENABLED = 'NO')
+      AND NOT EXISTS (SELECT 1 FROM performance_schema.global_status
+        WHERE VARIABLE_VALUE <> '0' AND VARIABLE_NAME IN (
+          'Performance_schema_prepared_statements_lost', 'Performance_schema_nested_statement_lost'))`);
+  return rows.length > 0;
+}
+
+const hasNamedSql = `thread.THREAD_ID IN (SELECT /*+ SUBQUERY(MATERIALIZATION) */ OWNER_THREAD_ID
+  FROM performance_schema.prepared_statements_instances WHERE STATEMENT_NAME IS NOT NULL)`;
 
 /** Without autocommit, CALL and SHOW VARIABLES leave shared locks that protect no data. */
 async function readLocks(query: Query): Promise<ReadonlyMap<number, HeldLocks>> {
@@ -80,6 +99,7 @@ async function readLocks(query: Query): Promise<ReadonlyMap<number, HeldLocks>> 
 async function readSessions(
   query: Query,
   connectionIds: readonly number[],
+  areListed: boolean,
 ): Promise<ReadonlyMap<number, SessionHoldings>> {
   const rows = await query(`
     SELECT PROCESSLIST_ID AS id, IFNULL(RESOURCE_GROUP, 'USR_default') AS resource_group,
@@ -87,6 +107,8 @@ async function readSessions(
       ${allocationsSql(variableMemory)} AS variables,
       ${allocationsSql(statementMemory)} AS statements,
       ${allocationsSql(handlerMemory)} AS handlers,
+      ${allocationsSql(handlerMemory, 'HIGH')} AS handlers_peak,
+      ${areListed ? hasNamedSql : 'NULL'} AS has_named,
       PROCESSLIST_ID IN (SELECT ID FROM information_schema.INNODB_SESSION_TEMP_TABLESPACES
         JOIN information_schema.INNODB_TEMP_TABLE_INFO USING (SPACE)
         WHERE PURPOSE = 'USER') AS has_temporary
@@ -97,8 +119,8 @@ async function readSessions(
   return new Map(rows.map((row) => [idOf(row), holdingsOf(row)]));
 }
 
-function allocationsSql(instrument: string): string {
-  return `(SELECT CURRENT_COUNT_USED FROM performance_schema.memory_summary_by_thread_by_event_name
+function allocationsSql(instrument: string, count: 'CURRENT' | 'HIGH' = 'CURRENT'): string {
+  return `(SELECT ${count}_COUNT_USED FROM performance_schema.memory_summary_by_thread_by_event_name
     WHERE THREAD_ID = thread.THREAD_ID AND EVENT_NAME = '${instrument}')`;
 }
 
@@ -106,12 +128,22 @@ function holdingsOf(row: SqlRow): SessionHoldings {
   const isolation = textOf(row, 'isolation');
   return {
     variables: Math.floor(Number(row['variables']) / allocationsPerEntry),
-    statementEntries: Number(row['statements']),
+    hasNamedStatements: textOf(row, 'has_named') === '' ? null : Number(row['has_named']) !== 0,
+    statementEntries: Number(row['statements']) - (countsEmptyLists(row) ? 2 : 0),
     hasTemporaryTables: Number(row['has_temporary']) !== 0,
     hasHandlers: Number(row['handlers']) >= allocationsPerEntry,
     hasResourceGroup: textOf(row, 'resource_group') !== 'USR_default',
     transaction: isolation === '' ? null : { isolation, access: textOf(row, 'access') },
   };
+}
+
+/**
+ * A thread that is instrumented from its start also counts the lists that each session begins with:
+ * one of handlers, and two of statements.
+ */
+function countsEmptyLists(row: SqlRow): boolean {
+  const isShort = Number(row['handlers_peak']) <= shortListMax * allocationsPerEntry;
+  return isShort && Number(row['handlers']) % allocationsPerEntry === 1;
 }
 
 function idOf(row: SqlRow): number {

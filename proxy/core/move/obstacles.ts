@@ -22,7 +22,8 @@ export function holdingsObstacle(
 ): string | null {
   if (holdings.hasHandlers) return 'it has a table open with HANDLER';
   if (holdings.hasTemporaryTables) return 'it has a temporary table';
-  if (holdings.statementEntries >= driverStatements + 2) return 'it has a statement from PREPARE';
+  if (holdings.hasNamedStatements ?? holdings.statementEntries >= driverStatements + 2)
+    return 'it has a statement from PREPARE';
   if (holdings.hasResourceGroup) return 'it is in a resource group';
   const isTooMany = holdings.variables > userVariablesMax;
   return isTooMany ? `it has more than ${userVariablesMax} user variables` : null;
