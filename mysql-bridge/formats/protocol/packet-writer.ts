@@ -31,6 +31,10 @@ export class PacketWriter {
     return this.#sequence;
   }
 
+  get isBetweenPackets(): boolean {
+    return this.#payloadLeft === 0;
+  }
+
   /**
    * A new command starts at 0; an answer starts one after the last wire packet of what it answers.
    */

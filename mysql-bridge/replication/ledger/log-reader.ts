@@ -24,12 +24,13 @@ const batchBytesMax = 256 * 1024;
  */
 export async function* readLog(
   log: ReadableLog,
-  range: { readonly first: LogIndex; readonly last: LogIndex },
+  range: { readonly first: LogIndex; readonly last: LogIndex; readonly signal?: AbortSignal },
 ): AsyncGenerator<readonly Entry[], void> {
   const turn = log.turn ?? (() => nextTurn());
   let first = range.first;
   while (first <= range.last) {
     const entries = await log.read({ first, last: range.last, bytesMax: batchBytesMax });
+    range.signal?.throwIfAborted();
     const newest = entries.at(-1);
     assert(newest !== undefined, `a read of entries ${first} to ${range.last} gave none`);
     yield entries;

@@ -9,6 +9,7 @@ import type { Gtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { CommittedMark } from './committed-marks.ts';
 import { LedgerError } from './errors.ts';
+import { probeFinalFragment } from './final-fragment.ts';
 import type { Gaps, MissingTransaction } from './ledger.ts';
 import { writeCheckpoint } from './ledger-checkpoint.ts';
 import type { LedgerLimits, LedgerPace, TransactionLedgerOptions } from './ledger-options.ts';
@@ -185,6 +186,12 @@ export class TransactionLedger {
     return logIndex(Math.min(mark.index, this.#raft.status.commitIndex));
   }
 
+  /** Whether Raft has committed all transactions of this GTID set by now. */
+  async hasCommitted(gtids: string): Promise<boolean> {
+    await this.caughtUpTo(this.#raft.status.commitIndex);
+    return this.errantOf(GtidSet.parse(gtids)).isEmpty;
+  }
+
   /** The first transaction of the log that is missing in `executed`; null when there is none. */
   async missingIn(executed: GtidSet): Promise<MissingTransaction | null> {
     const mark = await this.#appliedMarkOf(executed);
@@ -321,7 +328,7 @@ export class TransactionLedger {
     const last = this.#state.index;
     for await (const entries of readLog(this.#raft, { first: logIndex(from.index + 1), last })) {
       for (const entry of entries) {
-        const transaction = scan.take(entry);
+        const transaction = scan.take(entry) ?? (await probeFinalFragment(this.#raft, entry, last));
         if (transaction === null) continue;
         if (!executed.has(transaction.gtid)) {
           const mark = { index: logIndex(transaction.firstIndex - 1), committed };

@@ -13,6 +13,7 @@ import { isOneShot } from '../../formats/protocol/commands.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
 import { PacketWriter } from '../../formats/protocol/packet-writer.ts';
 import type { WayBack } from '../consumers/way-back.ts';
+import { probeFinalFragment } from '../ledger/final-fragment.ts';
 import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
 import { TransactionScan } from '../ledger/transaction-scan.ts';
 import { ConsumerPosition } from './consumer-position.ts';
@@ -101,6 +102,9 @@ export class DumpStream {
   #position: ConsumerPosition | null = null;
   #feed: EventFeed | null = null;
   #leaderSeenMs: number;
+  /** The dump has found its first entry, after which its first file is named. */
+  #isPlaced = false;
+  #writes = 0;
 
   constructor(options: DumpStreamOptions) {
     this.#options = options;
@@ -136,7 +140,9 @@ export class DumpStream {
     signal.addEventListener('abort', wake, { once: true });
     const stopHeartbeats =
       this.#heartbeatPeriodMs > 0
-        ? clock.every(Math.max(this.#heartbeatPeriodMs / 2, heartbeatCheckMsMin), wake)
+        ? clock.every(Math.max(this.#heartbeatPeriodMs / 2, heartbeatCheckMsMin), () =>
+            this.#tick(),
+          )
         : () => {};
     try {
       return await this.#dump();
@@ -160,6 +166,7 @@ export class DumpStream {
         ? ((await this.#refusalOf(executed)) ?? (await this.#seek(executed)))
         : await this.#seekPosition(position);
     if (refusal !== null) return this.#refused(refusal);
+    this.#isPlaced = true;
     if (this.#isConsumer) this.#position = new ConsumerPosition(this.#nextIndex);
     this.#feed = this.#options.openFeed?.(this.#feedOutput, executed, this.#options.signal) ?? null;
     for (;;) {
@@ -260,7 +267,8 @@ export class DumpStream {
     const position = asked === startOfLog ? { ...asked, index: firstIndex } : asked;
     if (position.index < firstIndex) return purged(firstIndex);
     const known = ledger.ledgerIndex;
-    const index = position.index > known + 1 ? null : await indexAfter(position, log, known);
+    const index =
+      position.index > known + 1 ? null : await indexAfter(position, log, { last: known, signal });
     if (index !== null) {
       this.#nextIndex = index;
       return null;
@@ -278,8 +286,7 @@ export class DumpStream {
     const { log, ledger, signal } = this.#options;
     while (this.#nextIndex <= ledger.ledgerIndex) {
       const range = { first: this.#nextIndex, last: ledger.ledgerIndex };
-      for await (const entries of readLog(log, range)) {
-        signal.throwIfAborted();
+      for await (const entries of readLog(log, { ...range, signal })) {
         for (const entry of entries) {
           if (this.#isOver || !(await this.#sendEntry(entry, executed))) return;
           this.#nextIndex = logIndex(entry.index + 1);
@@ -296,7 +303,7 @@ export class DumpStream {
     if (this.#sendingUntil === null) {
       // The rest of a transaction that was left out, or of an abandoned one.
       if (payload.fragment > 0) return true;
-      const finalIndex = payload.isFinal ? entry.index : await this.#finalIndexOf(entry.index);
+      const finalIndex = payload.isFinal ? entry.index : await this.#finalIndexOf(entry);
       if (finalIndex === 'unfinished') return false;
       if (finalIndex === 'abandoned') return true;
       if (this.#isLeftOut(logged, executed)) return true;
@@ -329,11 +336,7 @@ export class DumpStream {
       write: (bytes) => this.#keep(this.#packets.part(bytes)),
       isFull: () => this.#partsBytes >= writeBytesMax,
       flush: () => this.#flush(),
-      keepAlive: async () => {
-        if (!this.#isHeartbeatDue) return;
-        if (!timeline.isPastHeartbeats) this.#add(timeline.heartbeat());
-        await this.#flush();
-      },
+      keepAlive: () => this.#keepAlive(),
     };
   }
 
@@ -346,20 +349,22 @@ export class DumpStream {
   }
 
   /**
-   * Reads ahead to the final fragment of the transaction that begins here, because committed
+   * Looks ahead for the final fragment of the transaction that begins here, because committed
    * fragments can still be abandoned. Nothing is sent before that fragment is committed, or a
    * replica could wait inside a transaction that never ends (G9).
    */
-  async #finalIndexOf(firstIndex: LogIndex): Promise<Fate> {
-    const { log, ledger } = this.#options;
+  async #finalIndexOf(entry: Entry): Promise<Fate> {
+    const { log, ledger, signal } = this.#options;
+    const found = await probeFinalFragment(log, entry, ledger.ledgerIndex);
+    if (found !== null) return found.finalIndex;
+    const firstIndex = entry.index;
     const scan = new TransactionScan(logIndex(firstIndex - 1));
     let first = firstIndex;
     for (;;) {
       const last = ledger.ledgerIndex;
-      for await (const entries of readLog(log, { first, last })) {
+      for await (const entries of readLog(log, { first, last, signal })) {
         const fate = fateIn(entries, scan, firstIndex);
         if (fate !== 'unfinished') return fate;
-        await this.#keepConsumerWaiting();
       }
       if (this.#isOneShot || this.#ending !== null) return 'unfinished';
       first = logIndex(last + 1);
@@ -369,11 +374,11 @@ export class DumpStream {
     }
   }
 
-  /** A consumer leaves a silent node, and reading ahead through a gigabyte takes seconds. */
-  async #keepConsumerWaiting(): Promise<void> {
-    if (!this.#isConsumer || !this.#isHeartbeatDue) return;
-    this.#begin();
-    await this.#sendHeartbeat();
+  /** A client leaves a silent source, so heartbeats go out whatever the dump is waiting for. */
+  #tick(): void {
+    if (this.#wake !== null) this.#wake.resolve();
+    // The dump notices a closed connection by its signal.
+    else if (this.#isPlaced && this.#writes === 0) this.#keepAlive().catch(() => undefined);
   }
 
   get #isHeartbeatDue(): boolean {
@@ -403,17 +408,21 @@ export class DumpStream {
     while (ledger.ledgerIndex < index && this.#ending === null) {
       await this.#nextWake();
       if (ledger.ledgerIndex >= index) return;
-      if (this.#isHeartbeatDue) await this.#sendHeartbeat();
+      if (this.#isHeartbeatDue) await this.#keepAlive();
       if (this.#isConsumer) this.#endIfCutOff();
     }
   }
 
-  async #sendHeartbeat(): Promise<void> {
+  /** If a heartbeat is due, sends what is buffered, and the heartbeat where one may stand. */
+  async #keepAlive(): Promise<void> {
+    if (!this.#isHeartbeatDue) return;
     const { timeline } = this.#options;
-    if (timeline.isPastHeartbeats) {
+    this.#begin();
+    if (timeline.isPastHeartbeats && this.#sendingUntil === null) {
       for (const event of timeline.beginFile(this.#nextIndex)) this.#add(event);
     }
-    this.#add(timeline.heartbeat());
+    const isAtGap = this.#packets.isBetweenPackets && this.#events.isBetweenTransactions;
+    if (isAtGap && !timeline.isPastHeartbeats) this.#add(timeline.heartbeat());
     await this.#flush();
   }
 
@@ -442,7 +451,9 @@ export class DumpStream {
     this.#parts = [];
     this.#partsBytes = 0;
     this.#lastWriteMs = this.#options.clock.monotonicMs();
+    this.#writes += 1;
     await Promise.all(writes.map((bytes) => this.#options.sink.write(bytes)));
+    this.#writes -= 1;
   }
 }
 

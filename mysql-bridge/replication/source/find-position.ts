@@ -1,7 +1,8 @@
-import { EntryKind } from '../../../raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { decodeEntryPayload } from '../../formats/binlog/entry-payload.ts';
 import { firstBinlogOffset } from '../../formats/protocol/commands.ts';
+import { probeFinalFragment } from '../ledger/final-fragment.ts';
 import { type ReadableLog, readLog } from '../ledger/log-reader.ts';
 import { type LoggedTransaction, TransactionScan } from '../ledger/transaction-scan.ts';
 import { isNextInFile, type LogicalClock, readLogicalClock } from './dump-timeline.ts';
@@ -15,13 +16,13 @@ import type { LogFilePosition } from './log-file-position.ts';
 export async function indexAfter(
   { index, offset }: LogFilePosition,
   log: ReadableLog,
-  last: LogIndex,
+  limits: { readonly last: LogIndex; readonly signal: AbortSignal },
 ): Promise<LogIndex | null> {
   let passed: LogicalClock | null = null;
   let next = index;
   for await (const { clock, firstIndex, finalIndex } of withPositions(log, {
     first: index,
-    last,
+    ...limits,
   })) {
     if (passed !== null && !isNextInFile(clock, passed)) break;
     if (clock.end > offset) return firstIndex;
@@ -34,16 +35,24 @@ export async function indexAfter(
 /** The transactions of this range, each with its position in the binlog of its server. */
 async function* withPositions(
   log: ReadableLog,
-  range: { readonly first: LogIndex; readonly last: LogIndex },
+  range: { readonly first: LogIndex; readonly last: LogIndex; readonly signal: AbortSignal },
 ): AsyncGenerator<LoggedTransaction & { readonly clock: LogicalClock }> {
   const scan = new TransactionScan(logIndex(range.first - 1));
   let clock: LogicalClock | null = null;
   for await (const entries of readLog(log, range)) {
     for (const entry of entries) {
-      const payload = entry.kind === EntryKind.data ? decodeEntryPayload(entry.payload) : null;
-      if (payload?.fragment === 0) clock = readLogicalClock(payload);
-      const transaction = scan.take(entry);
-      if (transaction !== null && clock !== null) yield { ...transaction, clock };
+      clock = clockAt(entry) ?? clock;
+      const transaction = scan.take(entry) ?? (await probeFinalFragment(log, entry, range.last));
+      if (transaction === null || clock === null) continue;
+      yield { ...transaction, clock };
+      if (transaction.finalIndex > entry.index)
+        return yield* withPositions(log, { ...range, first: logIndex(transaction.finalIndex + 1) });
     }
   }
+}
+
+/** Null unless a transaction begins with this entry. */
+function clockAt(entry: Entry): LogicalClock | null {
+  const payload = entry.kind === EntryKind.data ? decodeEntryPayload(entry.payload) : null;
+  return payload?.fragment === 0 ? readLogicalClock(payload) : null;
 }
