@@ -13,6 +13,7 @@ import { writableTerm } from './core/role-machine.ts';
 import { isServerUp } from './core/role-servers.ts';
 import type { RoleState } from './core/role-types.ts';
 import { classifyExecuted, classifyMissing, type Trust } from './core/server-trust.ts';
+import { type ReplicaProgress, StallPolls } from './core/stall-polls.ts';
 import { MissingPolls, ReplicationStopPolls } from './core/trust-polls.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { ServerMonitor } from './server-monitor.ts';
@@ -20,6 +21,7 @@ import { ServerMonitor } from './server-monitor.ts';
 /** A wait of this length is the first sign of a fault. */
 const overdueMs = scaledDeadline(1000);
 const commitsStuckMs = scaledDeadline(5000);
+const replicaStallMs = scaledDeadline(30_000);
 /** A server at rest gets all checks in one of this many polls. */
 const restPolls = 10;
 
@@ -48,6 +50,7 @@ export class ServerWatch {
   readonly #applier: ApplierManager;
   readonly #missing = new MissingPolls();
   readonly #stopPolls = new ReplicationStopPolls();
+  readonly #stallPolls = new StallPolls(replicaStallMs);
   readonly #backoff = new IdleBackoff(restPolls);
   /** The `gtid_executed` of the last poll with all checks; null unless that found no fault. */
   #checkedGtids: string | null = null;
@@ -305,8 +308,23 @@ export class ServerWatch {
     feedTrust(trust);
   }
 
+  /** Null if the server does not replicate, or `status` names what is in its way. */
+  #replicaProgress(): ReplicaProgress | null {
+    const { ledger, raft, server } = this.#context.parts;
+    const following = this.#following();
+    const activity = server.progress ?? null;
+    const cause = this.#server.applier.heldBy ?? this.replicationStop ?? this.#diskFault;
+    if (following === null || activity === null || cause !== null) return null;
+    // The fragments of a transaction that is still arriving cannot be applied yet.
+    const hasAll = ledger.committed.isSubsetOf(following.executed);
+    const index = hasAll ? ledger.ledgerIndex : following.appliedIndex;
+    return { index, activity, commitIndex: raft.status.commitIndex };
+  }
+
   #onReplicaFaults(faults: readonly string[]): void {
-    this.#replicaFaults = faults;
+    const progress = faults.length === 0 ? this.#replicaProgress() : null;
+    const stall = this.#stallPolls.observe(progress, this.#context.parts.clock.monotonicMs());
+    this.#replicaFaults = stall === null ? faults : [stall];
     // A full disk stops a replica in several ways, and a restart fixes none of them.
     const mayHelp = this.#following() !== null && this.#diskFault === null;
     const isApplierStuck = mayHelp && faults.some(isApplierError);
