@@ -1,5 +1,7 @@
+import type { Gtid } from '../mysql-bridge/formats/binlog/gtid.ts';
 import type { LogIndex, Term } from '../raft/core/types.ts';
 import type { ProposalReceipt } from '../raft/raft-api.ts';
+import { ackMarkOf } from './core/ack-mark.ts';
 import type { SharedGate } from './shared-gate.ts';
 
 /**
@@ -40,6 +42,11 @@ export class CommitRounds {
       this.#pending.push({ round, term, lastIndex: (firstIndex + count - 1) as LogIndex });
     }
     return receipt;
+  }
+
+  /** Tells the workers of the newest transaction that an acknowledgement is about to release. */
+  acking(gtid: Gtid): void {
+    this.#gate.setAckMark(ackMarkOf(gtid));
   }
 
   /**

@@ -109,6 +109,7 @@ export class NodeProxy implements ProxyContract {
       survey: () => this.#holdings.survey(),
       holdings: (connectionId) => this.#holdings.session(connectionId),
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
+      isCommitted: async (gtids) => (await options.isCommitted?.(gtids).catch(() => false)) ?? true,
       readSettings: async () => await this.#admission?.readSettings(),
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
       killAbandoned: (connectionId) => {

@@ -137,6 +137,8 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly requiresTls?: boolean;
   /** Searches this node's log, and never rejects. Without it such outcomes stay unknown. */
   readonly findCommit?: (question: CommitQuestion) => Promise<CommitVerdict>;
+  /** Whether the committed log has this GTID set. Without it the server is believed. */
+  readonly isCommitted?: (gtids: string) => Promise<boolean>;
   /** Accounts have no settings when this is left out. */
   readonly admission?: AdmissionBackend;
   /** Whether the drills in the settings of accounts take effect. */
@@ -171,7 +173,7 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly reservedUsers: readonly string[];
   /** The user of `accounts.administrator`, whose sessions may end those of others. */
   readonly administrator?: string | undefined;
-  /** The `mysql.options` that are equal on all nodes. A session may set such a value again. */
+  /** The `mysql.options` that may affect results. A session may set such a value again. */
   readonly serverSettings?: Readonly<Record<string, string>>;
   readonly clock: Clock;
   readonly logger: Logger;

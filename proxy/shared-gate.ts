@@ -23,7 +23,14 @@ import type { MoveCounts } from './proxy-api.ts';
  */
 const Round = { requested: 0, started: 1, confirmed: 2 } as const;
 
-const Log = { term: 0, commitIndex: 1, raftTerm: 2, membershipIndex: 3, incarnation: 4 } as const;
+const Log = {
+  term: 0,
+  commitIndex: 1,
+  raftTerm: 2,
+  membershipIndex: 3,
+  incarnation: 4,
+  ackMark: 5,
+} as const;
 
 /** The part of Raft's status on which term probes rest. */
 export interface RaftPosition {
@@ -156,6 +163,16 @@ export class SharedGate {
   /** Main thread only. On the primary, before the acknowledgements up to this index are sent. */
   setCommitIndex(index: number): void {
     Atomics.store(this.#log, Log.commitIndex, BigInt(index));
+  }
+
+  /** See `ackMarkOf`. */
+  get ackMark(): bigint {
+    return Atomics.load(this.#log, Log.ackMark);
+  }
+
+  /** Main thread only, before the acknowledgement is sent. */
+  setAckMark(mark: bigint): void {
+    Atomics.store(this.#log, Log.ackMark, mark);
   }
 
   /** All numbers are 0 on a node whose Raft has not started. No leader has that term. */

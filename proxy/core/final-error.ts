@@ -6,6 +6,8 @@ import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/prot
 const sequenceAt = 3;
 /** `ER_SERVER_SHUTDOWN` of `mysqld_error.h`. */
 const shutdown = 1053;
+/** `ER_BINLOG_LOGGING_IMPOSSIBLE`. */
+const loggingImpossible = 1598;
 /** Matches `#`, an SQLSTATE, and the prefix of the proxy's error codes. */
 const sessionEndPrefix = /^#(?:08S01|08007)PROXY_/;
 const textAt = 3;
@@ -21,6 +23,14 @@ export function isShutdown(packet: Uint8Array): boolean {
  */
 export function isSessionEndError(err: Uint8Array): boolean {
   return sessionEndPrefix.test(String.fromCharCode(...err.subarray(textAt, textAt + 12)));
+}
+
+/**
+ * Whether the server aborts, because it cannot write its binlog. The statement may have committed:
+ * the session that has filled a file opens the next one after its commit.
+ */
+export function isAbortError(err: Uint8Array): boolean {
+  return numberOf(err) === loggingImpossible;
 }
 
 function numberOf(err: Uint8Array): number {

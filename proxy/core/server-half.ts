@@ -4,15 +4,13 @@ import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.
 import type { LoginFacts } from './login/login-machine.ts';
 import { type OwnAnswer, readOwnAnswer } from './own-statements.ts';
 import type { SessionEffect } from './session-types.ts';
-import { ResponseStream } from './wire/response-stream.ts';
-import type { StateChange } from './wire/state-report.ts';
+import { type ReportListener, ResponseStream } from './wire/response-stream.ts';
 import { StatementCursors } from './wire/statement-cursors.ts';
 
-export interface ServerHalfOptions {
+export interface ServerHalfOptions extends ReportListener {
   /** Reading from the server pauses while this many bytes of a response are held. */
   readonly heldBytesMax: number;
   readonly emit: (effect: SessionEffect) => void;
-  readonly onChange: (change: StateChange) => void;
 }
 
 /**
@@ -32,10 +30,7 @@ export class ServerHalf {
   constructor(login: Pick<LoginFacts, 'capabilities' | 'isTracked'>, options: ServerHalfOptions) {
     this.#options = options;
     this.#capabilities = login.capabilities;
-    this.response = new ResponseStream(
-      login.capabilities,
-      login.isTracked ? options.onChange : undefined,
-    );
+    this.response = new ResponseStream(login.capabilities, login.isTracked ? options : undefined);
   }
 
   send(bytes: Uint8Array): void {
@@ -51,7 +46,7 @@ export class ServerHalf {
     return encodePacket(writeOk({ ...plainOk, status }, this.#capabilities), sequence);
   }
 
-  /** Keeps a part of the response until leadership is confirmed. */
+  /** Keeps a part of the response until leadership and its commits are confirmed. */
   hold(bytes: Uint8Array): void {
     const { emit, heldBytesMax } = this.#options;
     if (this.response.heldBytes === 0) emit({ kind: 'held' });

@@ -1,3 +1,4 @@
+import { fromLatin1 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { asksAboutPreviousStatement } from './move/previous-statement.ts';
 import { SeenVariables } from './move/seen-variables.ts';
@@ -5,7 +6,7 @@ import { UnreportedState } from './move/unreported-state.ts';
 import type { LostCommand } from './outcome.ts';
 import { isPoolReset } from './parted-client.ts';
 import { PreparedStatements } from './prepared-statements.ts';
-import type { CommandRecord, SessionArrival } from './session-types.ts';
+import type { CommandRecord, SessionArrival, SessionMachineOptions } from './session-types.ts';
 import { type Confirming, TransactionSteps } from './transaction-steps.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
 import type { StateChange } from './wire/state-report.ts';
@@ -21,6 +22,7 @@ export class SessionCommands {
   #code = -1;
   #text: Uint8Array | null = null;
   #isWhole = true;
+  #hasSetGtidTracking = false;
   readonly #unreported = new UnreportedState();
   /** The latest COM_SET_OPTION, whose effect cannot be read from the server. */
   #option: Uint8Array | null = null;
@@ -64,6 +66,11 @@ export class SessionCommands {
     return this.#code === CommandCode.query && this.#text !== null && isPoolReset(this.#text);
   }
 
+  /** Whether the client gets the GTIDs in an OK. A forwarding node decides that for its own. */
+  wantsGtids({ isForwarded = false, serverSettings = {} }: SessionMachineOptions): boolean {
+    return this.#hasSetGtidTracking || isForwarded || 'session_track_gtids' in serverSettings;
+  }
+
   /** A login or a change of user has begun. */
   logIn(capabilities: number): void {
     this.prepared.logIn(capabilities);
@@ -82,6 +89,8 @@ export class SessionCommands {
     const kind = this.prepared.begin(run, text);
     this.latest = { kind, inTransaction: before.inTransaction };
     if (text !== null) this.variables.record(text, kind);
+    if (text !== null && (kind === 'set' || kind === 'other'))
+      this.#hasSetGtidTracking ||= /session_track_gtids/i.test(fromLatin1(text));
     this.#isWhole = run.isLast;
     this.#code = run.code;
     this.#text = text;
@@ -112,6 +121,7 @@ export class SessionCommands {
   }
 
   #reset(): void {
+    this.#hasSetGtidTracking = false;
     this.variables.clear();
     this.#unreported.clear();
     this.#backwardPrograms = null;

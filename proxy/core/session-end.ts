@@ -63,7 +63,7 @@ export class SessionEnd {
     const turn = this.#machine.turn();
     const { phase, response } = turn;
     // The client has received part of a packet, and would read an error as the rest of it.
-    const cutsPacket = phase === 'turn' && response.isReleased && !response.isAtBoundary;
+    const cutsPacket = phase === 'turn' && response.isPacketOpen;
     if (phase === 'quit') this.close();
     else if (phase === 'inquiry') this.conclude('unknown');
     else if (cutsPacket) this.abort('the end cuts a packet');

@@ -201,6 +201,8 @@ export class SessionMachine {
         this.#guard.report(change);
         this.#commands.report(change);
       },
+      onCommit: (gtids) => this.#options.commits?.()?.report(gtids),
+      wantsGtids: () => this.#commands.wantsGtids(this.#options),
     });
   }
 
@@ -217,6 +219,7 @@ export class SessionMachine {
     else if (bytes.length === 0) return;
     else if (mayEndSilently && this.#end.endsSilently(bytes)) return;
     else if (!isAsked) this.#pass(bytes);
+    else if (this.#response.hasAbortError) this.#end.report('server-lost');
     else this.#answered(bytes, gate);
   }
 
@@ -250,7 +253,9 @@ export class SessionMachine {
     const response = this.#response;
     this.#guard.answer(followed);
     const bytes = response.numbered(followed, this.#client.nextSequence);
-    if (!response.isReleased && !gate.mayLeave && !this.#commands.steps.mayLeave(response)) {
+    const needsRound =
+      !response.isReleased && !gate.mayLeave && !this.#commands.steps.mayLeave(response);
+    if (needsRound || this.#options.commits?.()?.isPending) {
       this.#server.hold(bytes);
       return;
     }
@@ -260,7 +265,7 @@ export class SessionMachine {
   }
 
   #releaseHeld(gate: GateView): void {
-    if (this.#response.heldBytes === 0) return;
+    if (this.#response.heldBytes === 0 || this.#options.commits?.()?.isPending) return;
     this.#server.release(this.#pass);
     this.#afterPassing(gate);
   }

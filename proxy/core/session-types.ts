@@ -178,6 +178,13 @@ export interface Admission {
   answered(answer: Omit<StepAnswer, 'isAnswered'>, kind: StatementKind): void;
 }
 
+export interface CommitCheck {
+  /** Takes the GTID set of an OK. */
+  report(gtids: string): void;
+  /** The log may lack a reported transaction. The input `confirmed` follows when it has all. */
+  readonly isPending: boolean;
+}
+
 export interface SessionMachineOptions {
   /** A read-only session cannot leave an outcome unknown. */
   readonly access: 'read-write' | 'read-only';
@@ -193,7 +200,7 @@ export interface SessionMachineOptions {
   readonly heldBytesMax: number;
   /** Accounts that may not log in through the proxy: those of the node itself. */
   readonly reservedUsers: readonly string[];
-  /** The `mysql.options` that are equal on all nodes, by MySQL's names. */
+  /** The `mysql.options` that may affect results, by MySQL's names. */
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
   /** See `ProxyLimits`. */
   readonly alterTableBytesMax?: number | null;
@@ -219,6 +226,8 @@ export interface SessionMachineOptions {
   readonly inquirer?: () => 'this-node' | 'other-node' | 'nobody';
   /** Whether this user may log in although the port is full. All may when this is left out. */
   readonly hasCapacityFor?: ((user: string) => boolean) | undefined;
+  /** Null unless the server is the local primary. */
+  readonly commits?: () => CommitCheck | null;
   /** Every command passes when this is left out. */
   readonly admission?: Admission;
   /** See `KillContext`. KILL passes as it is when this is left out. */

@@ -1,12 +1,14 @@
 import { type CommitForecast, noHead } from '../core/commit-forecast.ts';
+import { ReportedCommits } from './reported-commits.ts';
 import type { RoundWaiter } from './round-queue.ts';
 import type { SessionHost } from './session-host.ts';
 
 /**
  * Decides when a session's response may be sent: once this node is known to have been the leader
- * after the command arrived.
+ * after the command arrived, and the log has what the command has committed.
  */
 export class Confirmation {
+  readonly commits: ReportedCommits;
   readonly #session: RoundWaiter;
   readonly #host: SessionHost;
   readonly #forecast: CommitForecast;
@@ -21,6 +23,7 @@ export class Confirmation {
     this.#session = session;
     this.#host = host;
     this.#forecast = host.world.createForecast();
+    this.commits = new ReportedCommits(host, () => session.confirmed());
   }
 
   get isGiven(): boolean {
@@ -59,6 +62,7 @@ export class Confirmation {
 
   /** The response has left, or never will. */
   end(): void {
+    this.commits.forget();
     this.#setInTurn(false);
     if (!this.#isAwaited) return;
     this.#isAwaited = false;

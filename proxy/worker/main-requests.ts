@@ -16,6 +16,7 @@ export interface MainServices {
   survey(nothing: null): Promise<Survey | null>;
   holdings(connectionId: number): Promise<SessionHoldings | null>;
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;
+  isCommitted(gtids: string): Promise<boolean>;
   /** Settles when the workers have been sent the settings that the accounts have now. */
   readSettings(nothing: null): Promise<void>;
   killQuery(connectionId: number): Promise<void>;

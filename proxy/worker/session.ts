@@ -168,19 +168,17 @@ export class Session {
     this.#drop();
   }
 
-  /** The round that a held response waited for is confirmed. */
+  /** A round or a commit that a held response waited for is confirmed. It may need both. */
   confirmed(): void {
-    if (this.#state === 'open' && this.#checkPermission()) {
+    if (this.#state === 'open' && this.#checkPermission() && this.#view().mayLeave)
       this.#step({ kind: 'confirmed' }, this.#view());
-    }
   }
 
   holdEnded(): void {
     this.leaderChange.reconsider();
     if (this.#state === 'opening') this.attach();
-    else if (this.#state === 'open' && this.#server !== null && this.#checkPermission()) {
+    else if (this.#state === 'open' && this.#server !== null && this.#checkPermission())
       this.#step({ kind: 'hold-ended' }, this.#view());
-    }
   }
 
   /** Called several times a second. */
@@ -190,6 +188,7 @@ export class Session {
       this.attach();
     this.leaderChange.sweep(now);
     this.#admission.sweep(now);
+    this.#confirmation.commits.poll();
     this.#endIfDrained(null);
     if (!this.#times.isOverdue) return;
     switch (this.#state) {
@@ -232,6 +231,7 @@ export class Session {
       ...machineSettings(this.port, this.#host, () => this.#server),
       inquirer: () => this.leaderChange.inquirer,
       admission: this.#admission,
+      commits: () => (this.#isOnPrimary ? this.#confirmation.commits : null),
       hasCapacityFor,
       forwardedTls: () => forwardedTlsOf(this.binding, this.#tls),
     });

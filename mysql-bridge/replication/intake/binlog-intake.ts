@@ -64,6 +64,8 @@ export interface IntakeRounds {
   propose(propose: () => ProposalReceipt): ProposalReceipt;
   /** Reports the leader's commit index, before the acks for it are sent. */
   committed(commitIndex: LogIndex, term: Term): void;
+  /** Reports the newest transaction that an ack covers, before that ack is sent. */
+  acking?(gtid: Gtid): void;
 }
 
 /** Flow control, which can make a transaction wait before it is proposed. */
@@ -382,7 +384,8 @@ export class BinlogIntake implements Intake {
   }
 
   #sendAck(position: BinlogPosition): void {
-    this.#unacked.acking(position);
+    const gtid = this.#unacked.acking(position);
+    if (gtid !== null) this.#options.commitRounds?.acking?.(gtid);
     this.#client?.sendAck(position);
     this.#options.writeBack?.acked(position);
   }

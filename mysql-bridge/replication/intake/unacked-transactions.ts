@@ -26,14 +26,19 @@ export class UnackedTransactions {
     if (this.#waiting.length < transactionsMax) this.#waiting.push({ gtid, position });
   }
 
-  /** Records an ack for this transaction and all earlier ones. Call it before sending the ack. */
-  acking({ file, offset }: BinlogPosition): void {
+  /**
+   * Records an ack for this transaction and all earlier ones. Call it before sending the ack.
+   * Returns the transaction, unless it was not tracked.
+   */
+  acking({ file, offset }: BinlogPosition): Gtid | null {
     const at = this.#waiting.findIndex(
       ({ position }) => position.file === file && position.offset === offset,
     );
-    this.#newestAcked = this.#waiting[at]?.gtid ?? 'unknown';
+    const gtid = this.#waiting[at]?.gtid ?? null;
+    this.#newestAcked = gtid ?? 'unknown';
     // An untracked transaction came after all tracked ones.
     this.#waiting = at === -1 ? [] : this.#waiting.slice(at + 1);
+    return gtid;
   }
 
   /**

@@ -102,15 +102,8 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // busy.
     ['create_admin_listener_thread', 'ON'],
     ['loose_mysqlx', 'OFF'],
-    // TLS serves only accounts that require it. Other local connections are unencrypted.
     ['auto_generate_certs', 'OFF'],
-    ...(identityPath === null
-      ? ([['tls_version', '']] as const)
-      : ([
-          ['ssl_cert', identityPath],
-          ['ssl_key', identityPath],
-          ['ssl_ca', identityPath],
-        ] as const)),
+    ...tlsOptions(identityPath),
     ['log_error_verbosity', 2],
     ['log_error_suppression_list', 'MY-013595,MY-010068,MY-010069'],
     // The same on every node, whatever zone each machine is in (HAZARDS H22).
@@ -126,6 +119,8 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['binlog_row_metadata', 'FULL'],
     [strictMode, 'OFF'],
     ['session_track_system_variables', trackedVariables.join(',')],
+    // The proxy holds an OK until the log has the transactions that it names.
+    ['session_track_gtids', 'OWN_GTID'],
     // Generated invisible primary keys are neither shown nor dumped.
     ...(isAtLeast(version, '8.0.30')
       ? ([['show_gipk_in_create_table_and_information_schema', 'OFF']] as const)
@@ -138,7 +133,9 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     // dump is reading or has yet to read (HAZARDS H34). 0 would keep all files.
     ['binlog_expire_logs_seconds', 1],
     ['max_allowed_packet', 1024 * 1024 * 1024],
-    ['replica_net_timeout', 10],
+    // The source is this node, whose end closes the connection. No heartbeat fits inside an event,
+    // and a replica that reconnects begins its transaction again.
+    ['replica_net_timeout', 3600],
     // A server receives its own transactions after a rebuild, or when a transaction that was cut
     // from its binlog committed after all. Without this it would silently skip them by their server
     // id.
@@ -153,6 +150,12 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
       ? []
       : ([['binlog_transaction_dependency_tracking', 'WRITESET']] as const)),
   ];
+}
+
+/** TLS serves only accounts that require it. Other local connections are unencrypted. */
+function tlsOptions(identityPath: string | null): readonly Option[] {
+  if (identityPath === null) return [['tls_version', '']];
+  return ['ssl_cert', 'ssl_key', 'ssl_ca'].map((name) => [name, identityPath]);
 }
 
 function redoLogOptions({ tuning, version }: ServerConfigOptions): readonly Option[] {

@@ -51,6 +51,9 @@ const neverCarried: ReadonlySet<string> = new Set([
  */
 const dependsOnRole = 'innodb_strict_mode';
 
+/** The proxy needs this on, and a server of version 0.4.0 or earlier has it off by default. */
+const gtidTracking = 'session_track_gtids';
+
 /** Reads all variables as one value, because hundreds of rows per session slow a switchover. */
 export function* readValues(): Dialogue<Values> {
   const [[json = '{}'] = []] =
@@ -84,7 +87,9 @@ export function* restoreVariables({ changed, defaults }: SystemVariables): Dialo
     const values = yield* readValues();
     const isOther = ([name, value]: Setting): boolean => values.get(name) !== value;
     const required = changed.filter(isOther);
-    const optional = defaults.filter(isOther).filter(([name]) => values.has(name));
+    const optional = defaults
+      .filter(isOther)
+      .filter(([name]) => values.has(name) && name !== gtidTracking);
     if (attempt === attemptsMax || required.length + optional.length === 0)
       return required.find(([name, value]) => !hasFlags(name, value, values))?.[0] ?? null;
     for (const setting of optional) yield* setIfAllowed(setting);

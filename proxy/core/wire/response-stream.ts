@@ -6,11 +6,18 @@ import {
 } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { ClientErrorCode, KillNotice } from '../client-error.ts';
-import { asAnswer, isSessionEndError } from '../final-error.ts';
+import { asAnswer, isAbortError, isSessionEndError } from '../final-error.ts';
 import type { ResponseShape } from './command-table.ts';
 import { PacketWalker } from './packet-walker.ts';
 import { ResponseTracker } from './response-tracker.ts';
 import { readStateReport, type StateChange } from './state-report.ts';
+
+/** Takes what the server reports in its OK packets. */
+export interface ReportListener {
+  onChange(change: StateChange): void;
+  onCommit(gtids: string): void;
+  wantsGtids(): boolean;
+}
 
 /**
  * Follows the server's bytes after its greeting: finds where each response ends, and buffers a
@@ -19,22 +26,24 @@ import { readStateReport, type StateChange } from './state-report.ts';
 export class ResponseStream {
   readonly #walker = new PacketWalker();
   readonly #tracker: ResponseTracker;
-  readonly #onChange: ((change: StateChange) => void) | undefined;
+  readonly #listener: ReportListener | undefined;
   readonly #isReportWanted: boolean;
   #held: Uint8Array[] = [];
   #heldBytes = 0;
   #isReleased = false;
+  #isPacketOpen = false;
+  #hasAbortError = false;
   #hasUnsolicitedError = false;
   #hasSessionEndError = false;
   #killNotice: KillNotice | null = null;
 
   /**
-   * `capabilities` are those that the client and the server have. With `onChange` the server
+   * `capabilities` are those that the client and the server have. With `listener` the server
    * reports changes of the session, and the reports are removed unless the client asked for them.
    */
-  constructor(capabilities: number, onChange?: (change: StateChange) => void) {
+  constructor(capabilities: number, listener?: ReportListener) {
     this.#tracker = new ResponseTracker(capabilities);
-    this.#onChange = onChange;
+    this.#listener = listener;
     this.#isReportWanted = (capabilities & Capability.sessionTrack) !== 0;
   }
 
@@ -48,9 +57,14 @@ export class ResponseStream {
     return this.#tracker.isDone && this.#walker.isAtBoundary;
   }
 
-  /** The bytes that `follow` has returned end at a packet boundary. */
-  get isAtBoundary(): boolean {
-    return this.#walker.isAtBoundary;
+  /** The bytes that have gone to the client end inside a packet. */
+  get isPacketOpen(): boolean {
+    return this.#isPacketOpen;
+  }
+
+  /** See `isAbortError`. */
+  get hasAbortError(): boolean {
+    return this.#hasAbortError;
   }
 
   /** The server has sent an unsolicited ERR, as it does before it closes a connection. */
@@ -170,8 +184,10 @@ export class ResponseStream {
       return walker.code === ResponseHeader.err;
     }
     if (!this.#tracker.packet(walker)) return false;
-    if (this.#tracker.hasFailed)
-      this.#hasSessionEndError = isSessionEndError(walker.head.subarray(walker.headAt));
+    if (!this.#tracker.hasFailed) return true;
+    const err = walker.head.subarray(walker.headAt);
+    this.#hasSessionEndError = isSessionEndError(err);
+    this.#hasAbortError = isAbortError(err);
     return true;
   }
 
@@ -189,11 +205,14 @@ export class ResponseStream {
   /** Returns the payload that replaces the OK; null when the OK passes as it is. */
   #takeReport(): Uint8Array | null {
     const { payload } = this.#walker;
-    if (payload === null || this.#onChange === undefined) return null;
+    const listener = this.#listener;
+    if (payload === null || listener === undefined) return null;
+    const tracked = listener.wantsGtids() ? 'everything' : 'without-gtids';
     try {
-      const { changes, untracked } = readStateReport(payload);
-      for (const change of changes) this.#onChange(change);
-      return this.#isReportWanted ? null : untracked;
+      const report = readStateReport(payload, this.#isReportWanted ? tracked : 'nothing');
+      for (const change of report.changes) listener.onChange(change);
+      if (report.gtids !== '') listener.onCommit(report.gtids);
+      return report.replacement;
     } catch (thrown) {
       // The OK has the flag but no valid report, so it passes unchanged.
       if (thrown instanceof BytesError) return null;
@@ -212,10 +231,11 @@ export class ResponseStream {
     this.#heldBytes += bytes.length;
   }
 
-  /** Returns the held bytes in order. The rest of the response is not held. */
+  /** Returns the held bytes in order. Call it whenever followed bytes go to the client. */
   release(): readonly Uint8Array[] {
     const held = this.#held;
     this.#isReleased = true;
+    this.#isPacketOpen = !this.#walker.isAtBoundary;
     this.#held = [];
     this.#heldBytes = 0;
     return held;

@@ -187,7 +187,11 @@ test('changes of the session are reported, and reach only a client that asked fo
     fc.property(fc.boolean(), fc.string(), fc.array(fc.nat(30)), (isAsked, message, sizes) => {
       const changes: unknown[] = [];
       const capabilities = modern | (isAsked ? Capability.sessionTrack : 0);
-      const stream = new ResponseStream(capabilities, (found) => changes.push(found));
+      const stream = new ResponseStream(capabilities, {
+        onChange: (found) => changes.push(found),
+        onCommit: () => undefined,
+        wantsGtids: () => true,
+      });
       stream.begin('results');
       let rest = response(message, true);
       const passed = [...sizes, rest.length].map((size) => {
