@@ -26,7 +26,7 @@ const manualBackup = join(scratch, 'archive');
 /** The backup that the nodes run by themselves. `manualBackup` is written by commands. */
 const unattended = join(scratch, 'unattended');
 const settings = `
-  mysql: { options: { div_precision_increment: 8, default_week_format: 3 } }
+  mysql: { options: { div_precision_increment: 8, default_week_format: 3, thread_stack: 2M } }
   backup: { target: '${unattended}' }`;
 let cluster: BinraftCluster;
 let following: ChildProcess | null = null;
@@ -165,7 +165,9 @@ test('a backup survives leader changes and its own restart, and restores the sta
     'shop.orders',
   ]);
   expect(restored.status, restored.output).toBe(0);
-  expect(restored.output).toContain('default_week_format=3, div_precision_increment=8 (from the');
+  expect(restored.output).toContain(
+    'default_week_format=3, div_precision_increment=8, thread_stack=2M (from the',
+  );
   expect(await checksums(connection, 'shop.orders')).toEqual(orders);
 
   expect(await runCommand(['backup', manualBackup, ...admin()])).toMatchObject({ status: 0 });

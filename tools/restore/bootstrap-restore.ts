@@ -9,7 +9,7 @@ import type { WantedRestorePoint } from './find-restore-point.ts';
 import { restoreFounder } from './found-cluster.ts';
 import { planRestore, planText } from './plan-restore.ts';
 import type { RestoreShell } from './restoration.ts';
-import { mergedOptions, withOptionsOf } from './restore-options.ts';
+import { mergedOptions, optionsNotIn, withOptionsOf } from './restore-options.ts';
 
 /**
  * Checks the backup of `binraft bootstrap --from` against this node's settings, and writes nothing.
@@ -30,12 +30,18 @@ export async function planBootstrapRestore(
   }
   // All nodes share node.yaml, so a restore cannot add the options to it.
   const configured = sharedOptions(config.mysql.options);
-  const needed = mergedOptions(plan.source.options);
+  const recorded = mergedOptions(plan.source.options);
+  const needed = sharedOptions(recorded);
   if (Object.entries(needed).some(([name, value]) => configured[name] !== value)) {
     const message = `the data needs these mysql.options: ${optionsText({ options: needed })}. Set them in node.yaml, and restart the nodes`;
     throw new BackupError('RESTORE_REFUSED', message);
   }
   shell.terminal.line(planText(plan, point));
+  const options = optionsNotIn(config.mysql.options, recorded);
+  if (Object.keys(options).length > 0)
+    shell.terminal.line(
+      `Warning: node.yaml lacks these mysql.options of the old cluster: ${optionsText({ options })}`,
+    );
   const source = { ...plan.source, options: withOptionsOf(configFile, plan.source.options) };
   const founder = { config, configFiles: [], port: config.mysql.port };
   return (signal) => restoreFounder(source, founder, shell, signal);

@@ -4,8 +4,8 @@ import { FatalError } from '../../base/fatal.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { readMembersFile } from '../../node/config/members-file.ts';
+import { recordedOptions } from '../../node/config/recorded-options.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
-import { sharedOptions } from '../../node/config/shared-options.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
 import type { MySqlOptions } from './restore-options.ts';
 import type { SurvivingNode } from './surviving-node.ts';
@@ -28,7 +28,7 @@ export function findServerOptions(
   nodes: Survivors,
   configFile: string | null,
 ): MySqlOptions | null {
-  return fromConfig(nodes, configFile, ({ mysql }) => sharedOptions(mysql.options));
+  return fromConfig(nodes, configFile, ({ mysql }) => recordedOptions(mysql.options));
 }
 
 function fromConfig<Found>(

@@ -11,6 +11,7 @@ import type { RestorePointNeighbours, WantedRestorePoint } from './find-restore-
 import { findRestorePoint, neighboursOf } from './find-restore-point.ts';
 import { backupSource, type RestoreSource } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';
+import { sharedText } from './restore-options.ts';
 import { effectText } from './transaction-text.ts';
 
 /** The restore point, and the snapshot and log that lead to it. */
@@ -125,7 +126,7 @@ function warningsOf({ backup, last, source }: RestorePlan): readonly string[] {
   const changes = identity.serverSettings.flatMap((settings, at) => {
     const earlier = identity.serverSettings[at - 1];
     const isWithin = (start?.index ?? 0) + 1 < settings.firstIndex && settings.firstIndex <= last;
-    return earlier && isWithin && optionsText(earlier) !== optionsText(settings)
+    return earlier && isWithin && sharedText(earlier.options) !== sharedText(settings.options)
       ? `the log before index ${settings.firstIndex} was written with other server options (${optionsText(earlier)}). Check generated columns that depend on them.`
       : [];
   });

@@ -28,7 +28,7 @@ import type { Terminal } from '../text/terminal.ts';
 import { holdsLaterData, installStart, type RestoreStarts } from './install-start.ts';
 import { claimRestoreDirectory } from './restore-directory.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
-import { mergedOptions, optionSourcesText } from './restore-options.ts';
+import { mergedOptions, optionSourcesText, startOptions } from './restore-options.ts';
 import { stallMs } from './restore-progress.ts';
 import {
   checkServerPorts,
@@ -154,7 +154,7 @@ export async function restore(
     password,
     port,
     installation,
-    mysqlOptions,
+    mysqlOptions: startOptions(source.options),
     clock,
     logger: silentLogger,
   };

@@ -8,6 +8,7 @@ import { replaceFileSync } from '../../base/durable-files.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
 import { isClaimed } from '../../node/directory/data-directory.ts';
 import type { MySqlOptions } from './restore-options.ts';
+import { sharedText } from './restore-options.ts';
 
 const manifestName = 'restore.json';
 const manifestSchema = z.object({
@@ -35,7 +36,8 @@ export function claimRestoreDirectory(
     if (manifest.clusterId !== clusterId)
       throw taken(`${directory} was restored from cluster ${manifest.clusterId}`);
     const before = optionsText({ options: manifest.mysqlOptions });
-    if (before === optionsText({ options: mysqlOptions })) return manifest;
+    // A restore that has stopped for lack of an option continues with it.
+    if (sharedText(manifest.mysqlOptions) === sharedText(mysqlOptions)) return manifest;
     throw taken(`${directory} was restored with other server options (${before})`);
   }
   makeDirectory(directory);

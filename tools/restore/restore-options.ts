@@ -2,7 +2,9 @@ import { parseDocument } from 'yaml';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import { replaceFileSync } from '../../base/durable-files.ts';
+import { chosenOptions, plainName } from '../../mysql-bridge/replication/server/option-names.ts';
 import { readConfigText, readNodeConfig } from '../../node/config/config.ts';
+import { recordedOptions } from '../../node/config/recorded-options.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
 
 // The server options of a restored server: where they come from, and how a new cluster gets them.
@@ -19,7 +21,28 @@ export interface OptionSources {
 }
 
 export function mergedOptions({ known, given }: OptionSources): MySqlOptions {
-  return { ...known, ...given };
+  return { ...optionsNotIn(given, known ?? {}), ...given };
+}
+
+/** The `options` for which `others` has no value, however it spells their names. */
+export function optionsNotIn(
+  others: Parameters<typeof chosenOptions>[0],
+  options: MySqlOptions,
+): MySqlOptions {
+  const names = chosenOptions(others);
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => !names.has(plainName(name))),
+  );
+}
+
+/** Like `mergedOptions`, for a server of any series: it ignores a recorded option that it lacks. */
+export function startOptions(sources: OptionSources): MySqlOptions {
+  const merged = mergedOptions(sources);
+  const needed = { ...sharedOptions(merged), ...sources.given };
+  const others = Object.entries(optionsNotIn(needed, merged)).map(
+    ([name, value]) => [name.replace(/^(?:loose_)?/, 'loose_'), value] as const,
+  );
+  return { ...Object.fromEntries(others), ...needed };
 }
 
 /** Says which options a restored server gets, and warns when the cluster's are not known. */
@@ -41,28 +64,33 @@ export function optionSourcesText(sources: OptionSources): string {
 
 /**
  * The options for a new cluster: `sources`, and those that its `node.yaml` already has. Rejects
- * with RESTORE_REFUSED when the two disagree.
+ * with RESTORE_REFUSED when the two disagree on a shared option. On any other, `node.yaml` wins
+ * over the old cluster.
  */
 export function withOptionsOf(configFile: string, sources: OptionSources): OptionSources {
-  const configured = sharedOptions(readNodeConfig(configFile).mysql.options);
+  const configured = recordedOptions(readNodeConfig(configFile).mysql.options);
   const wanted = mergedOptions(sources);
-  for (const [name, value] of Object.entries(configured))
+  for (const [name, value] of Object.entries(sharedOptions(configured)))
     if (name in wanted && wanted[name] !== value)
       throw new BackupError(
         'RESTORE_REFUSED',
         `${configFile} sets ${name} to ${value}, but the data needs ${wanted[name]}: remove the option there, or give --mysql-option ${name}=${value}`,
       );
-  if (Object.keys(configured).every((name) => name in wanted)) return sources;
+  if (Object.entries(configured).every(([name, value]) => wanted[name] === value)) return sources;
   const origin = sources.known === null ? configFile : `${sources.origin} and ${configFile}`;
-  return { ...sources, origin, known: { ...configured, ...sources.known } };
+  return { ...sources, origin, known: mergedOptions({ ...sources, given: configured }) };
 }
 
 /** Adds the options that a `node.yaml` lacks to its `mysql.options`, and keeps its comments. */
 export function addOptionsTo(configFile: string, options: MySqlOptions): void {
-  const configured = sharedOptions(readNodeConfig(configFile).mysql.options);
-  const missing = Object.entries(options).filter(([name]) => !(name in configured));
+  const missing = Object.entries(optionsNotIn(readNodeConfig(configFile).mysql.options, options));
   if (missing.length === 0) return;
   const document = parseDocument(readConfigText(configFile));
   for (const [name, value] of missing) document.setIn(['mysql', 'options', name], value);
   replaceFileSync(configFile, document.toString());
+}
+
+/** The options on which computed values depend, as text that can be compared. */
+export function sharedText(options: MySqlOptions): string {
+  return optionsText({ options: sharedOptions(options) });
 }

@@ -12,7 +12,10 @@ import {
 import { listTransaction } from '../../mysql-bridge/replication/replay/decisions/transaction-listing.ts';
 import { Replay, type ReplayOptions } from '../../mysql-bridge/replication/replay/replay.ts';
 import type { RowGuess } from '../../mysql-bridge/replication/replay/row-guess.ts';
-import type { ApplierFailure } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import {
+  type ApplierFailure,
+  classifyApplierError,
+} from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { indentedLines } from '../text/replay-text.ts';
 
 export interface RestoreReplayOptions
@@ -58,6 +61,16 @@ function noticeOf({ table: { schema, name }, cause }: RowGuess): string {
   return `Rows of ${schema}.${name} ${what}. A restore has no other node to compare them with: check this table.`;
 }
 
+/** Backups of version 0.4.0 and earlier record only some options. */
+function optionAdvice(failure: ApplierFailure): readonly string[] {
+  const error = classifyApplierError(failure);
+  if (error.kind !== 'server') return [];
+  const option = error.plugin === 'mysql_native_password' ? `${error.plugin}=ON` : 'NAME=VALUE';
+  return [
+    `The server may lack an option that the cluster had in mysql.options. If so, repeat the command with:\n  --mysql-option ${option}`,
+  ];
+}
+
 /** Shows the transaction at which a restore has stopped, and the ways past it. */
 export async function stoppedAt(log: DecisionLog, failure: ApplierFailure): Promise<BackupError> {
   const { gtid, number, error } = failure;
@@ -65,6 +78,7 @@ export async function stoppedAt(log: DecisionLog, failure: ApplierFailure): Prom
   const lines = [
     `the server has not got everything: ${gtid}: ${number} ${visibleLine(error)}`,
     indentedLines('The transaction:', listing),
+    ...optionAdvice(failure),
     `Repeat the command with one of these options. It continues at this transaction:\n  --replace ${gtid} --with SQL\n  --skip ${gtid}`,
   ];
   return new BackupError('RESTORE_INCOMPLETE', lines.join('\n\n'));

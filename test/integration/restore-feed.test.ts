@@ -1,0 +1,95 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test, vi } from 'vitest';
+import { recordedOptions } from '../../node/config/recorded-options.ts';
+import { restore } from '../../tools/restore/restoration.ts';
+import type { MySqlOptions } from '../../tools/restore/restore-options.ts';
+import { mysqldOfSeries } from '../run/other-mysql.ts';
+import { lowPort } from '../support/low-port.ts';
+import { testInstallation } from '../support/mysql-server.ts';
+import { clock, startPrimary, startSource, type TestSource } from './source-support.ts';
+
+// Restores from a log in memory. Only MySQL 8.4 has the option mysql_native_password.
+
+vi.stubEnv('BINRAFT_MYSQLD', mysqldOfSeries('8.4'));
+const scratch = mkdtempSync(join(tmpdir(), 'binraft-restore-feed-'));
+
+afterAll(() => {
+  vi.unstubAllEnvs();
+  rmSync(scratch, { recursive: true, force: true });
+});
+
+async function logOf(sql: string, options: MySqlOptions = {}): Promise<TestSource> {
+  await using primary = await startPrimary(1, options);
+  await (await primary.connect()).query(sql);
+  const source = await startSource(primary);
+  await source.append(primary);
+  return source;
+}
+
+/** A restored server also uses the next port. */
+async function portPair(): Promise<number> {
+  const port = await lowPort();
+  return (await lowPort()) === port + 1 ? port : await portPair();
+}
+
+async function restoreInto(
+  name: string,
+  { ledger, raft }: TestSource,
+  { known = {}, given = {} }: { readonly known?: MySqlOptions; readonly given?: MySqlOptions },
+): Promise<void> {
+  const restored = await restore(
+    {
+      starts: [null],
+      decisions: [],
+      clusterId: 'test',
+      options: { known, given, origin: 'the backup' },
+      mysqlSeries: '8.4',
+      wanted: ledger.committed,
+      open: vi.fn(),
+      logFrom: () => raft,
+    },
+    { directory: join(scratch, name), port: await portPair() },
+    {
+      terminal: { hasColours: false, line: vi.fn(), progress: vi.fn() },
+      clock,
+      findMySql: testInstallation,
+    },
+    AbortSignal.timeout(180_000),
+  );
+  await restored[Symbol.asyncDispose]();
+}
+
+test('a restore gets the option that an account needs, or says how to give it', async () => {
+  const given = { mysql_native_password: 'ON' };
+  await using log = await logOf(
+    "CREATE USER a IDENTIFIED WITH mysql_native_password BY 'a'",
+    given,
+  );
+
+  await restoreInto('new', log, { known: recordedOptions({ ...given, of_another_series: 1 }) });
+
+  await expect(restoreInto('old', log, {})).rejects.toThrow(
+    '--mysql-option mysql_native_password=ON',
+  );
+  await restoreInto('old', log, { given });
+});
+
+test('a transaction of 32 MiB is restored from a log that is read at 2 MiB/s', async () => {
+  await using log = await logOf(`CREATE DATABASE d;
+    CREATE TABLE d.t (id INT PRIMARY KEY, note LONGTEXT);
+    INSERT INTO d.t VALUES (1, REPEAT('x', 32 * 1024 * 1024))`);
+  const read = log.raft.read.bind(log.raft);
+  log.raft.readCount = 0;
+  log.raft.read = async (range) => {
+    const entries = await read(range);
+    await clock.delay(entries.reduce((ms, { payload }) => ms + payload.length / 2097, 0));
+    return entries;
+  };
+
+  await restoreInto('slow', log, {});
+
+  // Once by the ledger, and once by the feed.
+  expect(log.raft.readCount).toBeLessThan(2.5 * log.raft.status.lastIndex);
+});
