@@ -67,6 +67,29 @@ test.each([
   expect(await processesAndTerms()).toEqual(before);
 });
 
+test.each([
+  ['a procedure', 'CALL shop.fills()'],
+  ['several statements', null],
+])(
+  'a command with %s keeps what it has committed before it would fill the disk',
+  async (text, call) => {
+    const body = `INSERT INTO shop.notes (text) VALUES ('${text}'); ${greedyStatements.temporaryTable}`;
+    const { readWrite } = (await cluster.leader()).ports;
+    await using session = await connectApp(cluster, readWrite);
+    if (call !== null) await session.query(`CREATE PROCEDURE shop.fills() BEGIN ${body}; END`);
+    for (const disk of disks) disk.fill(120);
+
+    await expect(session.query(call ?? body)).rejects.toMatchObject({
+      sqlState: '08007',
+      message: expect.stringContaining('PROXY_SESSION_FILLS_DISK'),
+    });
+
+    await using reader = await connectApp(cluster, readWrite);
+    const [rows] = await reader.query('SELECT text FROM shop.notes WHERE text = ?', [text]);
+    expect(rows).toEqual([{ text }]);
+  },
+);
+
 test('when tables fill all disks, reads go on, also after a crash, and a DROP TABLE lets writes resume', async () => {
   const { readOnlyPort, readWritePort } = cluster.node('n1');
   const insert = "INSERT INTO shop.large (text) VALUES (REPEAT('x', 400000))";
