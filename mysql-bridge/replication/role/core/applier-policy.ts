@@ -63,7 +63,6 @@ export class ApplierPolicy {
   #isReplayed = false;
   /** The key is the error's number. */
   readonly #recurrences = new Map<number, Recurrence>();
-  #tries = 0;
   #triedMs = 0;
   #freeBytes = 0;
 
@@ -90,7 +89,7 @@ export class ApplierPolicy {
   failed(failure: ApplierFailure, situation: ApplierSituation): Remedy {
     const { nowMs, freeBytes, isReplayed } = situation;
     if (failure.gtid !== this.#failure?.gtid) this.forget();
-    const isFirstFailure = this.#tries === 0;
+    const isFirstFailure = this.#recurrences.size === 0;
     this.#failure = failure;
     this.#isReplayed = isReplayed;
     const errorKind = classifyApplierError(failure);
@@ -99,11 +98,10 @@ export class ApplierPolicy {
       errorKind.lacks !== diskSpace ||
       freeBytes > this.#freeBytes * freeSpaceGrowthMin ||
       nowMs - this.#triedMs >= diskFullPauseMs;
-    const isDue = nowMs - this.#triedMs >= this.#pauseMs && hasFreeSpace;
-    if (!isFirstFailure && !isDue) return 'wait';
     const { count = 0, firstMs = nowMs } = this.#recurrences.get(failure.number) ?? {};
+    const isDue = nowMs - this.#triedMs >= pauseMsAfter(count) && hasFreeSpace;
+    if (!isFirstFailure && !isDue) return 'wait';
     this.#recurrences.set(failure.number, { count: count + 1, firstMs, lastMs: nowMs });
-    this.#tries += 1;
     this.#triedMs = nowMs;
     this.#freeBytes = freeBytes;
     return 'try-again';
@@ -113,7 +111,6 @@ export class ApplierPolicy {
   forget(): void {
     this.#failure = null;
     this.#recurrences.clear();
-    this.#tries = 0;
   }
 
   #isStuckAt(failure: ApplierFailure): boolean {
@@ -122,8 +119,9 @@ export class ApplierPolicy {
     const { kind } = classifyApplierError(failure);
     return kind === 'data' || kind === 'server' || seen.lastMs - seen.firstMs >= transientMsMax;
   }
+}
 
-  get #pauseMs(): number {
-    return Math.min(pauseMsMax, pauseMsMin * 2 ** Math.max(0, this.#tries - 1));
-  }
+/** Each error has its own count, so a long wait for one does not delay the repair of another. */
+function pauseMsAfter(recurrences: number): number {
+  return Math.min(pauseMsMax, pauseMsMin * 2 ** Math.max(0, recurrences - 1));
 }

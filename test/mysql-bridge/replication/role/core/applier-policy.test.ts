@@ -84,6 +84,25 @@ test('a long wait for a lock does not make the next error a reason for a repair'
   expect([policy.replicationStop?.kind, policy.lasting]).toEqual(['relay-log', null]);
 });
 
+test('a long wait for memory does not delay the repair of the next error', () => {
+  const policy = new ApplierPolicy();
+  remedies(policy, failure(1037), { seconds: 600 });
+
+  const tries = remedies(policy, failure(1032), { seconds: 4, fromMs: 602_000 });
+
+  expect(tries.map(([second]) => second)).toEqual([0, 2, 4]);
+  expect(policy.lasting?.kind).toBe('data');
+});
+
+test('the pauses also grow if two errors take turns', () => {
+  const policy = new ApplierPolicy();
+  let tries = 0;
+  for (let fromMs = 0; fromMs < 600_000; fromMs += 2000)
+    tries += remedies(policy, failure(tries % 2 ? 1037 : 1205), { seconds: 0, fromMs }).length;
+
+  expect(tries).toBeLessThan(25);
+});
+
 test('a duplicate value that reads like a full disk is not taken for one', () => {
   const policy = new ApplierPolicy();
   remedies(policy, failure(1062, "Duplicate entry 'quota exceeded'"), { seconds: 4 });
