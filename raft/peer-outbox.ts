@@ -49,9 +49,12 @@ export class PeerOutbox {
     this.#options = options;
   }
 
-  /** The message is dropped if too many wait for a slow read. Raft sends it again. */
+  /**
+   * The message is dropped if too many wait for a slow read, and Raft sends it again. An
+   * introduction never waits, because a connection gets only one.
+   */
   send(message: Message): void {
-    if (!this.#isLoading) this.#options.send(message);
+    if (!this.#isLoading || message.kind === 'introduction') this.#options.send(message);
     else this.#queue.push({ kind: 'message', message });
   }
 

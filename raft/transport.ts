@@ -20,7 +20,10 @@ export interface TransportEvents {
   onNotListening?(peer: NodeId): void;
 }
 
-/** Carries Raft messages without any guarantee of delivery. `send` never waits. */
+/**
+ * Carries Raft messages without any guarantee of delivery. `send` never waits. Raft relies on one
+ * order: an answer comes from the process whose introduction was delivered last for its node.
+ */
 export interface Transport {
   /** Begins to accept and to connect. Rejects if the listener cannot be opened. */
   open(events: TransportEvents): Promise<void>;

@@ -145,8 +145,8 @@ export const bootstrapStages = ['waiting', 'ready', 'born'] as const;
 export type BootstrapStage = (typeof bootstrapStages)[number];
 
 /**
- * The first message on every connection, which reports the sender's disk. If the disk is new or has
- * lost entries, the sender's earlier acknowledgements no longer count (`introductions.ts`).
+ * Reports the sender's disk on every connection, before any answer. If the disk is new or has lost
+ * entries, the sender's earlier acknowledgements no longer count (`introductions.ts`).
  */
 export interface Introduction {
   readonly kind: 'introduction';

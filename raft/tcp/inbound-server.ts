@@ -13,6 +13,7 @@ import { CallerCheck } from './caller-check.ts';
 import { FrameConnection } from './frame-connection.ts';
 import { FrameKind } from './frame-reader.ts';
 import { type Cluster, encodeAnswer, type HelloVerdict, validateHello } from './handshake.ts';
+import { IntroductionGate } from './introduction-gate.ts';
 import { helloBytesMax, type TransportLimits } from './limits.ts';
 import type { Channel, LinkSecurity, PlainLinkRule } from './link-security.ts';
 import { decodeFrame } from './wire-codec.ts';
@@ -42,6 +43,8 @@ interface Accepted {
   readonly socket: Socket;
   readonly connection: FrameConnection;
   readonly channel: Channel;
+  /** Null without TLS: the caller may run version 0.1.0a, which sends no introduction. */
+  readonly gate: IntroductionGate | null;
   caller: Caller;
 }
 
@@ -122,6 +125,7 @@ export class InboundServer {
         onEnd: () => this.#ended(accepted),
       }),
       channel,
+      gate: channel.kind === 'tls' ? new IntroductionGate() : null,
       caller: { kind: 'unknown' },
     };
   }
@@ -131,7 +135,7 @@ export class InboundServer {
     if (caller.kind === 'peer' && channel.kind === 'plain' && !this.#arePlainLinksAllowed) {
       connection.refuse('no-tls: nodes speak TLS alone');
     } else if (caller.kind === 'peer' && kind === FrameKind.messages) {
-      this.#receive(caller, connection, content);
+      this.#receive(caller, accepted, content);
     } else if (caller.kind === 'unknown' && kind === FrameKind.hello) {
       this.#greet(accepted, content);
     } else if (caller.kind === 'unknown' && kind === FrameKind.requireTls) {
@@ -211,7 +215,7 @@ export class InboundServer {
 
   #receive(
     { id: from, membershipIndex }: Extract<Caller, { kind: 'peer' }>,
-    connection: FrameConnection,
+    { connection, gate }: Accepted,
     content: Uint8Array,
   ): void {
     const frame = decodeFrame(content);
@@ -226,6 +230,11 @@ export class InboundServer {
     if (!isAlwaysAllowed && this.#isRemoved(from, membershipIndex)) {
       // It dials again, and may then know of a newer configuration that names it.
       connection.refuse(removedText);
+      return;
+    }
+    if (gate !== null && !frame.messages.every((message) => gate.admits(message))) {
+      // The caller may have dropped its introduction. It sends another on its next connection.
+      connection.refuse('this node answered before it reported its disk');
       return;
     }
     for (const message of frame.messages) this.#options.onMessage(from, message);

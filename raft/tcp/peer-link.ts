@@ -4,10 +4,12 @@ import type { Random } from '../../base/random.ts';
 import type { Message } from '../core/messages.ts';
 import type { NodeId } from '../core/types.ts';
 import type { Hello } from './handshake.ts';
+import { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
 import type { Channel, LinkSecurity } from './link-security.ts';
 import { OutboundStream } from './outbound-stream.ts';
 import { SendQueue } from './send-queue.ts';
+import { plainWireVersion } from './wire-codec.ts';
 
 /** A member of the cluster and where it listens. */
 export interface PeerAddress {
@@ -162,12 +164,14 @@ export class PeerLink {
 
   /** The link is up until the stream ends. */
   async #carry(stream: OutboundStream, wireVersion: number): Promise<void> {
-    const { peer, limits, logger, onState } = this.#options;
+    const { peer, limits, logger, onState, security } = this.#options;
     this.#lastRefusal = null;
     this.#lastFailure = null;
     const queue = new SendQueue({
       limits,
       wireVersion,
+      // Version 0.1.0a is sent no introduction.
+      gate: security !== null && wireVersion > plainWireVersion ? new IntroductionGate() : null,
       write: (frame) => stream.write(frame),
       onOversize: (bytes) => {
         logger.error('message-too-large', { peer: peer.id, bytes, bytesMax: limits.frameBytesMax });

@@ -1,5 +1,6 @@
 import { totalLength } from '../../base/bytes.ts';
 import type { Message } from '../core/messages.ts';
+import type { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
 import { encodeFrame, isUnderstood, wireBytes } from './wire-codec.ts';
 
@@ -7,6 +8,8 @@ export interface SendQueueOptions {
   readonly limits: TransportLimits;
   /** The peer's protocol version. Newer kinds of messages are not sent. */
   readonly wireVersion: number;
+  /** Null if the connection carries no introduction. */
+  readonly gate: IntroductionGate | null;
   /** Hands a frame to the stream; false when the next should wait for `resume`. */
   readonly write: (frame: readonly Uint8Array[]) => boolean;
   /** A single message larger than the other side accepts was dropped. */
@@ -52,6 +55,7 @@ export class SendQueue {
     // One message may always wait, however large.
     const isFull = this.#waiting.length > 0 && this.#bytes + bytes > queueBytesMax;
     if (carriesEntries && isFull) return false;
+    if (this.#options.gate?.admits(message) === false) return false;
     this.#waiting.push({ message, bytes });
     this.#bytes += bytes;
     this.#flushSoon();

@@ -11,7 +11,15 @@ import { EffectRunner, type Notice } from '../../raft/effect-runner.ts';
 import type { RaftObserver } from '../../raft/raft-observer.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { mustReach } from '../support/must-reach.ts';
-import { entries, ManualStore, n2, n3, RecordingTransport, settled } from './shell-fakes.ts';
+import {
+  entries,
+  introduction,
+  ManualStore,
+  n2,
+  n3,
+  RecordingTransport,
+  settled,
+} from './shell-fakes.ts';
 
 interface Bench {
   readonly runner: EffectRunner;
@@ -247,6 +255,17 @@ test('entries that left memory are read from the store, and what follows waits i
     'vote-response',
   ]);
   expect(rounds).toEqual([7]);
+});
+
+test('an introduction is not dropped with the messages that wait for a slow read', async () => {
+  const { runner, store, transport } = bench({ cacheBytesMax: 1 });
+  runner.run([persist(1, entries(1, 3))]);
+  await store.finishWrite();
+  runner.run([sendEntries(1, 3), ...Array.from({ length: 1000 }, () => send(vote(1), null))]);
+
+  runner.run([send(introduction, null)]);
+
+  expect(transport.sent).toEqual([{ to: n2, message: introduction }]);
 });
 
 test('a slow read for one peer delays no other', async () => {

@@ -1,3 +1,4 @@
+import type { DiskId } from '../../raft/core/disk.ts';
 import type { Effect } from '../../raft/core/effects.ts';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { Input } from '../../raft/core/inputs.ts';
@@ -13,6 +14,17 @@ import type { Transport, TransportEvents, TransportMember } from '../../raft/tra
 export const n1: NodeId = nodeId('n1');
 export const n2: NodeId = nodeId('n2');
 export const n3: NodeId = nodeId('n3');
+
+export const introduction: Message = {
+  kind: 'introduction',
+  term: term(1),
+  disk: { id: 'ab'.repeat(16) as DiskId, isNew: false },
+  incarnation: 1,
+  persistedIndex: logIndex(0),
+  stage: 'ready',
+  mayVote: false,
+  firstMembership: null,
+};
 
 export function entry(index: number, options: { term?: number; bytes?: number } = {}): Entry {
   return {

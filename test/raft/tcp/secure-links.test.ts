@@ -12,13 +12,16 @@ import {
 import { ruleAfter } from '../../../node/identity/plain-links.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, type NodeId, term } from '../../../raft/core/types.ts';
+import { defaultTransportLimits } from '../../../raft/tcp/limits.ts';
 import type {
   LinkSecurity,
   PlainLinkPolicy,
   PlainLinkRule,
 } from '../../../raft/tcp/link-security.ts';
+import { OutboundStream } from '../../../raft/tcp/outbound-stream.ts';
 import type { TcpTransport } from '../../../raft/tcp/tcp-transport.ts';
-import { n1, n2, n3 } from '../shell-fakes.ts';
+import { encodeFrame, plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
+import { introduction, n1, n2, n3 } from '../shell-fakes.ts';
 import { openTransport, type TransportOverrides } from './open-transport.ts';
 
 // The Raft port accepts only nodes of the cluster, each under its own id. The tests use transports
@@ -94,7 +97,7 @@ async function until(condition: () => boolean): Promise<void> {
   }
 }
 
-const vote: Message = { kind: 'vote-response', term: term(1), granted: true };
+const takeOver: Message = { kind: 'timeout-now', term: term(1) };
 const question: Message = {
   kind: 'pre-vote-request',
   term: term(1),
@@ -108,10 +111,10 @@ test('nodes of a cluster exchange messages over TLS', async () => {
   await until(() => two.transport.peers[0]?.isConnected === true);
   expect(two.transport.peers[0]?.channel).toBe('tls');
 
-  two.transport.send(n1, vote);
+  two.transport.send(n1, takeOver);
 
   await until(() => one.received.length > 0);
-  expect(one.received).toEqual(['n2 vote-response']);
+  expect(one.received).toEqual(['n2 timeout-now']);
 });
 
 test.each([
@@ -124,7 +127,7 @@ test.each([
 
   await until(() => two.transport.peers[0]?.lastRefusal !== null);
   expect(two.transport.peers[0]?.lastRefusal).toContain('refused: certificate');
-  two.transport.send(n1, vote);
+  two.transport.send(n1, takeOver);
   expect(one.received).toEqual([]);
 });
 
@@ -156,17 +159,17 @@ test('a removed node may only ask about its removal, until it has a newer config
 
   two.transport.send(n1, question);
   await until(() => one.received.length === 1);
-  two.transport.send(n1, vote);
+  two.transport.send(n1, takeOver);
   await until(() => !isUp());
   expect(one.received).toEqual(['n2 pre-vote-request']);
 
   const [address = null] = addressOf(n1, one);
   two.transport.setMembers([{ id: n1, address }], logIndex(8));
   await until(() => {
-    two.transport.send(n1, vote);
+    two.transport.send(n1, takeOver);
     return one.received.length > 1;
   });
-  expect(one.received[1]).toBe('n2 vote-response');
+  expect(one.received[1]).toBe('n2 timeout-now');
 });
 
 test('plaintext links work in both directions while they are allowed', async () => {
@@ -181,8 +184,8 @@ test('plaintext links work in both directions while they are allowed', async () 
   expect(one.transport.peers[0]?.channel).toBe('plain');
   await until(() => old.transport.peers[0]?.isConnected === true);
 
-  one.transport.send(n2, vote);
-  old.transport.send(n1, vote);
+  one.transport.send(n2, takeOver);
+  old.transport.send(n1, takeOver);
 
   await until(() => one.received.length > 0 && old.received.length > 0);
 });
@@ -245,7 +248,7 @@ test('a node that missed the request learns the rule at its next link, and drops
   await using one = await openEnd(n1, { peers: addressOf(n2, two) });
   await until(() => one.transport.peers[0]?.isConnected === true);
   expect(missed.plainLinks.rule).toBe('refused');
-  two.transport.send(n3, vote);
+  two.transport.send(n3, takeOver);
 
   await until(() => two.transport.peers[0]?.lastRefusal !== null);
   expect(two.transport.peers[0]?.lastRefusal).toContain('refused: no-tls');
@@ -264,7 +267,88 @@ test('garbage that begins like TLS, or says nothing, disturbs nobody (S1, S6)', 
 
   await using two = await openEnd(n2, { peers: addressOf(n1, one) });
   await until(() => two.transport.peers[0]?.isConnected === true);
-  two.transport.send(n1, vote);
+  two.transport.send(n1, takeOver);
   await until(() => one.received.length > 0);
-  expect(one.received).toEqual(['n2 vote-response']);
+  expect(one.received).toEqual(['n2 timeout-now']);
+});
+
+const answers: readonly Message[] = [
+  { kind: 'pre-vote-response', term: term(1), granted: true },
+  { kind: 'vote-response', term: term(1), granted: true },
+  { kind: 'read-index-response', term: term(1), readId: 0, incarnation: 0, index: null },
+  {
+    kind: 'append-response',
+    term: term(1),
+    readRound: 1,
+    appliedIndex: logIndex(0),
+    result: { kind: 'matched', matchIndex: logIndex(1) },
+  },
+];
+
+/** Connects as n2 of version 0.4.0, which sends its messages in any order. */
+async function dialUngated({ transport }: End): Promise<OutboundStream> {
+  const stream = new OutboundStream({
+    host: '127.0.0.1',
+    port: transport.port,
+    security: securityOf(certified.get(n2)),
+    hello: {
+      wireVersion: plainWireVersion,
+      clusterId: 'c1',
+      fingerprint: 'f1',
+      initialMembers: '',
+      from: n2,
+      to: n1,
+      address: null,
+      membershipIndex: logIndex(0),
+      plainLinks: 'refused',
+    },
+    clock,
+    limits: defaultTransportLimits,
+  });
+  await stream.answer;
+  return stream;
+}
+
+test.each(answers)('no connection sends its $kind before an introduction (H27)', async (answer) => {
+  await using two = await openEnd(n2, { security: securityOf(certified.get(n2), 'allowed') });
+  // A receiver without TLS accepts any order, as version 0.4.0 does.
+  for (const overrides of [{ security: null }, {}]) {
+    await using one = await openEnd(n1, overrides);
+    const [address = null] = addressOf(n1, one);
+    two.transport.setMembers([{ id: n1, address }], logIndex(1));
+    await until(() => two.transport.peers[0]?.isConnected === true);
+
+    for (const message of [answer, question, introduction, answer]) two.transport.send(n1, message);
+
+    await until(() => one.received.length >= 3);
+    expect(one.received).toEqual(['n2 pre-vote-request', 'n2 introduction', `n2 ${answer.kind}`]);
+  }
+});
+
+test.each(answers)(
+  'a connection is ended if its $kind precedes its introduction (H27)',
+  async (answer) => {
+    await using one = await openEnd(n1, {});
+    (await dialUngated(one)).write(encodeFrame([introduction, answer]));
+    await until(() => one.received.length === 2);
+
+    const emptied = await dialUngated(one);
+    emptied.write(encodeFrame([answer, introduction]));
+
+    expect(await emptied.ended).toContain('before it reported its disk');
+    expect(one.received).toEqual(['n2 introduction', `n2 ${answer.kind}`]);
+  },
+);
+
+test('nothing arrives on an earlier connection once a node has made a new one (H27)', async () => {
+  await using one = await openEnd(n1, {});
+  const earlier = await dialUngated(one);
+  const later = await dialUngated(one);
+
+  earlier.write(encodeFrame([introduction, ...answers]));
+  await earlier.ended;
+  later.write(encodeFrame([question]));
+
+  await until(() => one.received.length > 0);
+  expect(one.received).toEqual(['n2 pre-vote-request']);
 });

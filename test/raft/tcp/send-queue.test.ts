@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest';
-import type { DiskId } from '../../../raft/core/disk.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
 import { defaultTransportLimits, type TransportLimits } from '../../../raft/tcp/limits.ts';
 import { SendQueue } from '../../../raft/tcp/send-queue.ts';
 import { decodeFrame, plainWireVersion, wireVersion } from '../../../raft/tcp/wire-codec.ts';
-import { entries, settled } from '../shell-fakes.ts';
+import { entries, introduction, settled } from '../shell-fakes.ts';
 
 interface Bench {
   readonly queue: SendQueue;
@@ -26,6 +25,7 @@ function bench(
   const queue = new SendQueue({
     limits: { ...defaultTransportLimits, ...limits },
     wireVersion: limits.wireVersion ?? wireVersion,
+    gate: null,
     write: (pieces) => {
       const frame = decodeFrame(Buffer.concat(pieces));
       frames.push(frame.kind === 'messages' ? frame.messages : []);
@@ -61,16 +61,6 @@ test('the messages of one turn leave as one frame, in order', async () => {
 });
 
 test('a message that is too new for the peer is not sent', async () => {
-  const introduction: Message = {
-    kind: 'introduction',
-    term: term(1),
-    disk: { id: 'ab'.repeat(16) as DiskId, isNew: false },
-    incarnation: 1,
-    persistedIndex: logIndex(0),
-    stage: 'ready',
-    mayVote: false,
-    firstMembership: null,
-  };
   const toOld = bench({ wireVersion: plainWireVersion });
   const toNew = bench();
 
