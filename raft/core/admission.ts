@@ -1,8 +1,9 @@
 import type { Disk } from './disk.ts';
-import { hasDiskIds, type Member } from './membership.ts';
+import { hasDiskIds, isVoting, type Member } from './membership.ts';
 import { isQuorumActive, mayChange, moveTo } from './membership-change.ts';
+import { progressOf } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
-import type { RaftState, ReportedDisk } from './state.ts';
+import type { RaftState } from './state.ts';
 import type { NodeId } from './types.ts';
 
 // The Raft configuration records the disk id of each member. If a member returns with another disk,
@@ -16,15 +17,32 @@ export function admitDisks(state: RaftState, leader: LeaderState): void {
   if (!mayChange(state, leader)) return;
   const { membership } = state.memberships.current;
   const { incoming } = membership;
-  if (!hasDiskIds(membership) && !mayRecordDiskIds(state, incoming)) return;
-  const next = incoming.map((member) => withDisk(state, member));
-  const hasChanged = next.some((member, position) => member !== incoming[position]);
-  // The others must be able to commit this and all later entries without the demoted members.
-  if (!hasChanged || !isQuorumActive(state, leader, next)) return;
-  for (const [id, reported] of state.disks) {
-    if (reported.hasForgotten) state.disks.set(id, { ...reported, hasForgotten: false });
-  }
+  if (!hasDiskIds(membership) && !mayRecordDiskIds(state, leader, incoming)) return;
+  const next = withDisks(state, leader, incoming);
+  const changed = next.filter((member, position) => member !== incoming[position]);
+  // The others must be able to commit this and all later entries without the demoted member.
+  if (changed.length === 0 || !isQuorumActive(state, leader, next)) return;
+  for (const { id } of changed) leader.oldCopies.delete(id);
   moveTo(state, leader, next);
+}
+
+/**
+ * Demotes at most one voter. Its new disk counts among the outgoing voters, which is safe because a
+ * majority of all the others meets every majority that may have elected a later leader. With two
+ * demotions at once, a deposed leader of five nodes would need only one intact follower.
+ */
+function withDisks(
+  state: RaftState,
+  leader: LeaderState,
+  members: readonly Member[],
+): readonly Member[] {
+  let demotions = 0;
+  return members.map((member) => {
+    const next = withDisk(state, leader, member);
+    if (isVoting(next) === isVoting(member)) return next;
+    demotions += 1;
+    return demotions === 1 ? next : member;
+  });
 }
 
 /**
@@ -32,22 +50,34 @@ export function admitDisks(state: RaftState, leader: LeaderState): void {
  * Every member must have reported its disk, which proves that it runs a newer version, and the
  * operator must have finished the upgrade. Until then, a member that lost its disk cannot vote.
  */
-function mayRecordDiskIds(state: RaftState, members: readonly Member[]): boolean {
-  return !state.isUpgrading && members.every(({ id }) => diskOf(state, id) !== null);
+function mayRecordDiskIds(
+  state: RaftState,
+  leader: LeaderState,
+  members: readonly Member[],
+): boolean {
+  return !state.isUpgrading && members.every(({ id }) => diskOf(state, leader, id) !== null);
 }
 
-function withDisk(state: RaftState, member: Member): Member {
-  const reported = diskOf(state, member.id);
-  if (reported === null || (member.disk === reported.id && !reported.hasForgotten)) return member;
+function withDisk(state: RaftState, leader: LeaderState, member: Member): Member {
+  const reported = diskOf(state, leader, member.id);
+  if (reported === null) return member;
+  if (member.disk === reported.id && !leader.oldCopies.has(member.id)) return member;
   const isFirst = member.disk === undefined;
   const { kind } = member;
-  if (kind === 'learner' || (isFirst && !reported.isNew)) return { ...member, disk: reported.id };
+  if (kind === 'learner' || (isFirst && !state.hasForgotten(member.id)))
+    return { ...member, disk: reported.id };
   return { ...member, kind: 'learner', promotion: kind, disk: reported.id };
 }
 
-/** The disk that a member has reported. The leader trusts its own, or it could not lead. */
-function diskOf(state: RaftState, id: NodeId): (Disk & Pick<ReportedDisk, 'hasForgotten'>) | null {
+/**
+ * The disk of a member that this leader has heard from. An older report may name a disk whose
+ * replacement another leader has admitted. The leader trusts its own disk, or it could not lead.
+ */
+function diskOf(state: RaftState, leader: LeaderState, id: NodeId): Disk | null {
   const { disk, self } = state.config;
-  if (id !== self) return state.disks.get(id) ?? null;
-  return disk === undefined ? null : { id: disk.id, isNew: false, hasForgotten: false };
+  if (id === self) return disk ?? null;
+  const reported = state.disks.get(id);
+  if (reported === undefined) return null;
+  const hasResponded = progressOf(leader, id).respondedAtTick !== null;
+  return hasResponded || reported.reportedAtTick >= leader.sinceTick ? reported : null;
 }

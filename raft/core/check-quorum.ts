@@ -2,7 +2,6 @@ import { patienceTicks } from './config.ts';
 import { hasAnsweredPing, pingVoters } from './ping.ts';
 import { hasQuorum } from './quorum.ts';
 import { openRound } from './read-index.ts';
-import { isCounted } from './receive-append-response.ts';
 import { progressOf } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
 import { becomeFollower } from './roles.ts';
@@ -20,7 +19,7 @@ export function tickCheckQuorum(state: RaftState, leader: LeaderState): boolean 
   const isMajority = (holdsFor: (voter: NodeId) => boolean): boolean =>
     hasQuorum(
       state.voters,
-      (voter) => voter === config.self || (isCounted(state, leader, voter) && holdsFor(voter)),
+      (voter) => voter === config.self || (!state.hasForgotten(voter) && holdsFor(voter)),
     );
   const silenceOf = (voter: NodeId): number =>
     tick - (progressOf(leader, voter).respondedAtTick ?? leader.sinceTick);

@@ -3,11 +3,11 @@ import { bootstrapIndex } from './membership-history.ts';
 import type { Introduction } from './messages.ts';
 import { Progress } from './progress.ts';
 import type { LeaderState } from './role-state.ts';
-import type { RaftState, ReportedDisk } from './state.ts';
+import type { RaftState } from './state.ts';
 import { logIndex, type NodeId } from './types.ts';
 
-// Each node reports its disk id in the first message of every connection, the introduction. A node
-// keeps its node id when its disk is replaced, but loses its votes and its log.
+// Each node reports its disk id on every connection, and the transport lets no answer precede this
+// introduction. A node keeps its node id when its disk is replaced, but loses its votes and log.
 
 export function introduceTo(state: RaftState, peer: NodeId): void {
   const { disk } = state.config;
@@ -42,26 +42,28 @@ export function tickIntroductions(state: RaftState): void {
 
 /** Only a node that may not vote yet gets a reply, so that the exchange ends. */
 export function receiveIntroduction(state: RaftState, from: NodeId, message: Introduction): void {
-  const before = state.disks.get(from);
-  const matchIndex = state.leader?.followers.get(from)?.matchIndex ?? 0;
-  const now = reportedDisk(message, { before, matchIndex });
-  state.disks.set(from, now);
-  const { leader } = state;
-  const isReplaced = (before !== undefined && before.id !== now.id) || now.hasForgotten;
-  if (leader?.followers.has(from) === true && isReplaced) resetProgress(state, leader, from);
+  const { disk, incarnation, stage } = message;
+  if (state.leader !== null) noticeLoss(state, state.leader, from, message);
+  state.disks.set(from, { ...disk, incarnation, stage, reportedAtTick: state.tick });
   if (!message.mayVote && state.mayVote) introduceTo(state, from);
 }
 
-/** `matchIndex` is the newest entry that the sender has acknowledged to this leader, or 0. */
-function reportedDisk(
-  { disk, incarnation, stage, persistedIndex }: Introduction,
-  known: { readonly before: ReportedDisk | undefined; readonly matchIndex: number },
-): ReportedDisk {
-  const { before, matchIndex } = known;
+/** Compares an introduction with the one before it, and with what its sender has acknowledged. */
+function noticeLoss(
+  state: RaftState,
+  leader: LeaderState,
+  from: NodeId,
+  { disk, incarnation, persistedIndex }: Introduction,
+): void {
+  const progress = leader.followers.get(from);
+  if (progress === undefined) return;
+  const before = state.disks.get(from);
+  const isReplaced = before !== undefined && before.id !== disk.id;
   // A running process loses no entries, and its older introductions may arrive late.
-  const isSameProcess = before?.incarnation === incarnation && before.id === disk.id;
-  const hasForgotten = isSameProcess ? before.hasForgotten : persistedIndex < matchIndex;
-  return { ...disk, incarnation, stage, hasForgotten };
+  const hasLostEntries =
+    before?.incarnation !== incarnation && persistedIndex < progress.matchIndex;
+  if (hasLostEntries && !isReplaced) leader.oldCopies.add(from);
+  if (hasLostEntries || isReplaced) resetProgress(state, leader, from);
 }
 
 /** The follower has lost entries: discard its acknowledgements, and probe from the log's end. */

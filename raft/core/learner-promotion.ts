@@ -1,6 +1,6 @@
 import { isCaughtUp } from './catch-up.ts';
 import { hasDiskIds, type Member, type Membership, memberOf } from './membership.ts';
-import { mayChange, moveTo } from './membership-change.ts';
+import { isQuorumActive, mayChange, moveTo } from './membership-change.ts';
 import { progressOf } from './replication.ts';
 import type { LeaderState } from './role-state.ts';
 import type { RaftState } from './state.ts';
@@ -27,7 +27,7 @@ export function promoteLearner(state: RaftState, leader: LeaderState): void {
   }
   const promoted = { ...ready, kind: ready.promotion, promotion: null };
   const next = incoming.map((member) => (member === ready ? promoted : member));
-  moveTo(state, leader, next);
+  if (isQuorumActive(state, leader, next)) moveTo(state, leader, next);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { measureCatchUp } from './catch-up.ts';
 import { continueTransfer } from './leadership-transfer.ts';
-import { advanceMembership, mayChange } from './membership-change.ts';
+import { advanceMembership } from './membership-change.ts';
 import type { AppendResponse } from './messages.ts';
 import type { Progress } from './progress.ts';
 import { quorumReached } from './quorum.ts';
@@ -61,17 +61,7 @@ export function advanceCommit(state: RaftState, leader: LeaderState): void {
 }
 
 function countedIndex(state: RaftState, leader: LeaderState, voter: NodeId): LogIndex {
-  return isCounted(state, leader, voter) ? progressOf(leader, voter).matchIndex : logIndex(0);
-}
-
-/**
- * Whether a voter's acknowledgements count. It must have the disk that the configuration records. A
- * stale copy of that disk does not count while the leader can demote it. While it cannot, the
- * copy's new acknowledgements do count, because a change in progress may need them to finish.
- */
-export function isCounted(state: RaftState, leader: LeaderState, voter: NodeId): boolean {
-  const isOldCopy = state.disks.get(voter)?.hasForgotten === true && mayChange(state, leader);
-  return !isOldCopy && !state.hasOtherDisk(voter);
+  return state.hasForgotten(voter) ? logIndex(0) : progressOf(leader, voter).matchIndex;
 }
 
 /** Moves back to the newest entry that both logs may share, skipping whole terms on each side. */

@@ -117,7 +117,8 @@ function respond(
     {
       kind: 'append-response',
       term: state.term,
-      readRound: state.seenReadRound,
+      // A disk that is not admitted yet cannot know whether its node has voted in a later term.
+      readRound: state.mayVote ? state.seenReadRound : 0,
       appliedIndex: appliedHere(state.log),
       result: options.result,
     },

@@ -15,8 +15,9 @@ export function progressOf(leader: LeaderState, peer: NodeId): Progress {
   return progress;
 }
 
-/** Whether the peer has responded within an election timeout. */
+/** Whether the peer has responded within an election timeout, with a disk that counts. */
 export function isRecentlyActive(state: RaftState, leader: LeaderState, peer: NodeId): boolean {
+  if (state.hasForgotten(peer)) return false;
   const respondedAtTick = leader.followers.get(peer)?.respondedAtTick ?? null;
   return respondedAtTick !== null && state.tick - respondedAtTick < state.config.electionTicksMin;
 }

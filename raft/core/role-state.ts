@@ -53,6 +53,8 @@ export interface LeaderState {
   readonly departing: Map<NodeId, number>;
   /** The followers that do not vote. */
   readonly catchUps: Map<NodeId, CatchUp>;
+  /** Followers whose disks lack entries that they acknowledged in this term, until demoted. */
+  readonly oldCopies: Set<NodeId>;
   readonly reads: ReadRounds<PendingRead>;
   /** The followers that get the rounds for reads. */
   readonly quick: QuickQuorum;

@@ -65,6 +65,7 @@ export function becomeLeader(state: RaftState): void {
     catchUps: new Map(
       state.peers.filter((peer) => !state.isVoter(peer)).map((peer) => [peer, beginCatchUp(state)]),
     ),
+    oldCopies: new Set(),
     reads: new ReadRounds<PendingRead>(),
     quick: new QuickQuorum(),
     uncommitted: new UncommittedBytes(state.config.uncommittedBytesMax),

@@ -38,8 +38,7 @@ export type Condition = 'nothing' | 'hard-state' | 'everything';
 export interface ReportedDisk extends Disk {
   readonly incarnation: number;
   readonly stage: BootstrapStage;
-  /** The disk lacks entries that it had acknowledged, so it was restored from an old copy. */
-  readonly hasForgotten: boolean;
+  readonly reportedAtTick: number;
 }
 
 /** The content of a `role-changed` effect. */
@@ -243,16 +242,20 @@ export class RaftState {
     return this.tick < (this.config.bootstrapTicks ?? 0) ? 'waiting' : 'ready';
   }
 
-  /** Whether the node reports another disk than the current configuration records for it. */
+  /**
+   * Whether the node reports another disk than the current configuration records for it. A log of
+   * version 0.1.0a records none, and relies only on disks that this version wrote.
+   */
   hasOtherDisk(id: NodeId): boolean {
     const reported = this.disks.get(id);
+    if (reported === undefined) return false;
     const recorded = memberOf(this.memberships.current.membership, id)?.disk;
-    return reported !== undefined && recorded !== undefined && recorded !== reported.id;
+    return recorded === undefined ? reported.isNew : recorded !== reported.id;
   }
 
-  /** A node that lost data may have voted in a later term, so it cannot confirm leadership. */
+  /** A node that lost data may have voted in a later term, so its answers count in no quorum. */
   hasForgotten(id: NodeId): boolean {
-    return this.hasOtherDisk(id) || this.disks.get(id)?.hasForgotten === true;
+    return this.hasOtherDisk(id) || this.leader?.oldCopies.has(id) === true;
   }
 
   /** Absent until a peer has been told it. */

@@ -3,7 +3,7 @@ import type { DiskId } from '../../../raft/core/disk.ts';
 import { type Member, type Membership, voterMember } from '../../../raft/core/membership.ts';
 import type { Introduction, Message } from '../../../raft/core/messages.ts';
 import { logIndex, nodeId, term } from '../../../raft/core/types.ts';
-import { id as entryId, LoneNode, type LoneNodeOptions } from '../lone-node.ts';
+import { id as entryId, LoneNode, type LoneNodeOptions, membershipEntry } from '../lone-node.ts';
 
 // Disk ids, seen from n1: what it reports, whose responses it counts, and when it may vote (H27).
 
@@ -257,4 +257,151 @@ test.each([
   }
 
   expect(n1.status.role).toBe('follower');
+});
+
+const losses = [
+  ['an empty data directory', '7'],
+  ['an old copy of its data directory', '2'],
+] as const;
+
+/** n1 leads, and n2 has restarted without the entries that it had acknowledged. */
+function leaderAfterLoss(digit: string): LoneNode {
+  const n1 = node({ memberships: [bootstrapped] });
+  n1.receive('n2', introduction('2'));
+  n1.leadReady(['n2']);
+  n1.receive('n2', introduction(digit, { incarnation: 2 }));
+  return n1;
+}
+
+/** n3 leads for one term, in which it demotes and readmits n2. */
+function readmitElsewhere(n1: LoneNode, digit: string): void {
+  const { term: last, lastIndex } = n1.status;
+  const admitted = membership({ n1: '1', n2: digit, n3: '3' });
+  const incoming = admitted.incoming.map(
+    (member): Member => (member.id === 'n2' ? { ...member, kind: 'learner' } : member),
+  );
+  n1.receiveAppend('n3', {
+    term: last + 1,
+    previous: entryId(last, lastIndex),
+    entries: [{ incoming, outgoing: [] }, admitted].map((one, position) =>
+      membershipEntry(one, entryId(last + 1, lastIndex + 1 + position)),
+    ),
+    commitIndex: logIndex(lastIndex + 2),
+  });
+  n1.persist();
+}
+
+test('a node that may not vote yet confirms no round of any leader', () => {
+  const n1 = node();
+  n1.receiveAppend('n2', { term: 2, previous: entryId(2, 9), readRound: 5 });
+  n1.persist();
+
+  expect(n1.takeSentOf('append-response')).toMatchObject([{ readRound: 0 }]);
+});
+
+test.each(losses)(
+  'a member with %s counts again once another leader has readmitted it',
+  (_, digit) => {
+    const n1 = leaderAfterLoss(digit);
+    readmitElsewhere(n1, digit);
+    const { membershipIndex } = n1.status;
+
+    n1.leadReady(['n2']);
+    n1.propose('x');
+    goOn(n1, 100, ['n2']);
+
+    const { lastIndex: commitIndex, readRound: quorumRound } = n1.status;
+    expect(n1.status).toMatchObject({ role: 'leader', membershipIndex, commitIndex, quorumRound });
+    expect(n1.status.peers[0]?.trustedIncarnation).toBe(2);
+  },
+);
+
+test('a voter is not demoted for a disk that it reported before it was readmitted', () => {
+  const n1 = node({ memberships: [bootstrapped] });
+  n1.receive('n2', introduction('2'));
+  readmitElsewhere(n1, '7');
+  const { membershipIndex } = n1.status;
+
+  n1.leadReady(['n3']);
+  goOn(n1, 20, ['n3']);
+
+  expect(n1.status.membershipIndex).toBe(membershipIndex);
+});
+
+test.each(losses)('a member with %s does not count after another restart', (_, digit) => {
+  const n1 = leaderAfterLoss(digit);
+  const { commitIndex, quorumRound } = n1.status;
+
+  n1.receive('n2', introduction(digit, { incarnation: 3 }));
+  n1.propose('x');
+  goOn(n1, 10, ['n2']);
+
+  expect(n1.status).toMatchObject({ commitIndex, quorumRound });
+});
+
+test.each(losses)('a member with %s does not count while its demotion must wait', (_, digit) => {
+  const n1 = leaderAfterLoss(digit);
+  const { commitIndex, quorumRound } = n1.status;
+
+  n1.propose('x');
+  n1.step({ kind: 'propose', payloads: [Uint8Array.of(1)], hasMore: true });
+  goOn(n1, 10, ['n2']);
+
+  expect(n1.status).toMatchObject({ commitIndex, quorumRound });
+});
+
+test.each([
+  ['empty data directories', '8', '9'],
+  ['old copies', '4', '5'],
+])('two of five members with %s are readmitted only by the three others', (_, fourth, fifth) => {
+  const intact = { n1: '1', n2: '2', n3: '3' };
+  const n1 = node({ memberships: [membership({ ...intact, n4: '4', n5: '5' })] });
+  n1.leadReady(['n2', 'n4', 'n5']);
+  const { commitIndex, quorumRound } = n1.status;
+  n1.receive('n4', introduction(fourth));
+  n1.receive('n5', introduction(fifth));
+
+  // The lost disks may have elected n3.
+  n1.propose('x');
+  goOn(n1, 10, ['n2', 'n4', 'n5']);
+  expect(n1.status).toMatchObject({ commitIndex, quorumRound });
+
+  goOn(n1, 200, ['n2', 'n3', 'n4', 'n5']);
+  expect(n1.status.membership).toEqual(membership({ ...intact, n4: fourth, n5: fifth }));
+  expect(n1.status.commitIndex).toBe(n1.status.lastIndex);
+});
+
+test('an emptied member does not count in a log of version 0.1.0a, which has no disk ids', () => {
+  const n1 = node({ term: 1, terms: [1], isNew: false });
+  n1.leadReady(['n3']);
+  const { commitIndex, quorumRound } = n1.status;
+
+  n1.receive('n2', introduction('7'));
+  n1.propose('x');
+  goOn(n1, 10, ['n2']);
+
+  expect(n1.status).toMatchObject({ commitIndex, quorumRound });
+  expect(n1.status.peers[0]?.trustedIncarnation).toBeUndefined();
+});
+
+test('a learner that would not count is not promoted into a majority that needs it', () => {
+  const added: Member = { ...voterMember(nodeId('n2')), kind: 'learner', promotion: 'voter' };
+  const n1 = node({
+    term: 1,
+    terms: [1],
+    isNew: false,
+    members: [voterMember(nodeId('n1')), added],
+  });
+  n1.leadReady([]);
+  n1.receive('n2', introduction('2'));
+
+  for (let tick = 0; tick < 100; tick += 1) {
+    n1.step({ kind: 'tick', isUpgrading: true });
+    n1.persist();
+    n1.acknowledge('n2', n1.status.lastIndex);
+  }
+  expect(n1.status).toMatchObject({ role: 'leader', peers: [{ kind: 'learner' }] });
+
+  goOn(n1, 100, ['n2']);
+  expect(n1.status).toMatchObject({ role: 'leader', peers: [{ kind: 'voter' }] });
 });
