@@ -29,17 +29,63 @@ export const peopleMutations: readonly Mutation[] = [
     edits: [
       {
         file: 'raft/core/introductions.ts',
-        find: '  if (leader?.followers.has(from) === true && isReplaced) resetProgress(state, leader, from);\n',
+        find: 'if (hasLostEntries || isReplaced) resetProgress(state, leader, from);',
         replace: '',
       },
       {
         file: 'raft/core/receive-append-response.ts',
-        find: 'return isCounted(state, leader, voter) ? ',
-        replace: 'return state !== null ? ',
+        find: 'return state.hasForgotten(voter) ? ',
+        replace: 'return state === null ? ',
       },
     ],
     scenario: 'cluster',
     emphasis: { faults: { kinds: ['empty-folder', 'isolate', 'hang-others'], everyMs: 1500 } },
+  },
+  {
+    id: 'answer-before-introduction',
+    rule: 'H27, C8',
+    breaks: 'An emptied node confirms a deposed leader, which does not know of its new disk yet.',
+    edits: [
+      {
+        file: 'raft/tcp/introduction-gate.ts',
+        find: '#isOpen = false;',
+        replace: '#isOpen = true;',
+      },
+      {
+        file: 'raft/core/receive-append.ts',
+        find: 'state.mayVote ? state.seenReadRound : 0',
+        replace: 'state.seenReadRound',
+      },
+    ],
+    scenario: 'cluster',
+  },
+  {
+    id: 'loss-outlives-the-term',
+    rule: 'H27, C10',
+    breaks: 'A re-elected leader distrusts an emptied node that another leader has readmitted.',
+    edits: [
+      {
+        file: 'raft/core/roles.ts',
+        find: 'oldCopies: new Set()',
+        replace: 'oldCopies: (state.oldCopies ??= new Set())',
+      },
+      {
+        file: 'raft/core/introductions.ts',
+        find: 'hasLostEntries && !isReplaced',
+        replace: 'hasLostEntries',
+      },
+    ],
+    scenario: 'cluster',
+  },
+  {
+    id: 'two-demotions-at-once',
+    rule: 'H27, I5',
+    breaks: 'A deposed leader of five nodes demotes two emptied voters, and commits with them.',
+    edits: [
+      { file: 'raft/core/admission.ts', find: 'demotions === 1 ? next : member', replace: 'next' },
+    ],
+    scenario: 'cluster',
+    emphasis: { nodeCount: 5, faults: { kinds: ['emptied-behind-leader'], everyMs: 10_000 } },
   },
   {
     id: 'edited-list-believed',

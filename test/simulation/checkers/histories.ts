@@ -8,7 +8,7 @@ import { accountBalance, accounts } from '../clients/workloads.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { Histories } from '../node/cluster-apps.ts';
 
-/** The history of one run is small. One that exceeds these limits is reported as undecided. */
+/** The history of one run is small. One that exceeds these limits fails the run (C11). */
 const limits: CheckLimits = { memoryBytesMax: 256 * 1024 * 1024, stepsMax: 20_000_000 };
 
 interface CheckedHistory {
@@ -17,8 +17,8 @@ interface CheckedHistory {
   readonly model: Model;
 }
 
-/** Checks each history against its model. Returns the names of those that are undecided. */
-export function checkHistories(simulation: Simulation, histories: Histories): readonly string[] {
+/** Checks each history against its model. */
+export function checkHistories(simulation: Simulation, histories: Histories): void {
   const bank = createBank({ total: accounts.length * accountBalance });
   const checked: readonly CheckedHistory[] = [
     { rule: 'C1', history: histories.registers.history, model: createCasRegister() },
@@ -31,13 +31,12 @@ export function checkHistories(simulation: Simulation, histories: Histories): re
     { rule: 'C4', history: histories.staleBank.history, model: bank },
     { rule: 'C5', history: histories.set.history, model: createSetFull() },
   ];
-  const undecided: string[] = [];
   for (const { rule, history, model } of checked) {
     const verdict = model.check(history.operations, limits);
-    if (verdict.kind === 'undecided') undecided.push(`${rule} ${model.name}: ${verdict.reason}`);
+    if (verdict.kind === 'undecided')
+      simulation.violated('C11', `${model.name} is undecided: ${verdict.reason}`);
     if (verdict.kind === 'invalid') simulation.violated(rule, `${model.name}: ${words(verdict)}`);
   }
-  return undecided;
 }
 
 function words({ anomalies }: Extract<Verdict, { readonly kind: 'invalid' }>): string {

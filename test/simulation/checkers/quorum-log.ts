@@ -55,9 +55,8 @@ function held(disk: SimLogDisk, entry: Entry, reported: ReadonlySet<DiskId> | un
 
 /** A disk that was rolled back or compacted held it when it counted. */
 function holds(disk: SimLogDisk, entry: Entry): boolean {
+  const content = disk.beforeRollback ?? disk.content;
   return (
-    disk.isRolledBack ||
-    entry.index < disk.content.firstIndex ||
-    entryOnDisk(disk, entry.index)?.term === entry.term
+    entry.index < content.firstIndex || entryOnDisk({ content }, entry.index)?.term === entry.term
   );
 }

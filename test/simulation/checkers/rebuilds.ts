@@ -3,7 +3,6 @@ import type { Simulation } from '../kernel/simulation.ts';
 
 /** The faults that may give a server data that the log lacks, or stop its replication. */
 export const rebuildCauses: readonly string[] = [
-  'applier-waits',
   'data-differs',
   'entry-refused',
   'errant-gtid-everywhere',
@@ -36,6 +35,7 @@ export const rebuildCauses: readonly string[] = [
 export class RebuildChecker {
   readonly #simulation: Simulation;
   #wasTampered = false;
+  #lackedMemory = false;
   #count = 0;
 
   constructor(simulation: Simulation) {
@@ -48,11 +48,12 @@ export class RebuildChecker {
 
   struck(fault: string): void {
     if (rebuildCauses.includes(fault)) this.#wasTampered = true;
+    if (fault === 'applier-waits') this.#lackedMemory = true;
   }
 
   applierFailed(server: string, error: string): void {
     this.#simulation.check(
-      this.#wasTampered,
+      this.#wasTampered || (this.#lackedMemory && error.includes('Out of memory')),
       'G6',
       () => `${server} cannot apply what the log holds although nobody tampered with it: ${error}`,
     );

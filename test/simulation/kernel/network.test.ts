@@ -30,7 +30,6 @@ function world(conditions: Partial<NetworkConditions> = {}, seed = 1): World {
   const datagrams = new Datagrams<string>(network, {
     protocol: 'test',
     describe: (text) => text,
-    isRepeated: (text) => text === 'head',
   });
   const received: string[] = [];
   const nodes = ['n1', 'n2', 'n3'].map((name) => {
@@ -253,33 +252,4 @@ test('each shape of partition blocks what it says, and a ring leaves everybody a
   expect(receivesFrom('deaf')).toEqual([5, 5, 1, 5, 5]);
   expect(receivesFrom('mute')).toEqual([4, 4, 5, 4, 4]);
   expect(receivesFrom('one-way').toSorted()).toEqual([4, 5, 5, 5, 5]);
-});
-
-test('no message from before a disk was replaced arrives afterwards', async () => {
-  const one = world({ delayUsMin: 1000, delayUsMax: 1000 });
-  sendMany(one, 3);
-  one.datagrams.forget('n2/sidecar');
-  await one.run(5);
-  expect(one.received).toEqual([]);
-
-  sendMany(one, 1);
-  await one.run(10);
-  expect(one.received).toEqual(['n1>n2 m0']);
-});
-
-test.each([1, 2, 3, 4, 5])('nothing overtakes the head of a stream, seed %i', async (seed) => {
-  const one = world({ lossPermille: 700 }, seed);
-  one.datagrams.send(one.nodes[0] as SimProcess, 'n2/sidecar', 'head');
-  sendMany(one, 50);
-  await one.run(1);
-  expect(one.received[0]).toBe('n1>n2 head');
-});
-
-test('the head of a stream to a dead process is repeated at one pace, also when it is doubled', async () => {
-  const one = world({ duplicatePermille: 1000 });
-  one.datagrams.send(one.nodes[0] as SimProcess, 'n9/sidecar', 'head');
-  await one.run(1900);
-  expect(one.simulation.trace.lines().filter((line) => line.includes('send test'))).toHaveLength(
-    10,
-  );
 });

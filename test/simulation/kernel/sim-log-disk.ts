@@ -62,6 +62,7 @@ export class SimLogDisk {
   /** Writes ever made durable here, as the mark says. */
   #mark = 0;
   #copy: Copy | null = null;
+  #beforeRollback: MemoryLogDisk | null = null;
   readonly #names: Random;
   #name: DiskId;
   readonly #former: FormerLog[] = [];
@@ -108,6 +109,11 @@ export class SimLogDisk {
     return this.#sequence < this.#mark;
   }
 
+  /** The content that `restoreCopy` has replaced, for checkers. */
+  get beforeRollback(): MemoryLogDisk | null {
+    return this.#beforeRollback;
+  }
+
   setConditions(conditions: DiskConditions): void {
     this.#conditions = conditions;
   }
@@ -152,6 +158,7 @@ export class SimLogDisk {
    */
   restoreCopy(): boolean {
     if (this.#copy === null || this.#copy.sequence === this.#sequence) return false;
+    this.#beforeRollback ??= this.#content;
     this.#content = copyOf(this.#copy.content);
     this.#sequence = this.#copy.sequence;
     return true;

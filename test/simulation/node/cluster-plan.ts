@@ -81,7 +81,7 @@ export function drawClusterPlan(scenario: string, seed: number, overrides: PlanO
     everyMs: [10_000, 30_000],
   });
   const complete = withSometimes(administered, random, sequenceKinds, {
-    oneRunIn: 8,
+    oneRunIn: 4,
     everyMs: [6_000, 20_000],
   });
   const isFromTheStart = random.below(0, 8) === 0;

@@ -19,6 +19,7 @@ import { networkOf } from '../kernel/planned-network.ts';
 import { knobOf, type RunPlan, type RunReport, type Scenario } from '../kernel/scenario.ts';
 import { Simulation } from '../kernel/simulation.ts';
 import type { Trace } from '../kernel/trace.ts';
+import { secondsOf } from '../mysql/sql-text.ts';
 import { adminFaultKinds } from './admin-faults.ts';
 import { applierFaultKinds } from './applier-faults.ts';
 import { ClusterApps } from './cluster-apps.ts';
@@ -212,7 +213,6 @@ class ClusterRun {
   readonly #counts = new Map<string, number>();
   #elections = 0;
   #recoveryMs = 0;
-  #undecided = 0;
 
   constructor(plan: RunPlan, trace: Trace) {
     this.#plan = plan;
@@ -360,9 +360,7 @@ class ClusterRun {
     this.#prefix.checkAll();
     const servers = this.#databases().map(({ mysqld }) => mysqld);
     checkEngines(this.#simulation, this.#log.transactions, servers);
-    const undecided = checkHistories(this.#simulation, this.#apps.histories);
-    this.#undecided = undecided.length;
-    for (const each of undecided) this.#simulation.log('check', `undecided ${each}`, 'important');
+    checkHistories(this.#simulation, this.#apps.histories);
     this.#checkActivity();
   }
 
@@ -403,7 +401,13 @@ class ClusterRun {
   /** Waits until all commits are applied everywhere, and the membership is stable. */
   async #untilDrained(): Promise<void> {
     const isOver = (): boolean => this.#isDrained();
-    await this.#until(isOver, drainMsMax, () => `not drained: ${this.#describe()}`);
+    // Rebuilds take turns, and each may have to run the long statements of the log again.
+    const seconds = sum(
+      this.#log.transactions.map(({ content }) => secondsOf(content.schemaChange)),
+    );
+    const msMax =
+      drainMsMax + 1000 * seconds * Math.min(this.#rebuilds.count, this.#plan.nodeCount);
+    await this.#until(isOver, msMax, () => `not drained: ${this.#describe()}`);
   }
 
   #isDrained(): boolean {
@@ -454,6 +458,7 @@ class ClusterRun {
     const renewals = [
       ...memberFaultKinds,
       ...directoryFaultKinds,
+      'emptied-behind-leader',
       ...lastCopyFaultKinds,
       ...repairFaultKinds,
       ...damageFaultKinds,
@@ -574,7 +579,6 @@ class ClusterRun {
         'prefix reads': this.#prefix.count,
         'fresh reads': this.#fresh.count,
         'recovery ms': this.#recoveryMs,
-        undecided: this.#undecided,
         'promotions of newcomers': this.#promotionsOfNewcomers,
         witnesses: knobOf(this.#plan, 'hasWitness'),
         'checkpoints used': sum(checkpoints.map(({ used }) => used)),

@@ -85,7 +85,7 @@ function preventStart({ cluster, machine }: DamageContext, fault: Ailments['host
     machine.mysqld.process?.kill('SIGKILL');
     if (fault === 'wrong-option') machine.node?.process.kill('SIGKILL');
   };
-  if (cluster.machines.some(({ mysqld }) => mysqld.ailments.host !== null)) return;
+  if (machine.mysqld.ailments.host !== null) return;
   restartWith(fault);
   untilHealed(
     cluster,

@@ -21,13 +21,7 @@ interface DirectoryFaultContext {
  */
 const faultsByKind: FaultTable<DirectoryFaultContext> = {
   'edit-members': editMembers,
-  'empty-folder': ({ cluster, machine, forUs }) => {
-    // Alone in its file it would begin a cluster of one, see `mistakenList`.
-    if (machine.mistake?.length === 1 || !cluster.mayRuin(machine)) return;
-    cluster.hold(machine, 'its folder is emptied');
-    machine.emptyDirectory();
-    cluster.simulation.after(forUs, () => cluster.release(machine));
-  },
+  'empty-folder': emptyDirectory,
   'old-folder': copyDirectory,
   'hasty-restarts': ({ cluster, random }) => {
     let atUs = 0;
@@ -46,6 +40,19 @@ export const directoryCounts: readonly string[] = ['folders put back', 'wrong li
 /** Injects a fault of a data directory. Returns false for any other kind. */
 export function strikeDirectory(kind: string, context: DirectoryFaultContext): boolean {
   return strikeOf(faultsByKind, kind, context);
+}
+
+/** The node starts again after `forUs`. */
+export function emptyDirectory({
+  cluster,
+  machine,
+  forUs,
+}: Pick<DirectoryFaultContext, 'cluster' | 'machine' | 'forUs'>): void {
+  // Alone in its file it would begin a cluster of one, see `mistakenList`.
+  if (machine.mistake?.length === 1 || !cluster.mayRuin(machine)) return;
+  cluster.hold(machine, 'its folder is emptied');
+  machine.emptyDirectory();
+  cluster.simulation.after(forUs, () => cluster.release(machine));
 }
 
 /** The time that an operator needs to notice and correct a mistake. */
@@ -104,7 +111,7 @@ function mistakenList(
 /** Copies the directory of a stopped node, and restores the copy later. */
 function copyDirectory(context: DirectoryFaultContext): void {
   const { cluster, machine, forUs } = context;
-  if (machine.isWitness || !machine.isWhole) return;
+  if (!machine.isWhole) return;
   // Only an operator knows of such a write once its server has ended (docs/developing/sql.md).
   if (machine.mysqld.program?.disk.engine.current('schema', 'unlogged')) return;
   cluster.hold(machine, 'its folder is copied');

@@ -7,6 +7,7 @@ import { strikeAsAdmin } from './admin-faults.ts';
 import { strikeApplier } from './applier-faults.ts';
 import { strikeDamage } from './damage-faults.ts';
 import { strikeDeclared } from './declared-faults.ts';
+import { emptyBehindLeader } from './deposed-leader-fault.ts';
 import { editMembers, strikeDirectory } from './directory-faults.ts';
 import { strikeServerDisk } from './disk-faults.ts';
 import { strikeFlow } from './flow-faults.ts';
@@ -103,7 +104,9 @@ const faultsByKind: Readonly<Record<string, Fault>> = {
   },
   'fail-write': (_, { machine }) => machine.disk.failNextWrite(),
   'skew-clock': (faults, { machine, random, forUs }) => {
-    machine.host.setRate(random.below(93, 108) / 100);
+    // Only a lease may rely on the rates of clocks.
+    const percent = faults.cluster.isLeaseOn ? random.below(93, 108) : random.below(50, 200);
+    machine.host.setRate(percent / 100);
     faults.later(forUs, () => machine.host.setRate(1));
   },
   clog: (faults, { machine, random, forUs }) => {
@@ -118,6 +121,8 @@ export const faultKinds: readonly string[] = Object.keys(faultsByKind);
 /** Sequences that chance would hardly produce. Drawn last, so that seeds keep their plans. */
 const sequencesByKind: Readonly<Record<string, Fault>> = {
   'shutdown-while-hung': (faults, context) => faults.shutDownWhileHung(context),
+  'emptied-behind-leader': ({ cluster }, { random, forUs }) =>
+    emptyBehindLeader(cluster, random, forUs),
 };
 
 export const sequenceKinds: readonly string[] = Object.keys(sequencesByKind);

@@ -2,10 +2,7 @@ import { logIndex, type NodeId, nodeId } from '../../../raft/core/types.ts';
 import { type Cluster, encodeHello, validateHello } from '../../../raft/tcp/handshake.ts';
 import { plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
 
-/**
- * The product's handshake, without its connections. It is checked for each message, so that a
- * change in a node's state applies at once.
- */
+/** The product's handshake, without its connections. */
 export class Greetings {
   readonly #clusters = new Map<string, () => Cluster>();
   readonly #verdicts = new Map<string, boolean>();
@@ -18,11 +15,6 @@ export class Greetings {
   /** Its process has ended. */
   hangUp(host: string): void {
     this.#clusters.delete(host);
-  }
-
-  /** Whether both nodes run, and their handshake fails. */
-  isRefused(from: NodeId, to: NodeId): boolean {
-    return this.#clusters.has(from) && this.#clusters.has(to) && !this.isLetIn(from, to, to);
   }
 
   /** Whether the node on `host` accepts a hello from `from` that is meant for `to`. */

@@ -31,10 +31,12 @@ export interface MachineOptions {
 
 /** The files besides the Raft log in a copy of the data directory. */
 interface DirectoryCopy {
-  readonly data: DataCopy;
+  /** Null on a witness. */
+  readonly data: DataCopy | null;
   readonly replayed: string | null;
   readonly checkpoint: string | null;
   readonly snapshotDisk: SnapshotDisk;
+  readonly stateFiles: ReadonlyMap<string, string>;
 }
 
 /** The state of one machine that survives its processes. */
@@ -47,7 +49,7 @@ export class Machine implements OperatedNode {
   readonly mysqld: MysqldHost;
   readonly checkpoint: CheckpointFile;
   /** The state files of verification and repair, by their paths. */
-  readonly stateFiles = new Map<string, string>();
+  stateFiles: Map<string, string> = new Map();
   snapshotDisk: SnapshotDisk = new SnapshotDisk();
   /** The running node process. */
   node: SimNode | null = null;
@@ -146,6 +148,7 @@ export class Machine implements OperatedNode {
     this.mysqld.replayed = null;
     this.disk.empty();
     this.keptMembers = [];
+    this.stateFiles = new Map();
     this.snapshotDisk = new SnapshotDisk();
     this.checkpoint.putBack(null);
     this.#copy = null;
@@ -157,9 +160,15 @@ export class Machine implements OperatedNode {
     const data = mysqld.copy();
     const { replayed } = mysqld;
     this.#copy =
-      data === null
+      data === null && !this.isWitness
         ? null
-        : { data, replayed, checkpoint: checkpoint.text, snapshotDisk: this.snapshotDisk.copy() };
+        : {
+            data,
+            replayed,
+            checkpoint: checkpoint.text,
+            snapshotDisk: this.snapshotDisk.copy(),
+            stateFiles: new Map(this.stateFiles),
+          };
     if (this.#copy !== null) this.disk.takeCopy();
     return this.#copy !== null;
   }
@@ -169,10 +178,11 @@ export class Machine implements OperatedNode {
     const copy = this.#copy;
     if (copy === null || !this.disk.restoreDirectory()) return false;
     this.mysqld.wipe();
-    this.mysqld.putBack(copy.data);
+    if (copy.data !== null) this.mysqld.putBack(copy.data);
     this.mysqld.replayed = copy.replayed;
     this.checkpoint.putBack(copy.checkpoint);
     this.snapshotDisk = copy.snapshotDisk.copy();
+    this.stateFiles = new Map(copy.stateFiles);
     return true;
   }
 

@@ -4,7 +4,6 @@ import type { MemberConfig } from '../../../node/config/config-schema.ts';
 import { deriveServerId } from '../../../node/identity/secrets.ts';
 import { portNames } from '../../../proxy/options.ts';
 import { type Member, voterMember } from '../../../raft/core/membership.ts';
-import type { Message } from '../../../raft/core/messages.ts';
 import { nodeId } from '../../../raft/core/types.ts';
 import type { RaftNode } from '../../../raft/index.ts';
 import { describeBriefly } from '../../raft/describe.ts';
@@ -33,6 +32,7 @@ import { sourceLinkOf } from './sim-source.ts';
 import { portNumbers } from './sim-workers.ts';
 import type { NodeSettings, Wires } from './sim-world.ts';
 import { listenForClients, type StatementObserver } from './sql-front.ts';
+import type { StreamMessage } from './stream-transport.ts';
 
 export interface ClusterObservers {
   readonly server: ServerObserver;
@@ -126,6 +126,10 @@ export class SimCluster {
     return this.#isHealed;
   }
 
+  get isLeaseOn(): boolean {
+    return this.#options.settings.readMode === 'lease';
+  }
+
   /** Those that were not stopped for good, in the order in which they came. */
   get machines(): readonly Machine[] {
     return this.operator.members;
@@ -192,7 +196,6 @@ export class SimCluster {
     machine.isHeld = true;
     machine.node?.process.kill(why);
     machine.mysqld.process?.kill(why);
-    this.wires.raft.forget(`${machine.id}/sidecar`);
   }
 
   release(machine: Machine): void {
@@ -356,10 +359,9 @@ function wiresOf(network: Network): Wires {
   }
   return {
     network,
-    raft: new Datagrams<Message>(network, {
+    raft: new Datagrams<StreamMessage>(network, {
       protocol: 'raft',
-      describe: describeBriefly,
-      isRepeated: ({ kind }) => kind === 'introduction',
+      describe: ({ message }) => describeBriefly(message),
     }),
     greetings: new Greetings(),
     admin: new Connections(network, named('admin')),

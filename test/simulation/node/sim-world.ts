@@ -8,7 +8,6 @@ import type { AccountList, ReadMode } from '../../../proxy/options.ts';
 import type { RaftConfig } from '../../../raft/core/config.ts';
 import { RaftMachine } from '../../../raft/core/machine.ts';
 import type { Member } from '../../../raft/core/membership.ts';
-import type { Message } from '../../../raft/core/messages.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
 import { RaftNode } from '../../../raft/index.ts';
 import type { RaftChecker } from '../checkers/raft-checker.ts';
@@ -18,7 +17,6 @@ import type { SimLogDisk } from '../kernel/sim-log-disk.ts';
 import { SimLogStore } from '../kernel/sim-log-store.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { ObservedMachine } from '../raft/observed-machine.ts';
-import { SimTransport } from '../raft/sim-transport.ts';
 import { type AdminConnections, adminSessions } from './admin-port.ts';
 import { binlogFilesOf } from './binlog-access.ts';
 import type { CheckpointFile } from './checkpoint-file.ts';
@@ -34,11 +32,12 @@ import { SimSnapshotStorage } from './sim-snapshot-storage.ts';
 import { SimSource, type SourceConnections } from './sim-source.ts';
 import { type ProxyWires, simPlatform } from './sim-workers.ts';
 import { SimClusterLink, type StatusConnections, StatusPort } from './status-port.ts';
+import { type StreamMessage, StreamTransport } from './stream-transport.ts';
 
 /** Everything that carries something between processes, shared by all nodes of a run. */
 export interface Wires {
   readonly network: Network;
-  readonly raft: Datagrams<Message>;
+  readonly raft: Datagrams<StreamMessage>;
   readonly greetings: Greetings;
   readonly admin: AdminConnections;
   readonly dump: DumpConnections;
@@ -225,14 +224,13 @@ function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTra
         return { clusterId, fingerprint, initialMembers: isInitial ? listed : '' };
       });
       process.onDeath(() => wires.greetings.hangUp(process.host.name));
-      const transport: SimTransport = new SimTransport({
+      const transport: StreamTransport = new StreamTransport({
+        self,
         process,
         network: wires.network,
         datagrams: wires.raft,
         processOf: (peer) => `${hostOf(peer)}/sidecar`,
-        hasOtherDisk: disk.former.length > 0,
         isLetIn: (peer) => wires.greetings.isLetIn(self, peer, hostOf(peer)),
-        refuses: (peer) => wires.greetings.isRefused(peer, self),
         onSend: (to, message) => {
           if (machine === null) return;
           for (const checker of raftCheckers) checker.sent?.(machine, to, message);

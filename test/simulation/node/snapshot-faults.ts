@@ -12,7 +12,7 @@ interface SnapshotFaultContext {
 const faultsByKind: FaultTable<SnapshotFaultContext> = {
   /** Keeps a node down until the others have compacted the entries that it lacks. */
   'long-absence': ({ cluster, machine, forUs }) => {
-    if (cluster.machines.some(({ isHeld }) => isHeld)) return;
+    if (machine.isHeld) return;
     cluster.hold(machine, 'its machine is off');
     cluster.simulation.after(5_000_000 + forUs, () => cluster.release(machine));
   },

@@ -117,7 +117,7 @@ export class RaftCluster<Node extends OperatedNode> {
    * theirs (R16).
    */
   mayRuin(victim: Node): boolean {
-    if (!victim.isWhole) return false;
+    if (victim.ruin !== null) return false;
     this.#checkMemberships();
     const known = this.members
       .map(({ id }) => this.#memberships.get(id))
@@ -125,10 +125,7 @@ export class RaftCluster<Node extends OperatedNode> {
     const sets = [this.initial, ...known, ...this.#asked]
       .flatMap(({ incoming, outgoing }) => [incoming, outgoing])
       .filter((set) => set.length > 0);
-    const isVoter = sets.some((set) =>
-      set.some((member) => member.id === victim.id && isVoting(member)),
-    );
-    return isVoter && sets.every((set) => this.#hasMajority(set, victim.id));
+    return sets.every((set) => this.#hasMajority(set, victim.id));
   }
 
   #checkMemberships(): void {
