@@ -53,15 +53,17 @@ function noticeLoss(
   state: RaftState,
   leader: LeaderState,
   from: NodeId,
-  { disk, incarnation, persistedIndex }: Introduction,
+  { disk, incarnation, persistedIndex, term }: Introduction,
 ): void {
   const progress = leader.followers.get(from);
   if (progress === undefined) return;
   const before = state.disks.get(from);
   const isReplaced = before !== undefined && before.id !== disk.id;
+  const { matchIndex } = progress;
+  // A log of an earlier term may be long enough, and still lack this leader's entries.
+  const isBehind = persistedIndex < matchIndex || (matchIndex > 0 && term < state.term);
   // A running process loses no entries, and its older introductions may arrive late.
-  const hasLostEntries =
-    before?.incarnation !== incarnation && persistedIndex < progress.matchIndex;
+  const hasLostEntries = isBehind && before?.incarnation !== incarnation;
   if (hasLostEntries && !isReplaced) leader.oldCopies.add(from);
   if (hasLostEntries || isReplaced) resetProgress(state, leader, from);
 }

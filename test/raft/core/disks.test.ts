@@ -405,3 +405,16 @@ test('a learner that would not count is not promoted into a majority that needs 
   goOn(n1, 100, ['n2']);
   expect(n1.status).toMatchObject({ role: 'leader', peers: [{ kind: 'voter' }] });
 });
+
+test.each([
+  ["the leader's term counts", 2, true],
+  ['an earlier term is an old copy, however long its log', 1, false],
+])('a member that restarts in %s', (_, ofTerm, isCounted) => {
+  const n1 = node({ memberships: [bootstrapped] });
+  n1.leadReady(['n2']);
+
+  n1.receive('n2', introduction('2', { term: term(ofTerm), persistedIndex: n1.status.lastIndex }));
+  goOn(n1, 10, ['n2']);
+
+  expect(n1.status.quorumRound > 0).toBe(isCounted);
+});
