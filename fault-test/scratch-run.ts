@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, mkdirSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { dataPath } from '../node/directory/layout.ts';
 import type { ScratchNode } from '../tools/scratch/scratch-files.ts';
@@ -12,6 +12,7 @@ import { startLoad } from './load/start-load.ts';
 import { createTables } from './load/tables.ts';
 import { aimedAt } from './nemesis/aimed.ts';
 import { leaveBehind, provokeClone, smallLog } from './nemesis/clone.ts';
+import { deposed } from './nemesis/deposed.ts';
 import { disruptions } from './nemesis/disruptions.ts';
 import { LinkProxies, proxyHost } from './nemesis/link-proxies.ts';
 import type { Nemesis } from './nemesis/nemesis.ts';
@@ -51,7 +52,13 @@ export async function runOnScratchCluster(
       `The load is running. The cluster's web page is at http://127.0.0.1:${nodes[0]?.adminPort}/`,
     );
     const site: OperatedSite = Object.assign(cluster, { network, heldLogMiB: smallLog.heldLogMiB });
-    const nemeses = { partition, kill, pause, clone: cloneNemesis(terminal) };
+    const nemeses = {
+      partition,
+      kill,
+      pause,
+      clone: cloneNemesis(terminal),
+      deposed: deposed({ empty }),
+    };
     const record = await recordRun(
       {
         cluster,
@@ -85,6 +92,11 @@ function cloneNemesis(terminal: Terminal): Nemesis<OperatedSite> {
     return leaveBehind(site, id);
   };
   return aimedAt((strike) => provokeClone(strike, cause), disruptions);
+}
+
+function empty({ directory, configPath, logPath }: ScratchNode): void {
+  for (const path of readdirSync(directory).map((name) => join(directory, name)))
+    if (path !== configPath && path !== logPath) rmSync(path, { recursive: true });
 }
 
 function eventText({ nemesis, phase, confirmed, headline, detail }: FaultEvent): string {

@@ -34,6 +34,7 @@ const nemeses = [
   entry('kill', 'leader-both', 'leader-mysqld', 'follower-both', 'majority-both', 'all-both'),
   entry('pause', 'leader-sidecar', 'leader-mysqld', 'follower-both', 'majority-both'),
   clone('recipient-kill', 'recipient-partition', 'donor-mysqld-kill', 'donor-partition'),
+  { ...entry('deposed', 'emptied-voters'), extraMs: 20_000 },
 ];
 
 export function standardPlan(seed: number, durationMs: number): readonly PlannedFault[] {

@@ -5,6 +5,7 @@ import type { FinalRead, RecordedLoad, RecordedStream } from '../load/load.ts';
 import type { FaultEvent } from '../nemesis/site.ts';
 import { type Check, simpleCheck } from './check.ts';
 import type { FaultSchedule } from './completeness.ts';
+import { checkDeposedReads } from './deposed-reads.ts';
 import { type Failover, failoversOf } from './failovers.ts';
 import { faultsOf, type SeenFault } from './faults.ts';
 import { type EndedOperation, endedOperations } from './operation-times.ts';
@@ -69,7 +70,12 @@ export async function checkRun(
   const operations = ended.filter(({ endMs }) => endMs <= stoppedMs);
   const faults = faultsOf(events, load.originMs);
   const { finalRead } = load;
-  checks.push(finalReadCheck(finalRead), ...record.others, clientsCheck(load));
+  checks.push(
+    ...checkDeposedReads(events),
+    finalReadCheck(finalRead),
+    ...record.others,
+    clientsCheck(load),
+  );
   const leaders = record.leaders.map((sample) => ({
     ...sample,
     atMs: sample.atMs - load.originMs,

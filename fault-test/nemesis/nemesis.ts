@@ -10,6 +10,8 @@ export interface Observation {
   /** A short description of the event for users. */
   readonly headline?: string;
   readonly confirmed: boolean;
+  /** Of a fault with readers of its own: how many of them missed an acknowledged write. */
+  readonly staleReads?: number;
 }
 
 /** A fault that has begun. */

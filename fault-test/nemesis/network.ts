@@ -84,7 +84,10 @@ async function flap(
   return turns;
 }
 
-async function heal(site: NemesisSite, flapping: Promise<number> | null): Promise<Observation> {
+export async function heal(
+  site: NemesisSite,
+  flapping: Promise<number> | null = null,
+): Promise<Observation> {
   const turns = await flapping;
   const atMs = performance.now();
   await site.network.apply([]);

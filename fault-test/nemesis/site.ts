@@ -67,4 +67,6 @@ export interface FaultEvent {
   readonly isMajorityWhole: boolean;
   /** Of an aimed fault: whether it began while the work at which it aimed was under way. */
   readonly isHit?: boolean;
+  /** Of a fault with readers of its own: how many of them missed an acknowledged write. */
+  readonly staleReads?: number;
 }

@@ -99,7 +99,7 @@ export function isolatingLinks(
     .map(([from, to]) => cut(from, to));
 }
 
-function between(left: readonly string[], right: readonly string[]): readonly FaultyLink[] {
+export function between(left: readonly string[], right: readonly string[]): readonly FaultyLink[] {
   return left.flatMap((one) => right.flatMap((other) => [cut(one, other), cut(other, one)]));
 }
 

@@ -9,6 +9,7 @@ import { writeTimes } from '../../../fault-test/checks/operation-times.ts';
 import { type RunVerdict, verdictOf } from '../../../fault-test/checks/verdict.ts';
 import type { FinalRead, RecordedLoad } from '../../../fault-test/load/load.ts';
 import type { JsonValue } from '../../../fault-test/load/operation-log.ts';
+import type { FaultEvent } from '../../../fault-test/nemesis/site.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 type Call = readonly [atMs: number, f: string, value: JsonValue, outcome?: 'fail' | 'info'];
@@ -18,6 +19,7 @@ async function verdictAfter(
   calls: readonly Call[],
   finalRead: FinalRead = { kind: 'complete' },
   others: readonly Check[] = [],
+  events: readonly FaultEvent[] = [],
 ): Promise<RunVerdict> {
   using directory = temporaryDirectory();
   const file = join(directory.path, 'set.jsonl');
@@ -37,7 +39,7 @@ async function verdictAfter(
     finalRead,
     problems: [],
   };
-  return verdictOf(await checkRun({ load, events: [], schedule: null, leaders: [], others }));
+  return verdictOf(await checkRun({ load, events, schedule: null, leaders: [], others }));
 }
 
 const add = (atMs: number): Call => [atMs, 'add', atMs];
@@ -128,4 +130,25 @@ test('the late answer to a write from before a failover does not split its pause
     workload: 'set',
   });
   expect(writeTimes([write(90, 100), write(120, 2000), write(1500, 4000)])).toEqual([100, 4000]);
+});
+
+test.each([
+  [0, 'passed'],
+  [3, 'failed'],
+])('with %i stale reads on a deposed primary, the run has %s', async (staleReads, verdict) => {
+  const end: FaultEvent = {
+    atMs: 5,
+    fault: 0,
+    nemesis: 'deposed',
+    variant: 'emptied-voters',
+    phase: 'end',
+    detail: '',
+    confirmed: true,
+    isMajorityWhole: false,
+    staleReads,
+  };
+
+  const found = await verdictAfter([add(1), read(3, 1)], { kind: 'complete' }, [], [end]);
+
+  expect(found).toMatchObject({ verdict, staleReads });
 });

@@ -138,3 +138,9 @@ async function fails(site: FaultSite, { disks, id, part }: DiskTarget): Promise<
     },
   };
 }
+
+/** Freezes the disk of a node's log, until the result is disposed of. */
+export async function holdLog({ disks }: FaultSite, id: string): Promise<AsyncDisposable> {
+  await disks?.freeze(id, 'log');
+  return { [Symbol.asyncDispose]: async () => void (await disks?.thaw(id, 'log')) };
+}

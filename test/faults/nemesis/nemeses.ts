@@ -1,10 +1,12 @@
+import { deposed } from '../../../fault-test/nemesis/deposed.ts';
 import type { Nemesis } from '../../../fault-test/nemesis/nemesis.ts';
 import { partition } from '../../../fault-test/nemesis/network.ts';
 import { kill, pause, terminate } from '../../../fault-test/nemesis/processes.ts';
+import { emptyDataDirectory } from '../site/cluster-files.ts';
 import type { FaultSite } from '../site.ts';
 import { aimedNemeses } from './aimed.ts';
 import { clock } from './clock.ts';
-import { disk } from './disk.ts';
+import { disk, holdLog } from './disk.ts';
 import { delays, loss, sessions } from './links.ts';
 import { membership } from './membership.ts';
 import { operators } from './operators.ts';
@@ -32,5 +34,6 @@ export const nemeses: Readonly<Record<string, Nemesis<FaultSite>>> = {
   operators,
   disk,
   clock,
+  deposed: deposed({ empty: emptyDataDirectory, holdLog }),
   ...aimedNemeses,
 };
