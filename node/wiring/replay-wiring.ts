@@ -41,7 +41,7 @@ export function buildReplay(wiring: {
       logger,
       compare: async (index, guess) => await verification().guesses.add(index, guess),
       askPrimary: async (index, question) =>
-        (await verification().guesses.askPrimary(index, question)) ?? null,
+        await verification().guesses.askPrimary(index, question),
       onReplaced: async (index) => await verification().compareRetried(index, null),
     }),
     decider: new Decider({ ...shared, raft, ledger, role, serverId }),

@@ -17,6 +17,9 @@ export function simLogger(
     );
     const level = isImportant(event) ? 'important' : 'event';
     process.simulation.log(process.name, [event, ...texts].join(' '), level);
+    // A node survives a failed precondition, but its decision to delete was a bug.
+    const failed = texts.find((text) => text.includes('PRECONDITION_FAILED'));
+    if (failed !== undefined) process.simulation.violated('G11', `${process.name}: ${failed}`);
   };
   return {
     debug: () => undefined,

@@ -254,7 +254,6 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
     snapshots: snapshotsOf(plan),
     format: directoryFormats[knobOf(plan, 'isUpgraded') === 1 ? 'newest' : 'withJournal'],
     hasSmallDisks: hasSmallDisks(plan),
-    isVerifying: plan.scenario === 'repair' || plan.scenario === 'damage',
     diesWithParent: knobOf(plan, 'isOrphaning') === 0,
     probeTimeoutMs: 2_000,
     diskTimeoutMs: 5_000,
@@ -277,10 +276,9 @@ function hasSmallDisks(plan: RunPlan): boolean {
 }
 
 function snapshotsOf(plan: RunPlan): NodeSettings['snapshots'] {
-  const everyLogBytes = knobOf(plan, 'snapshotEveryBytes');
-  if (everyLogBytes === 0) return null;
   return {
-    everyLogBytes,
+    // With 0, nodes take no snapshots by themselves.
+    everyLogBytes: knobOf(plan, 'snapshotEveryBytes'),
     kept: knobOf(plan, 'snapshotsKept') || 2,
     heldLogBytes: knobOf(plan, 'heldLogBytes') || Infinity,
     isStandingAskedFor: knobOf(plan, 'isCloning') === 0,

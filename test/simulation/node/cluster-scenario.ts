@@ -72,7 +72,7 @@ export const clusterScenario: Scenario = {
   missingIn,
 };
 
-/** The same cluster with verification, on servers that diverge, refuse entries or are damaged. */
+/** The same cluster with servers that diverge, refuse entries or are damaged. */
 export const repairScenario: Scenario = {
   ...clusterScenario,
   name: 'repair',
@@ -284,7 +284,7 @@ class ClusterRun {
     this.#faults.healAll();
     if (this.#plan.scenario !== 'last-copy') this.#operator.attend();
     if (nodeSettingsOf(this.#plan).hasSmallDisks) attendSmallDisks(this.#cluster);
-    if (nodeSettingsOf(this.#plan).isVerifying) await this.#repair();
+    if (['repair', 'damage'].includes(this.#plan.scenario)) await this.#repair();
     const isAsDeclared = (): boolean => this.#cluster.orchestrator?.isAtRest ?? true;
     await this.#until(isAsDeclared, repairMsMax, () => `not as declared: ${this.#describe()}`);
     const wanted = this.#fates.ok + operationsAfterHeal;
@@ -530,7 +530,6 @@ class ClusterRun {
     this.#reactions?.changed(node.id, state, status?.reason ?? '');
     this.#rebuilds.changed(node.id, state, status?.reason ?? '');
     if (state.kind !== 'fencing' || status?.repair.state !== 'rebuilding') return;
-    if (!nodeSettingsOf(this.#plan).isVerifying) return;
     this.#count('repairs');
     checkGoodCopyRemains(this.#cluster, this.#cluster.machine(node.id));
   }

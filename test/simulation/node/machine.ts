@@ -147,6 +147,7 @@ export class Machine implements OperatedNode {
     this.#loseData();
     this.mysqld.replayed = null;
     this.disk.empty();
+    this.stateFiles.clear();
     this.keptMembers = [];
     this.stateFiles = new Map();
     this.snapshotDisk = new SnapshotDisk();

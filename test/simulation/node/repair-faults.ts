@@ -18,7 +18,6 @@ interface RepairFaultContext {
 
 const watchUs = 100_000;
 
-/** Only the scenario `repair` draws these, because only its nodes verify statements. */
 const faultsByKind: FaultTable<RepairFaultContext> = {
   'statement-diverges': (context) => void createTable(context, divergingPrefix),
   'entry-refused': (context) => {

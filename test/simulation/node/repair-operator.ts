@@ -1,3 +1,4 @@
+import { isInDoubt } from '../checkers/doubts.ts';
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { contentOf } from './sim-copy.ts';
@@ -12,13 +13,21 @@ export function attendRepairs(cluster: SimCluster): void {
     if (!servers.some((machine) => hasIntactTable(machine, table)))
       cluster.refusedTables.delete(table);
   }
-  // As `binraft repair --keep`, with a node that has the row.
-  const { primary } = cluster;
+  if (needsChoice(servers)) keepRow(cluster, servers);
+  cluster.simulation.after(visitUs, () => attendRepairs(cluster));
+}
+
+/** Servers that do not doubt their own data must repair one that does without help. */
+function needsChoice(servers: readonly Machine[]): boolean {
+  const lacking = servers.filter(({ mysqld }) => mysqld.flaws.lacksRow);
+  return lacking.length > 0 && (!lacking.every(isInDoubt) || servers.every(isInDoubt));
+}
+
+/** As `binraft repair --keep`, with a node that has the row. */
+function keepRow({ primary }: SimCluster, servers: readonly Machine[]): void {
   const kept = servers.find(({ mysqld }) => !mysqld.flaws.lacksRow);
   if (primary?.mysqld.flaws.lacksRow) void primary.node?.transfer(kept?.id ?? null);
-  else if (servers.some(({ mysqld }) => mysqld.flaws.lacksRow))
-    primary?.node?.adminPort?.keep(primary.id).catch(() => undefined);
-  cluster.simulation.after(visitUs, () => attendRepairs(cluster));
+  else primary?.node?.adminPort?.keep(primary.id).catch(() => undefined);
 }
 
 function hasIntactTable({ mysqld, node, snapshotDisk }: Machine, table: string): boolean {

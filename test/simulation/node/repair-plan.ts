@@ -16,6 +16,7 @@ const flawMixes: readonly (readonly string[])[] = [
   ['entry-refused', 'page-damaged', 'statement-diverges'],
   ['harmless-set'],
   ['harmless-set', 'unlogged-delete'],
+  ['unlogged-delete'],
 ];
 export const outages: readonly string[] = [
   'power-cut',
@@ -27,7 +28,7 @@ export const outages: readonly string[] = [
   'transfer',
 ];
 
-/** Flawed data together with outages, in a cluster that verifies statements. */
+/** Flawed data together with outages. */
 export function drawRepairPlan(seed: number, overrides: PlanOverrides): RunPlan {
   const random = new SeededRandom(seed);
   const nodeCount = overrides.nodeCount ?? pickFrom(random, [3, 3, 3, 3, 3, 5]);

@@ -57,14 +57,11 @@ export interface NodeSettings {
   readonly fragmentBytesMax: number;
   /** Entries between two checkpoints of the ledger; 0 writes none. */
   readonly checkpointEntries: number;
-  /** Null if nodes take no snapshots. */
-  readonly snapshots: (Partial<SnapshotLimits> & Pick<SimSnapshotStorageOptions, 'pieceMs'>) | null;
+  readonly snapshots: Partial<SnapshotLimits> & Pick<SimSnapshotStorageOptions, 'pieceMs'>;
   /** The format of the data directories when the run begins. */
   readonly format: number;
   /** No disk has space for a second copy of the data. */
   readonly hasSmallDisks: boolean;
-  /** Nodes verify statements. */
-  readonly isVerifying: boolean;
   readonly diesWithParent: boolean;
   readonly probeTimeoutMs: number;
   readonly diskTimeoutMs: number;
@@ -145,16 +142,12 @@ export function simWorld(options: SimWorldOptions): World {
     ...raftOf(options),
     createServer: () =>
       new SimServer({ process, mysqld, connections: wires.admin, diesWithParent }),
-    ...(snapshots && {
-      openSnapshotStorage: async () =>
-        new SimSnapshotStorage({ ...options.snapshotStorage, ...snapshots, process, mysqld }),
-    }),
-    ...(settings.isVerifying && {
-      stateFile: (path) => simStateFile(options, path),
-      createExaminer: () => simExaminer(process, mysqld, simStateFile(options, 'damage.json')),
-      comparedNode: (id, session) => link.comparedNode(id, session),
-      openRowTransaction: () => new SimRowTransaction(process, mysqld),
-    }),
+    openSnapshotStorage: async () =>
+      new SimSnapshotStorage({ ...options.snapshotStorage, ...snapshots, process, mysqld }),
+    stateFile: (path) => simStateFile(options, path),
+    createExaminer: () => simExaminer(process, mysqld, simStateFile(options, 'damage.json')),
+    comparedNode: (id, session) => link.comparedNode(id, session),
+    openRowTransaction: () => new SimRowTransaction(process, mysqld),
     openSession: adminSessions({ process, connections: wires.admin, server }),
     openDump: ({ loginTimeoutMs, replicaUuid }) =>
       SimDump.open({
@@ -181,7 +174,7 @@ export function simWorld(options: SimWorldOptions): World {
       // Small ones, so that a scan for what a server lacks begins at a mark, too.
       ledger: { checkpointEntries: checkpointEntries || Infinity, markEntries: 16, marksMax: 32 },
       fragmentBytesMax,
-      snapshots: snapshots ?? {},
+      snapshots,
     },
   };
 }
