@@ -66,6 +66,7 @@ export class Verifier {
   readonly #reseeds: ReseedRequests;
   #polledMs = Number.NEGATIVE_INFINITY;
   #restUntilMs: number;
+  #askingMs = 0;
   /** A table that was renamed up to this log index may have escaped a comparison of its rows. */
   #rowsReadUpTo: number;
   #pausedBecause: string | null = null;
@@ -122,7 +123,8 @@ export class Verifier {
     const begunMs = clock.monotonicMs();
     const known = this.#statements.runs.at(-1)?.last ?? 0;
     this.#polledMs = begunMs;
-    const peers = this.#slow.withPauses(await this.#parts.peers(), begunMs);
+    this.#askingMs = 0;
+    const peers = this.#slow.withPauses(await this.#askPeers(), begunMs);
     signal.throwIfAborted();
     const disputes = gatherDisputes(this.#saved.record.disputes, raft.status.id, peers);
     this.#saved.apply({ kind: 'disputes-ruled', disputes });
@@ -139,12 +141,22 @@ export class Verifier {
     const hadSlow = hasSlow();
     await this.#run(round);
     const nowMs = clock.monotonicMs();
+    const workedMs = nowMs - begunMs - this.#askingMs;
     // A slow replica has pauses of its own, which the others do not share.
     if (!hadSlow && !hasSlow())
-      this.#restUntilMs = nowMs + Math.min(restMsMax, (nowMs - begunMs) * restFactor);
+      this.#restUntilMs = nowMs + Math.min(restMsMax, workedMs * restFactor);
     return (
       this.#saved.record.verifiedIndex < known || round.replicas.some((id) => this.#owed.has(id))
     );
+  }
+
+  /** The wait for a silent node is no work for the servers, and so earns no pause. */
+  async #askPeers(): Promise<readonly VerifiedPeer[]> {
+    const { clock, peers } = this.#parts;
+    const begunMs = clock.monotonicMs();
+    const answers = await peers();
+    this.#askingMs += clock.monotonicMs() - begunMs;
+    return answers;
   }
 
   #isDue(): boolean {
@@ -235,9 +247,10 @@ export class Verifier {
     const begunMs = clock.monotonicMs();
     const scope = joinScopes(scopes);
     const report = await this.#compare(round, scope);
+    const endedMs = clock.monotonicMs();
     if (report === null || (await this.#needsMoreReplicas(round, report))) return;
     round.signal.throwIfAborted();
-    if (recheck !== null) this.#rechecks.done(recheck, begunMs, clock.monotonicMs());
+    if (recheck !== null) this.#rechecks.done(recheck, begunMs, endedMs);
     const isSupported = await this.#recordDisputes(round, report, scope);
     const replicas = round.replicas.filter((id) => report.nodes.includes(id));
     const { disputes } = this.#saved.record;
@@ -313,7 +326,7 @@ export class Verifier {
   async #needsMoreReplicas(round: Round, report: CheckReport): Promise<boolean> {
     const { replicas, upTo } = round;
     if (report.differences.length === 0 || replicas.length === round.peers.length) return false;
-    const others = (await this.#parts.peers())
+    const others = (await this.#askPeers())
       .filter((peer) => mayBeCompared(peer) && (peer.reported?.appliedIndex ?? 0) >= upTo)
       .map(({ id }) => id)
       .filter((id) => !replicas.includes(id) && !this.#owed.has(id) && !this.#slow.has(id));
@@ -333,7 +346,7 @@ export class Verifier {
     const open = [report.differences, this.#saved.record.disputes, round.recheck?.differing ?? []];
     if (open.every(({ length }) => length === 0)) return true;
     // A replica may have retried a transaction during the comparison.
-    const retried = retriesAndGuesses(this.#parts, await this.#parts.peers());
+    const retried = retriesAndGuesses(this.#parts, await this.#askPeers());
     round.signal.throwIfAborted();
     const evidence = {
       report: this.#reseeds.curable(report),
