@@ -168,10 +168,12 @@ function ownProblems(status: NodeStatus, nowMs: number): Problem[] {
 }
 
 /** A leader that is stuck has no primary that a reseed could come from. */
-function needsDecision({ text }: Problem, { mysql, raft }: NodeStatus): boolean {
+function needsDecision({ code, text }: Problem, { mysql, raft }: NodeStatus): boolean {
   const { standstill, repair } = mysql;
   if (standstill?.kind !== 'data' && standstill?.kind !== 'server') return false;
-  return text.includes(standstill.gtid) && (repair?.state === 'given-up' || raft.role === 'leader');
+  const isAboutIt =
+    code === 'stands-still' || (code === 'seeding' && mysql.complaints.includes(text));
+  return isAboutIt && (repair?.state === 'given-up' || raft.role === 'leader');
 }
 
 /**

@@ -20,7 +20,6 @@ import { writableTerm } from '../../mysql-bridge/replication/role/core/role-mach
 import { isServerReady } from '../../mysql-bridge/replication/role/core/role-servers.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
-import { reseedText } from '../../mysql-bridge/replication/role/replication-stop-text.ts';
 import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
@@ -226,7 +225,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
 export function canServe(
   status: Parameters<typeof healthOf>[0] &
     Pick<BridgeStatus, 'condition'> &
-    Partial<Pick<BridgeStatus, 'repair' | 'replicationStop'>>,
+    Partial<Pick<BridgeStatus, 'reseedNotice'>>,
   complaints: readonly string[],
   raft: Parameters<typeof healthOf>[2],
 ): boolean {
@@ -234,9 +233,7 @@ export function canServe(
   if (!isServerReady(status.state.kind) || fault?.kind === 'no-answer') return false;
   const term = writableTerm(status.state);
   const state: RoleState = term === null ? status.state : { kind: 'primary', term };
-  const isReseedNotice = (complaint: string): boolean =>
-    !status.replicationStop && complaint.endsWith(reseedText(status.repair?.waitsFor ?? null));
-  const others = complaints.filter((one) => one !== fault?.reason && !isReseedNotice(one));
+  const others = complaints.filter((one) => one !== fault?.reason && one !== status.reseedNotice);
   return healthOf({ ...status, state }, others, raft) === 'ok';
 }
 

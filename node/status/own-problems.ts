@@ -5,7 +5,6 @@ import { transferKind, transferText } from '../../cluster/status/transfer-text.t
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
 import type { BridgeStatus } from '../../mysql-bridge/replication/role/bridge.ts';
 import { overdueMsMax } from '../../mysql-bridge/replication/role/freshness.ts';
-import { isFull } from '../../mysql-bridge/replication/server/data-disk.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 
 /** A MySQL that is back within this time needs no operator. */
@@ -63,7 +62,10 @@ export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
   const { diskFault, missingAccount } = facts;
   const problems: OwnProblem[] = [...admissionProblem(facts), ...failureProblem(facts, nowMs)];
   if (diskFault !== null && problems.every(({ code }) => code !== 'disk-full')) {
-    problems.push({ code: isFull(diskFault) ? 'disk-full' : 'disk-fault', text: diskFault });
+    problems.push({
+      code: diskFault.kind === 'full' ? 'disk-full' : 'disk-fault',
+      text: diskFault.text,
+    });
   }
   problems.push(...damageProblem(facts));
   if (problems.every(({ code }) => code !== 'disk-full')) problems.push(...freeSpaceProblem(facts));
@@ -87,7 +89,7 @@ function complaintProblems(facts: Facts): readonly OwnProblem[] {
   const waiting = isWaiting ? 'applier-waits' : 'stands-still';
   const code = verification?.reseed ? 'seeding' : waiting;
   return complaints
-    .filter((text) => text !== diskFault)
+    .filter((text) => text !== diskFault?.text)
     .map((text) => ({ code: text === condition?.fault?.reason ? 'server-hangs' : code, text }));
 }
 

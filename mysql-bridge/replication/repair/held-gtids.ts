@@ -2,8 +2,8 @@ import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { RebuildMark } from '../server/mysql-server.ts';
 
 // Decides which transactions of the log are in data that is marked for rebuild. A set that is too
-// large loses acknowledged writes, and one that is too small applies them twice. The marks of
-// version 0.3.0 and earlier tell the kind of their finding only by its text.
+// large loses acknowledged writes, and one that is too small applies them twice. A mark stores
+// the kind of its finding only as text, so the phrases below are part of its format on disk.
 
 const anyReset = /gtid_executed was reset|GTIDs were reset|a second time|another place of the log/;
 const vanishedText = /^gtid_executed was reset: .* vanished from it$/s;

@@ -60,17 +60,23 @@ export class ApplierManager {
     return this.#policy.replicationStop;
   }
 
+  /** See `BridgeStatus.reseedNotice`. */
+  get reseedNotice(): string | null {
+    const { status, reseedRequest } = this.#options.repairs.current;
+    if (reseedRequest === null || this.replicationStop !== null) return null;
+    return `${reseedRequest.reason}. ${reseedText(status.waitsFor)}`;
+  }
+
   /** Returns the messages for `status`, merged with MySQL's own replication errors in `faults`. */
   complaintsWith(faults: readonly string[]): readonly string[] {
-    const { replicationStop } = this;
-    const { status, reseedRequest } = this.#options.repairs.current;
+    const { replicationStop, reseedNotice } = this;
+    const { status } = this.#options.repairs.current;
     if (replicationStop !== null) {
       // MySQL's message reports the same error, but without a remedy.
       const others = faults.filter((fault) => !isApplierError(fault));
       return [replicationStopText(replicationStop, status), ...others];
     }
-    if (reseedRequest !== null)
-      return [`${reseedRequest.reason}. ${reseedText(status.waitsFor)}`, ...faults];
+    if (reseedNotice !== null) return [reseedNotice, ...faults];
     // Damaged pages are a problem of their own in `status`.
     if (status.waitsFor === null || status.cause === 'damaged') return faults;
     return [`its server is to be rebuilt, and waits: ${status.waitsFor}`, ...faults];

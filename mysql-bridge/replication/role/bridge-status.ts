@@ -2,6 +2,7 @@ import type { LogIndex } from '../../../raft/core/types.ts';
 import type { DataState } from '../repair/core/data-states.ts';
 import type { RebuildStage } from '../repair/core/rebuild-turn.ts';
 import type { RepairStatus } from '../repair/core/repair-types.ts';
+import type { ServerDiskFault } from '../server/mysql-server.ts';
 import type { ReplicationStop } from './core/applier-policy.ts';
 import type { ServerCondition } from './core/reaction-policy.ts';
 import type { RoleState } from './core/role-types.ts';
@@ -37,7 +38,9 @@ export interface BridgeStatus {
   readonly sinceMs: number;
   readonly complaints: readonly string[];
   /** Why the server's disk does not accept writes. Also listed in `complaints`. */
-  readonly diskFault: string | null;
+  readonly diskFault: ServerDiskFault | null;
+  /** Set while a replica that applies the log awaits a reseed. Also listed in `complaints`. */
+  readonly reseedNotice: string | null;
   readonly condition: ServerCondition;
   /** Why no write succeeds on this primary; null if nothing is known to stop them. */
   readonly writeObstacle: string | null;

@@ -161,6 +161,7 @@ export class Bridge {
       sinceMs: this.#sinceMs,
       complaints: this.#watch.complaints,
       diskFault: this.#watch.diskFault,
+      reseedNotice: this.#watch.reseedNotice,
       condition: this.condition,
       writeObstacle: this.#watch.writeObstacle,
       warning: this.#reactions.warning,

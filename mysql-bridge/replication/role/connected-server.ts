@@ -4,6 +4,7 @@ import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import type { Gtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { comparePositions } from '../../formats/binlog/position.ts';
+import { takeOverMsMax } from '../flow/backlog-limits.ts';
 import type { Intake } from '../intake/intake.ts';
 import type { ServerAdmin, SourceAddress } from '../server/server-admin.ts';
 import { ApplierWatch } from './applier-watch.ts';
@@ -12,8 +13,6 @@ import { ExecutedMemory } from './core/executed-memory.ts';
 
 export const unackedPollMs = 5;
 const drainMsMax = scaledDeadline(1000);
-/** A switchover accepts a successor that needs this long, so Raft must not hand leadership back. */
-const laggingMs = scaledDeadline(2000);
 
 /** A task that cannot go on; the role machine decides what follows. */
 export class RoleTaskError extends OperationalError {
@@ -203,7 +202,9 @@ export class ConnectedServer {
     if (admin === null || admin !== this.#seen.admin) return;
     this.#seen = { ...this.#seen, appliedIndex };
     this.applier.recordApplied(appliedIndex);
-    this.#parts.raft.setApplied(appliedIndex, { isLagging: this.applier.takeOverMs > laggingMs });
+    this.#parts.raft.setApplied(appliedIndex, {
+      isLagging: this.applier.takeOverMs > takeOverMsMax,
+    });
     await this.applier.pollReaders(admin);
   }
 

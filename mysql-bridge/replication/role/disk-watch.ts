@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { pollUntilAborted } from '../../../base/poll.ts';
+import type { ServerDiskFault } from '../server/mysql-server.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 
 const pollMs = 1000;
@@ -11,15 +12,15 @@ const pollMs = 1000;
 export class DiskWatch {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  readonly #onFault: (fault: string | null) => void;
+  readonly #onFault: (fault: ServerDiskFault | null) => void;
   readonly #stop = new AbortController();
   #askedMs: number | null = null;
 
-  /** `onFault` receives the result of each poll: a message, or null if the disk is healthy. */
+  /** `onFault` receives the result of each poll, which is null if the disk is healthy. */
   constructor(options: {
     readonly clock: Clock;
     readonly timeoutMs: number;
-    readonly onFault: (fault: string | null) => void;
+    readonly onFault: (fault: ServerDiskFault | null) => void;
   }) {
     this.#clock = options.clock;
     this.#timeoutMs = options.timeoutMs;
@@ -34,7 +35,7 @@ export class DiskWatch {
   /** Runs until stopped, and skips polls while `isWanted` returns false. */
   async run(options: {
     readonly isWanted: () => boolean;
-    readonly ask: (timeoutMs: number) => Promise<string | null>;
+    readonly ask: (timeoutMs: number) => Promise<ServerDiskFault | null>;
   }): Promise<void> {
     const { signal } = this.#stop;
     await pollUntilAborted(this.#clock, { pauseMs: pollMs, signal }, async () => {

@@ -3,6 +3,7 @@ import { IdleBackoff } from '../../../base/idle-backoff.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
+import type { ServerDiskFault } from '../server/mysql-server.ts';
 import { isApplierError } from '../server/replica-status.ts';
 import { ApplierManager, type FollowingServer } from './applier-manager.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
@@ -55,7 +56,7 @@ export class ServerWatch {
   /** The `gtid_executed` of the last poll with all checks; null unless that found no fault. */
   #checkedGtids: string | null = null;
   #replicaFaults: readonly string[] = [];
-  #diskFault: string | null = null;
+  #diskFault: ServerDiskFault | null = null;
   /** Set when a probe has gone unanswered. See `#silence`. */
   #unanswered: string | null = null;
   #trustedPolls = 0;
@@ -99,7 +100,7 @@ export class ServerWatch {
   }
 
   get complaints(): readonly string[] {
-    const faults = new Set([this.#diskFault, this.#fault()?.reason]);
+    const faults = new Set([this.#diskFault?.text, this.#fault()?.reason]);
     return [
       ...this.#applier.complaintsWith(this.#replicaFaults),
       ...[...faults].filter((fault) => typeof fault === 'string'),
@@ -119,7 +120,7 @@ export class ServerWatch {
 
   get writeObstacle(): string | null {
     if (!this.#isWritable()) return null;
-    return this.#silence() ?? this.#diskFault ?? this.#commits.progress.obstacle;
+    return this.#silence() ?? this.#diskFault?.text ?? this.#commits.progress.obstacle;
   }
 
   /** Whether the server would get through the log if its node were elected. */
@@ -131,7 +132,11 @@ export class ServerWatch {
     return this.#trustedPolls;
   }
 
-  get diskFault(): string | null {
+  get reseedNotice(): string | null {
+    return this.#applier.reseedNotice;
+  }
+
+  get diskFault(): ServerDiskFault | null {
     return this.#diskFault;
   }
 
@@ -200,7 +205,7 @@ export class ServerWatch {
     if (silence !== null) return { kind: 'no-answer', reason: silence };
     const areCommitsStuck = this.#stuckMs() >= overdueMs;
     if (this.#diskFault !== null)
-      return { kind: 'disk-fault', reason: this.#diskFault, areCommitsStuck };
+      return { kind: 'disk-fault', reason: this.#diskFault.text, areCommitsStuck };
     // `mysql.diskTimeoutMs` alone says how long commits may wait for the disk.
     if (this.#stuckMs() < commitsStuckMs || this.#isDiskUnwell()) return null;
     return { kind: 'commits-stuck', reason: 'commits wait inside mysqld, which makes no progress' };
@@ -224,10 +229,10 @@ export class ServerWatch {
     return isFollowing && admin !== null ? { admin, executed, appliedIndex } : null;
   }
 
-  #onDisk(fault: string | null): void {
-    if (fault === this.#diskFault) return;
+  #onDisk(fault: ServerDiskFault | null): void {
+    if (fault?.text === this.#diskFault?.text) return;
     const { parts, onChange } = this.#context;
-    if (fault !== null) parts.logger.warn('mysql-disk-fault', { reason: fault });
+    if (fault !== null) parts.logger.warn('mysql-disk-fault', { reason: fault.text });
     this.#diskFault = fault;
     onChange();
   }

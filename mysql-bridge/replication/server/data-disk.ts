@@ -3,6 +3,7 @@ import { type FileHandle, open, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
+import type { ServerDiskFault } from './mysql-server.ts';
 
 /**
  * The probe is inside the data directory, so that it tests the server's disk despite any link or
@@ -16,12 +17,6 @@ export const diskProbeFile = 'binraft-disk-probe';
  */
 const freeBytesMin = 1024 * 1024;
 const probeBytes = 512;
-const fullText = 'the disk is full';
-
-/** Whether a result of `DataDisk.fault` means that the disk is full. */
-export function isFull(fault: string): boolean {
-  return fault.endsWith(fullText);
-}
 
 /**
  * Probes the disk of a data directory directly. A query is not enough: mysqld answers `SELECT 1`
@@ -32,7 +27,7 @@ export class DataDisk {
   readonly #clock: Clock;
   readonly #freeBytesMin: number;
   /** The probe in progress. There is only one, because a hanging write occupies a pool thread. */
-  #write: Promise<string | null> | null = null;
+  #write: Promise<ServerDiskFault | null> | null = null;
 
   constructor(options: {
     readonly directory: string;
@@ -49,12 +44,12 @@ export class DataDisk {
    * Returns why the disk cannot complete commits, or null if it is healthy. Never rejects. If a
    * write hangs, the next call waits for the same write.
    */
-  async fault(timeoutMs: number): Promise<string | null> {
+  async fault(timeoutMs: number): Promise<ServerDiskFault | null> {
     const write = this.#write ?? this.#probe();
     this.#write = write;
     const stop = new AbortController();
     const late = this.#clock.delay(timeoutMs, { signal: stop.signal }).then(
-      () => `${this.#directory}: the disk did not take a write for ${timeoutMs} ms`,
+      () => this.#fault('failing', `the disk did not take a write for ${timeoutMs} ms`),
       () => null,
     );
     try {
@@ -64,19 +59,23 @@ export class DataDisk {
     }
   }
 
-  async #probe(): Promise<string | null> {
+  async #probe(): Promise<ServerDiskFault | null> {
     try {
       const free = await this.#freeBytes();
       if (free < this.#freeBytesMin) await this.#allocate();
       else await this.#overwrite();
       return null;
     } catch (thrown) {
-      if (codeOf(thrown) === 'ENOENT') return `${this.#directory}: the directory is gone`;
-      if (codeOf(thrown) === 'ENOSPC') return `${this.#directory}: ${fullText}`;
-      return `${this.#directory}: the disk takes no write: ${messageOf(thrown)}`;
+      if (codeOf(thrown) === 'ENOENT') return this.#fault('failing', 'the directory is gone');
+      if (codeOf(thrown) === 'ENOSPC') return this.#fault('full', 'the disk is full');
+      return this.#fault('failing', `the disk takes no write: ${messageOf(thrown)}`);
     } finally {
       this.#write = null;
     }
+  }
+
+  #fault(kind: ServerDiskFault['kind'], text: string): ServerDiskFault {
+    return { kind, text: `${this.#directory}: ${text}` };
   }
 
   async #freeBytes(): Promise<number> {

@@ -106,7 +106,7 @@ export interface MySqlServer {
    * Returns a message if the disk of the data directory is full, refuses writes, or hangs for
    * `timeoutMs`, and null otherwise. Never rejects.
    */
-  diskFault(timeoutMs: number): Promise<string | null>;
+  diskFault(timeoutMs: number): Promise<ServerDiskFault | null>;
   /** The free space on the disk of the data directory. */
   freeBytes(): Promise<number>;
   /** Returns why there is not enough free space for `rebuild`, or null if there is. */
@@ -140,4 +140,10 @@ export interface MySqlServer {
    * takes longer the larger the buffer pool is. It costs a poll, so it is for primaries.
    */
   watchForCrash(isOn: boolean): void;
+}
+
+/** Why the server's disk takes no write. */
+export interface ServerDiskFault {
+  readonly kind: 'full' | 'failing';
+  readonly text: string;
 }

@@ -46,6 +46,7 @@ import type {
   MySqlServerState,
   RebuildMark,
   ServerActivity,
+  ServerDiskFault,
 } from './mysql-server.ts';
 import { type MySqlVersion, parseVersion } from './mysql-version.ts';
 import type { MysqldOptions } from './mysqld-options.ts';
@@ -218,7 +219,7 @@ export class MysqldProcess implements MySqlServer {
     await run.exited.promise;
   }
 
-  diskFault(timeoutMs: number): Promise<string | null> {
+  diskFault(timeoutMs: number): Promise<ServerDiskFault | null> {
     return this.#disk.fault(timeoutMs);
   }
 

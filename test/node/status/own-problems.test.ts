@@ -24,11 +24,23 @@ const failure = (code: string | null, sinceMs = nowMs) => ({ code, reason: 'why'
 
 test.each([
   ['all is well', {}, []],
-  ['a full disk, once', { diskFault: full, complaints: [full] }, [`disk-full ${full}`]],
-  ['a disk that hangs', { diskFault: 'slow', complaints: ['slow'] }, ['disk-fault slow']],
+  [
+    'a full disk, once',
+    { diskFault: { kind: 'full' as const, text: full }, complaints: [full] },
+    [`disk-full ${full}`],
+  ],
+  [
+    'a disk that hangs',
+    { diskFault: { kind: 'failing' as const, text: 'slow' }, complaints: ['slow'] },
+    ['disk-fault slow'],
+  ],
   [
     'a start without free space',
-    { failure: failure('DISK_FULL'), diskFault: full, complaints: [full] },
+    {
+      failure: failure('DISK_FULL'),
+      diskFault: { kind: 'full' as const, text: full },
+      complaints: [full],
+    },
     ['disk-full why'],
   ],
   ['a disk that has space for weeks', { disk: { ...disk, fullInHours: 600 } }, []],

@@ -8,6 +8,7 @@ import type {
   MySqlServer,
   MySqlServerState,
   RebuildMark,
+  ServerDiskFault,
 } from '../../../mysql-bridge/replication/server/mysql-server.ts';
 import { readVariables } from '../../../mysql-bridge/replication/server/server-facts.ts';
 import { SqlConnection } from '../../../mysql-bridge/replication/server/sql-connection.ts';
@@ -142,11 +143,13 @@ export class SimServer implements MySqlServer {
     return Promise.resolve(this.#mysqld.mark.text);
   }
 
-  async diskFault(timeoutMs: number): Promise<string | null> {
+  async diskFault(timeoutMs: number): Promise<ServerDiskFault | null> {
     const hangsMs = this.#mysqld.diskHangsForUs / 1000;
     if (hangsMs === 0) return null;
     await this.#process.clock.delay(Math.min(timeoutMs, hangsMs));
-    return hangsMs < timeoutMs ? null : `the disk did not take a write for ${timeoutMs} ms`;
+    return hangsMs < timeoutMs
+      ? null
+      : { kind: 'failing', text: `the disk did not take a write for ${timeoutMs} ms` };
   }
 
   /** There is always free space. */

@@ -26,6 +26,7 @@ import type {
   MySqlExit,
   MySqlServer,
   RebuildMark,
+  ServerDiskFault,
 } from '../../../../mysql-bridge/replication/server/mysql-server.ts';
 import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/server-admin.ts';
 import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
@@ -300,8 +301,8 @@ class FakeServer implements MySqlServer {
   rebuildMark(): Promise<RebuildMark | null> {
     return Promise.resolve(this.mark);
   }
-  diskFault(): Promise<string | null> {
-    return Promise.resolve(this.disk);
+  diskFault(): Promise<ServerDiskFault | null> {
+    return Promise.resolve(this.disk === null ? null : { kind: 'failing', text: this.disk });
   }
   freeBytes(): Promise<number> {
     return Promise.resolve(this.free);

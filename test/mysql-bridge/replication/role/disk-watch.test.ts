@@ -60,7 +60,7 @@ class Watch implements AsyncDisposable {
     this.#watch = new DiskWatch({
       clock: this.clock,
       timeoutMs: 5000,
-      onFault: (fault) => this.received.push(fault),
+      onFault: (fault) => this.received.push(fault?.text ?? null),
     });
   }
 
@@ -78,7 +78,8 @@ class Watch implements AsyncDisposable {
       ask: () => {
         this.asked += 1;
         this.onAsk();
-        return Promise.resolve(this.answers.shift() ?? null);
+        const text = this.answers.shift();
+        return Promise.resolve(text ? { kind: 'failing', text } : null);
       },
     };
   }

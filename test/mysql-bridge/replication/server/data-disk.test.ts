@@ -40,14 +40,20 @@ test('a disk on which a write fails with ENOSPC is full (N7)', async () => {
   // The device that is always full.
   symlinkSync('/dev/full', join(directory.path, diskProbeFile));
 
-  expect(await disk.fault(5000)).toBe(`${directory.path}: the disk is full`);
+  expect(await disk.fault(5000)).toEqual({
+    kind: 'full',
+    text: `${directory.path}: the disk is full`,
+  });
 });
 
 test('a directory that was deleted under a running server is a fault', async () => {
   using directory = temporaryDirectory();
   const disk = new DataDisk({ directory: join(directory.path, 'data'), clock: new FakeClock() });
 
-  expect(await disk.fault(5000)).toBe(`${directory.path}/data: the directory is gone`);
+  expect(await disk.fault(5000)).toEqual({
+    kind: 'failing',
+    text: `${directory.path}/data: the directory is gone`,
+  });
 });
 
 test('the error of a failed write is reported', async () => {
@@ -56,7 +62,7 @@ test('the error of a failed write is reported', async () => {
   writeFileSync(path, 'no folder');
   const disk = new DataDisk({ directory: path, clock: new FakeClock() });
 
-  expect(await disk.fault(5000)).toMatch(/: the disk takes no write: ENOTDIR/);
+  expect((await disk.fault(5000))?.text).toMatch(/: the disk takes no write: ENOTDIR/);
 });
 
 test('a hanging write times out, is not started twice, and clears the timeout fault when it returns (N7)', async () => {
@@ -71,7 +77,7 @@ test('a hanging write times out, is not started twice, and clears the timeout fa
   clock.advance(5000);
   const second = disk.fault(5000);
   clock.advance(5000);
-  const said = [await first, await second];
+  const said = [(await first)?.text, (await second)?.text];
   const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   const released = await disk.fault(5000);
   closeSync(reader);
@@ -80,6 +86,6 @@ test('a hanging write times out, is not started twice, and clears the timeout fa
   const hangs = `${directory.path}: the disk did not take a write for 5000 ms`;
   expect(said).toEqual([hangs, hangs]);
   // A pipe has no positions: it is this one write that came back.
-  expect(released).toMatch(/: the disk takes no write: ESPIPE/);
+  expect(released?.text).toMatch(/: the disk takes no write: ESPIPE/);
   expect(await disk.fault(5000)).toBeNull();
 });
