@@ -145,7 +145,10 @@ const finalState = [
 
 test.for(Object.entries(sessions))('the proxy changes no result: %s', async ([, statements]) => {
   const all = [...statements, ...finalState];
-  const plain = await resultsOf(await mysql.connect(), all);
+  const direct = await mysql.connect();
+  // This is MySQL's default. A node's server reports GTIDs, which the proxy keeps to itself.
+  await direct.query('SET session_track_gtids = OFF');
+  const plain = await resultsOf(direct, all);
 
   expect(await resultsOf(await proxy.connect({ multipleStatements: true }), all)).toEqual(plain);
 });
