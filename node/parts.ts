@@ -111,13 +111,14 @@ export class NodeParts {
     const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
     const keys = { secrets: certificates, identity: serverIdentity?.pem ?? null, addressKey };
     this.server = world.createServer(
-      serverOptions(config, { ...keys, installation, clock, logger }),
+      serverOptions(config, { ...keys, installation, clock, logger, formats: storage.formats }),
     );
     const waitMs = config.proxy.failoverWaitMs;
     const commits = lifetime.own(new CommitFinder({ raft, clock, waitMs }));
     this.proxy = shell.createProxy({
       readHoldings: () => this.bridge.readHoldings(),
       findCommit: (question) => commits.find(question),
+      isCommitted: (gtids) => ledger.hasCommitted(gtids),
       serverTrust: serverIdentity?.trust ?? null,
       passwords: knownPasswords(shell.accounts.current),
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },

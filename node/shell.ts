@@ -54,6 +54,7 @@ export type ProxyBackend = Pick<
   | 'admission'
   | 'host'
   | 'findCommit'
+  | 'isCommitted'
   | 'killConnections'
   | 'readAccounts'
   | 'readHoldings'

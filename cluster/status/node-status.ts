@@ -67,6 +67,8 @@ export interface NodeStatus {
   readonly oldSecretCheck?: string;
   /** The entries of `mysql.options` that must be equal on all nodes. */
   readonly sharedOptions?: Readonly<Record<string, string>>;
+  /** The entries of `mysql.options` that a backup records. */
+  readonly recordedOptions?: Readonly<Record<string, string>>;
   /** The settings of `node.yaml` that decide who may log in. They should be equal on all nodes. */
   readonly loginSettings?: Readonly<Record<string, string>>;
   /** When `tls.certificateFile` expires, on the wall clock. */

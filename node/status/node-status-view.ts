@@ -27,6 +27,7 @@ import type { Member } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { loginSettings } from '../config/login-settings.ts';
+import { recordedOptions } from '../config/recorded-options.ts';
 import { sharedOptions } from '../config/shared-options.ts';
 import { accountProblems } from './account-problems.ts';
 import { certificateProblems } from './certificate-problems.ts';
@@ -110,6 +111,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     isTlsRequired: facts.isTlsRequired,
     format: facts.format,
     sharedOptions: sharedOptions(config.mysql.options),
+    recordedOptions: recordedOptions(config.mysql.options),
     ...(facts.certificate && { certificateExpiresMs: facts.certificate.untilMs }),
     loginSettings: loginSettings(config),
     refusedStatements: facts.refusedStatements,

@@ -6,7 +6,7 @@ import { chosenOptions } from '../../mysql-bridge/replication/server/option-name
 import { defaultProxyLimits, type ProxyOptions } from '../../proxy/index.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
-import { sharedOptions } from '../config/shared-options.ts';
+import { recordedOptions } from '../config/recorded-options.ts';
 
 /** Names of internal accounts; nobody logs in with them through the proxy. */
 export const internalUser = 'binraft';
@@ -58,7 +58,7 @@ export function proxyOptions(
     requiresTls: requiresTls(chosen),
     reservedUsers: [internalUser, replicaUser],
     administrator: accounts.administrator?.user,
-    serverSettings: sharedOptions(mysql.options),
+    serverSettings: Object.fromEntries(chosenOptions(recordedOptions(mysql.options))),
   };
 }
 

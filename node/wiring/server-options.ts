@@ -1,5 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
+import { directoryFormats } from '../../base/new-formats.ts';
+import type { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { MysqldOptions } from '../../mysql-bridge/replication/server/mysqld-options.ts';
 import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
@@ -25,12 +27,14 @@ export function serverOptions(
     /** See `MysqldOptions.identity`. */
     readonly identity: string | null;
     readonly addressKey?: string | undefined;
+    readonly formats?: Pick<FormatSwitch, 'status'>;
     readonly clock: Clock;
     readonly logger: Logger;
   },
 ): MysqldOptions {
   const {
     secrets: { secret, oldSecret },
+    formats,
     ...others
   } = context;
   const { redoLogMiB } = config.mysql;
@@ -55,6 +59,8 @@ export function serverOptions(
       extraOptions: extraOptions(config),
     },
     isLogCopied: config.mysql.logToStdout,
+    mayReturnToFirstRelease: () =>
+      formats?.status.current === directoryFormats.first && !formats.status.mayBeNewCluster,
     startTimeoutMs,
   };
 }

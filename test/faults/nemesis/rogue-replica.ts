@@ -16,7 +16,7 @@ import { nodeOf, randomFollower, replacedFault } from './sql-faults.ts';
 // administrator can do. It acknowledges a position far beyond the end of the binlog. MySQL trusts
 // that, so commits no longer wait.
 
-const farAhead = { file: 'binlog.999999', offset: 4n };
+const farAhead = { file: 'binlog.2147483647', offset: 4n };
 /**
  * Long enough for one poll of the replica count. With less, MySQL might not receive the ack, and
  * the fault would have no effect.
