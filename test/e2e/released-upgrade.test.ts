@@ -3,6 +3,9 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { releases } from '../support/released-data.ts';
 import { testUpgradeFrom } from './upgrade-tests.ts';
 
-describe.each([releases['0.2.0'], releases['0.3.0']])('release $version', (release) => {
-  testUpgradeFrom(release, basePortOf('released-upgrade'));
-});
+describe.each([releases['0.2.0'], releases['0.3.0'], releases['0.4.0']])(
+  'release $version',
+  (release) => {
+    testUpgradeFrom(release, basePortOf('released-upgrade'));
+  },
+);

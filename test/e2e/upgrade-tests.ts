@@ -26,7 +26,7 @@ let nodes: LoneNodes;
 let expected: Figures;
 
 export function testUpgradeFrom(release: Release, basePort: number): void {
-  const hasOlderFormats = release.version !== '0.3.0';
+  const hasOlderFormats = release.version < '0.3.0';
   let released: ReleasedProgram;
 
   beforeAll(async () => {

@@ -24,11 +24,14 @@ export interface Release {
   readonly archivedWith: string;
 }
 
-export const releases: Readonly<Record<'0.1.0a' | '0.1.0b' | '0.2.0' | '0.3.0', Release>> = {
+export const releases: Readonly<
+  Record<'0.1.0a' | '0.1.0b' | '0.2.0' | '0.3.0' | '0.4.0', Release>
+> = {
   '0.1.0a': { version: '0.1.0a', commit: 'b4f8604', hasBackups: false, archivedWith: '9.7.4' },
   '0.1.0b': { version: '0.1.0b', commit: 'fe9e15c', hasBackups: true, archivedWith: '9.7.4' },
   '0.2.0': { version: '0.2.0', commit: '992b4ec', hasBackups: true, archivedWith: '9.7.4' },
   '0.3.0': { version: '0.3.0', commit: 'a94c3b5', hasBackups: true, archivedWith: '9.7.4' },
+  '0.4.0': { version: '0.4.0', commit: '5938480', hasBackups: true, archivedWith: '9.7.4' },
 };
 
 export interface DataRequest {
