@@ -166,6 +166,18 @@ export const peopleMutations: readonly Mutation[] = [
         find: 'return disk !== undefined || !hasDiskIds(membership);',
         replace: 'return disk !== undefined || hasDiskIds(membership) || true;',
       },
+      // A learner reports its disk before it can catch up, and the leader records that first.
+      {
+        file: 'raft/core/admission.ts',
+        find: 'if (reported === null) return member;',
+        replace:
+          "if (reported === null || (member.kind === 'learner' && !member.disk)) return member;",
+      },
+      {
+        file: 'raft/core/state.ts',
+        find: 'recorded === undefined ? reported.isNew :',
+        replace: 'recorded === undefined ? false :',
+      },
     ],
     scenario: 'cluster',
     emphasis: { faults: { kinds: ['empty-folder', 'member-witness', 'member-add'], everyMs: 700 } },
