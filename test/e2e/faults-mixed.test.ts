@@ -13,7 +13,14 @@ import { basePortOf } from '../support/cluster-ports.ts';
 
 const program = fileURLToPath(new URL('../faults/run.ts', import.meta.url));
 /** These rebuild a node or write for a long time, so `npm run test:long` runs them. */
-const leftOut: readonly string[] = ['keyless', 'operators', 'lag', 'replace', ...aimedNames];
+const leftOut: readonly string[] = [
+  'keyless',
+  'operators',
+  'lag',
+  'replace',
+  'deposed',
+  ...aimedNames,
+];
 const nemeses = catalogue.map(({ name }) => name).filter((name) => !leftOut.includes(name));
 
 test('mixed faults violate no guarantee, and every fault is confirmed', {
