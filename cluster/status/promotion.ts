@@ -63,7 +63,7 @@ function stepTowards(
 ): 'hand-over' | 'wait' | null {
   const { why, leftMs, wasOffered } = facts;
   const isReady = better.isElectable && !better.isUnwell && readyInMs(better) <= takeOverMsMax;
-  if (!isIrreversible(why, own)) return isReady && !wasOffered ? 'hand-over' : null;
+  if (!isIrreversible(why, own, better)) return isReady && !wasOffered ? 'hand-over' : null;
   // Data with a known fault is worse than any backlog.
   if (isReady || why === 'faulty-data') return 'hand-over';
   return better.phase === 'starting' || better.takeOverMs <= leftMs ? 'wait' : null;
@@ -86,7 +86,7 @@ export function mayBeOutranked(
     if (seen === undefined || seen.mysqlVersion === '') return isResponding;
     // The other node may have been repaired since.
     const why = whyYield(own, { ...seen, data: 'trusted' }, leader);
-    return why !== null && (isResponding || isIrreversible(why, own));
+    return why !== null && (isResponding || isIrreversible(why, own, seen));
   });
 }
 
@@ -96,8 +96,9 @@ function whyYield(own: Candidate, other: Candidate, leader: NewLeader): RankReas
 }
 
 /** No switchover undoes what clients have built on wrong rows, or written on a newer MySQL. */
-function isIrreversible(why: RankReason, { data }: Candidate): boolean {
-  return why === 'faulty-data' || why === 'older-mysql' || data === 'in-doubt';
+function isIrreversible(why: RankReason, own: Candidate, better: Candidate): boolean {
+  const isAloneInDoubt = own.data === 'in-doubt' && better.data !== 'in-doubt';
+  return why === 'faulty-data' || why === 'older-mysql' || isAloneInDoubt;
 }
 
 /** `binraft repair --keep` begins with a switchover, which leaves the former primary running. */

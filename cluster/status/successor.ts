@@ -68,7 +68,9 @@ export function awaitedSuccessor(
   // The primary has not announced its stop yet, but is no alternative to any replica.
   const all = reachedOf({ nodes }).map(
     (status): NodeStatus =>
-      status.node === options.self ? { ...status, drain: 'stopping' } : status,
+      status.node === options.self
+        ? { ...status, mysql: { ...status.mysql, role: 'stopping' } }
+        : status,
   );
   const awaited: AwaitedSuccessor[] = [];
   for (const status of all) {

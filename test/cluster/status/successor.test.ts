@@ -151,3 +151,13 @@ test.each<[string, MemberStatus[]]>([
 ])('a stop does not wait if %s', (_what, others) => {
   expect(awaited(...others)).toBeNull();
 });
+
+test('a stop waits for a replica in service, also beside a drained one with a high priority', () => {
+  const { nodes } = clusterWith(
+    {},
+    { drain: 'drained', priority: 9 },
+    { mysql: { takeOverSeconds: 5 } },
+  );
+
+  expect(awaitedSuccessor(nodes, { self: 'n1', takeOverMsMax: 1000 })?.takeOverMs).toBe(5000);
+});
