@@ -39,10 +39,11 @@ export function chooseMembers(
   const ready = peers.filter(mayBeCompared).flatMap(({ id, reported }) => {
     if (reported?.verification === undefined) return [];
     const { unverifiedStatements, verifiedIndex } = reported.verification;
-    const first = firstUnverified ?? (unverifiedStatements > 0 ? verifiedIndex + 1 : owed.get(id));
-    if (first === undefined) return [{ id, from: Infinity }];
-    // A replica that is still busy with a long ALTER TABLE must not hold up the others.
-    if (reported.appliedIndex < first) return [];
+    const first = firstUnverified ?? (unverifiedStatements > 0 ? verifiedIndex + 1 : null);
+    if (first === null && !owed.has(id)) return [{ id, from: Infinity }];
+    // A replica that is still busy with a long ALTER TABLE must not hold up the others. One that
+    // lacks only rows takes part, because under load it is always a few entries behind.
+    if (first !== null && reported.appliedIndex < first) return [];
     return [{ id, from: Math.min(own, verifiedIndex, owed.get(id) ?? own) }];
   });
   const after = Math.min(...ready.map(({ from }) => from));
