@@ -69,6 +69,8 @@ jobs:
           options=(--shard "$SHARD")
           # These parts need cgroup v1, and GitHub's runners have only v2.
           if [ "$TIER" = test:long ]; then options+=(--without kubernetes compose systemd manual); fi
+          # Every other night, test:full runs on MySQL 8.4.
+          if [ "$TIER" = test:full ] && (($(date +%-j) % 2 == 1)); then options+=(--mysql 8.4); fi
           npm run "$TIER" -- "${options[@]}"
       - if: failure()
         uses: actions/upload-artifact@v5

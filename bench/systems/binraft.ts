@@ -1,9 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { parse, stringify } from 'yaml';
 import { unlessAborted } from '../../base/unless-aborted.ts';
 import { newAuthority } from '../../base/x509.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { ReleasedProgram } from '../../test/support/released-program.ts';
+import { joined } from '../../tools/local/kept-settings.ts';
 import { lastRelease } from '../core/last-release.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
@@ -101,7 +103,10 @@ export async function startCluster(
       launcher: turn.launcher,
       signal: turn.signal,
       args: ['--reads', options.reads],
-      ...(options.settings !== undefined && { settings: options.settings }),
+      // Earlier releases do not turn the statistics on, and all versions must be comparable.
+      settings: stringify(
+        joined(parse(options.settings ?? '{}'), { mysql: { statistics: false } }),
+      ),
       ...(options.main !== undefined && { main: options.main }),
     });
   } catch (cause) {

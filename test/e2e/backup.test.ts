@@ -9,6 +9,7 @@ import { newestBackups } from '../../cluster/status/backup-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { anyTls } from '../support/cluster-settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { completeUntilMs, followWithBackup } from '../support/following-backup.ts';
 import { writeHidden } from '../support/hidden-write.ts';
@@ -32,7 +33,12 @@ let cluster: BinraftCluster;
 let following: ChildProcess | null = null;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort, settings, isPatient: true });
+  cluster = await BinraftCluster.start({
+    basePort,
+    settings,
+    isPatient: true,
+    hasProductionOptions: true,
+  });
 });
 
 afterAll(async () => {
@@ -51,7 +57,13 @@ function follow(): ChildProcess {
 async function connect(): Promise<Connection> {
   const { ports } = await cluster.leader();
   const [user, password] = ['administrator', administratorPassword()];
-  return await createConnection({ host: '127.0.0.1', port: ports.readWrite, user, password });
+  return await createConnection({
+    ...anyTls,
+    host: '127.0.0.1',
+    port: ports.readWrite,
+    user,
+    password,
+  });
 }
 
 function administratorPassword(): string {
@@ -268,6 +280,7 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     isFirstStart: true,
     nodeCount: 5,
     isPatient: true,
+    hasProductionOptions: true,
   });
 
   const { raft, sharedOptions } = await cluster.leader();

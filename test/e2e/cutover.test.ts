@@ -6,6 +6,7 @@ import { type Connection, createConnection, type RowDataPacket } from 'mysql2/pr
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { anyTls } from '../support/cluster-settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ended, runCommand } from '../support/run-command.ts';
 import { sourcePassword, startSource } from '../support/source-server.ts';
@@ -28,7 +29,11 @@ let following: ReturnType<typeof start>;
 beforeAll(async () => {
   [source, cluster] = await Promise.all([
     startSource({ series: '8.0' }),
-    BinraftCluster.start({ basePort: basePortOf('cutover'), isPatient: true }),
+    BinraftCluster.start({
+      basePort: basePortOf('cutover'),
+      isPatient: true,
+      hasProductionOptions: true,
+    }),
   ]);
   writeFileSync(join(cluster.directory, 'source.password'), sourcePassword);
   await ask(
@@ -65,6 +70,7 @@ async function connect(side: Side, user?: string): Promise<Connection> {
     ? sourcePassword
     : readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
   const connection = await createConnection({
+    ...anyTls,
     host: '127.0.0.1',
     port: cluster.node('n2').readWritePort,
     user: user ?? 'administrator',

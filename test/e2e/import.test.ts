@@ -15,6 +15,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { awkwardSchema } from '../support/awkward-schema.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { anyTls } from '../support/cluster-settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { runAt } from '../support/followed-source.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
@@ -37,7 +38,11 @@ let cluster: BinraftCluster;
 beforeAll(async () => {
   [source, cluster] = await Promise.all([
     StockMySql.start(),
-    BinraftCluster.start({ basePort: basePortOf('import'), isPatient: true }),
+    BinraftCluster.start({
+      basePort: basePortOf('import'),
+      isPatient: true,
+      hasProductionOptions: true,
+    }),
   ]);
   writeFileSync(passwordFile, password);
   old = await source.connect();
@@ -88,7 +93,7 @@ async function importFrom(...more: readonly string[]): Promise<Ended> {
 
 async function connectAs(user: string, secret: string): Promise<Connection> {
   const port = cluster.nodes[1]?.readWritePort ?? 0;
-  return await createConnection({ host: '127.0.0.1', port, user, password: secret });
+  return await createConnection({ ...anyTls, host: '127.0.0.1', port, user, password: secret });
 }
 
 function administratorPassword(): string {

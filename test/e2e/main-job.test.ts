@@ -13,6 +13,7 @@ import { isolate, primaryOf, startPlainSite } from '../faults/site/plain-site.ts
 import type { RunningSite } from '../faults/site/start-site.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { combined, noProductionOptions, productionOptions } from '../support/cluster-settings.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { fillLog, fillLogUntil } from '../support/fill-log.ts';
 import { testInstallation } from '../support/mysql-server.ts';
@@ -26,6 +27,7 @@ import { Workload, type WriteHistory } from '../support/workload.ts';
 // during each step, and after each step every server must have every acknowledged write.
 
 const basePort = basePortOf('main-job');
+const hasProductionOptions = process.env['BINRAFT_TEST_OPTIONS'] !== 'none';
 const table = 'shop.writes';
 const stack = new AsyncDisposableStack();
 const histories: WriteHistory[] = [];
@@ -35,7 +37,9 @@ let stream: RunningProgram;
 
 beforeAll(async () => {
   const snapshots = { everyLogMiB: 1, mebibytesPerSecond: 200 };
-  ({ site, directory } = await startPlainSite(stack, basePort, { snapshots }));
+  const options = hasProductionOptions ? await productionOptions() : noProductionOptions;
+  const settings = combined(options, { snapshots, mysql: { timeZones: true } });
+  ({ site, directory } = await startPlainSite(stack, basePort, settings));
   await using app = await eventually(() => connectTo('n1'), 'the account app exists');
   await app.query(`CREATE DATABASE shop;
     CREATE TABLE ${table} (id VARCHAR(40) PRIMARY KEY, writer_note VARCHAR(80));
@@ -75,7 +79,7 @@ test('every read-only port reads from a replica, and refuses writes', async () =
   await setRegister('n1', 10);
   await settled();
   for (const { readOnlyPort } of site.nodes) {
-    await using app = await connectApp(site, readOnlyPort);
+    await using app = await connectAt(readOnlyPort);
     expect(await readRegister(app)).toBe(10);
     expect(await column(app, 'SELECT @@super_read_only')).toEqual(['1']);
     await expect(app.query('DELETE FROM shop.register')).rejects.toThrow(/read.only/i);
@@ -213,6 +217,7 @@ async function underLoad(step: (primary: NodeStatus, replica: string) => Promise
     ports: site.nodes.map((node) => node.readWritePort),
     user: site.appUser,
     password: site.appPassword,
+    requiresTls: hasProductionOptions,
     writers: 4,
     table,
     idPrefix: `${histories.length}-`,
@@ -265,7 +270,11 @@ function successorOf({ raft: { term } }: NodeStatus): Promise<NodeStatus> {
 }
 
 function connectTo(id: string): ReturnType<typeof connectApp> {
-  return connectApp(site, site.node(id).readWritePort);
+  return connectAt(site.node(id).readWritePort);
+}
+
+function connectAt(port: number): ReturnType<typeof connectApp> {
+  return connectApp({ appPassword: site.appPassword, requiresTls: hasProductionOptions }, port);
 }
 
 async function setRegister(through: string, value: number): Promise<void> {

@@ -103,6 +103,7 @@ test('a failover, a restore and a recovery all have the rows of the lost primary
 test('a cluster of 0.2.0 that has stopped for good goes on after an upgrade, and its backup restores', async () => {
   using released = new ReleasedProgram('992b4ec');
   await using nodes = await LoneNodes.prepared(basePort);
+  nodes.allowEarlierReleases();
   for (const id of ids) nodes.start(id, released.main);
   await runSession(nodes, await settle(nodes), schema);
   const backup = join(nodes.directory, 'backup');
@@ -125,6 +126,7 @@ test('a cluster of 0.2.0 that has stopped for good goes on after an upgrade, and
 test("the changelog's steps find and repair replicas that have drifted under 0.2.0", async () => {
   using released = new ReleasedProgram('992b4ec');
   await using nodes = await LoneNodes.prepared(basePort);
+  nodes.allowEarlierReleases();
   for (const id of ids) nodes.start(id, released.main);
   await runSession(nodes, await settle(nodes), schema);
   const drifting = session.filter((sql) => !/^(?:DELETE|UPDATE)/.test(sql));

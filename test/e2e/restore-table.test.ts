@@ -12,6 +12,7 @@ import { findLogNodes } from '../../tools/backup/cluster-log.ts';
 import { proveBackup } from '../../tools/backup/prove.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { anyTls } from '../support/cluster-settings.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
 
@@ -72,8 +73,9 @@ async function contents(): Promise<unknown> {
 }
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort, nodeCount: 1 });
+  cluster = await BinraftCluster.start({ basePort, nodeCount: 1, hasProductionOptions: true });
   session = await createConnection({
+    ...anyTls,
     host: '127.0.0.1',
     port: basePort + 101,
     user: 'administrator',

@@ -7,6 +7,7 @@ import { fetchSessions } from '../../cli/sessions.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { anyTls } from '../support/cluster-settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { mustReach } from '../support/must-reach.ts';
 import { isDead, kill, lifeOf } from '../support/processes.ts';
@@ -31,7 +32,11 @@ const sessionsPerRound = 100;
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  cluster = await BinraftCluster.start({ basePort: basePortOf('session-moves'), isPatient: true });
+  cluster = await BinraftCluster.start({
+    basePort: basePortOf('session-moves'),
+    isPatient: true,
+    hasProductionOptions: true,
+  });
 });
 
 afterAll(async () => {
@@ -48,13 +53,13 @@ function connect(number: number): ReturnType<typeof connectApp> {
 }
 
 /** The generated sessions use an account that `node.yaml` does not name. */
-const shop = { user: 'shop', password: 'a shop' };
+const shop = { user: 'shop', password: 'A shop, no. 1' };
 const shopAccount = `CREATE USER shop IDENTIFIED BY '${shop.password}'; GRANT ALL ON made.* TO shop;
   GRANT ALL ON other.* TO shop; GRANT SELECT ON performance_schema.* TO shop`;
 
 async function logIn(port: number, account: typeof shop): Promise<Connection & AsyncDisposable> {
   const options = { host: '127.0.0.1', port, connectTimeout: 120_000, multipleStatements: true };
-  const session = await createConnection({ ...options, ...account });
+  const session = await createConnection({ ...anyTls, ...options, ...account });
   session.on('error', () => undefined);
   return Object.assign(session, { [Symbol.asyncDispose]: async () => session.destroy() });
 }

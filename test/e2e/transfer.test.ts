@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { anyTls } from '../support/cluster-settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
@@ -19,6 +20,7 @@ beforeAll(async () => {
   cluster = await BinraftCluster.start({
     basePort: basePortOf('transfer'),
     isPatient: true,
+    hasProductionOptions: true,
   });
   await using session = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
   await session.query('CREATE DATABASE moves');
@@ -35,6 +37,7 @@ test('a planned transfer under load loses nothing and restarts no server', async
   );
   const pidsBefore = (await cluster.settled()).map((status) => status.mysql.pid);
   await using workload = new Workload({
+    requiresTls: true,
     ports: cluster.nodes.map((node) => node.readWritePort),
     user: 'app',
     password: cluster.appPassword,
@@ -196,18 +199,20 @@ test('a dry run names the sessions that cannot move, and the switchover ends tho
   const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
   const port = cluster.nodes[0]?.readWritePort ?? 0;
   const administrator = await createConnection({
+    ...anyTls,
     port,
     host: '127.0.0.1',
     user: 'administrator',
     password,
   });
   stack.defer(() => administrator.destroy());
-  await administrator.query("CREATE USER guest IDENTIFIED BY 'a guest'");
+  await administrator.query("CREATE USER guest IDENTIFIED BY 'A guest, no. 1'");
   const guest = await createConnection({
+    ...anyTls,
     port,
     host: '127.0.0.1',
     user: 'guest',
-    password: 'a guest',
+    password: 'A guest, no. 1',
   });
   guest.on('error', () => undefined);
   stack.defer(() => guest.destroy());

@@ -32,6 +32,7 @@ export function testUpgradeFrom(release: Release, basePort: number): void {
   beforeAll(async () => {
     released = new ReleasedProgram(release.commit);
     nodes = new LoneNodes(basePort);
+    nodes.allowEarlierReleases();
     const { directory } = nodes;
     rmSync(directory, { recursive: true });
     expected = await provideData(release, { kind: 'stopped', directory, basePort });

@@ -18,6 +18,7 @@ let nodes: LoneNodes;
 beforeAll(async () => {
   released = new ReleasedProgram(firstRelease);
   nodes = new LoneNodes(basePortOf('upgrade'));
+  nodes.allowEarlierReleases();
   for (const id of ids) nodes.start(id, released.main);
   await using app = await nodes.connect('n1');
   await app.query('CREATE DATABASE old');

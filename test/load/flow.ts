@@ -66,6 +66,7 @@ process.exitCode = findings.length === 0 ? 0 : 1;
 
 /** n1 is the primary, and runs this version. */
 async function startCluster(): Promise<void> {
+  if (released) nodes.allowEarlierReleases();
   for (const id of ids) nodes.start(id, released?.main);
   await settled();
   if (released !== null) {

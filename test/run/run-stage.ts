@@ -42,10 +42,10 @@ export async function runStage(stage: Stage, options: StageOptions): Promise<Sta
 }
 
 async function runCommandOf(
-  { name, command, mysqlSeries }: Stage,
+  { name, command, mysqlSeries, environment }: Stage,
   { directory, stdio = 'inherit' }: StageOptions,
 ): Promise<StageOutcome> {
-  const env = { ...process.env };
+  const env = { ...process.env, ...environment };
   try {
     if (mysqlSeries !== undefined) env['BINRAFT_MYSQLD'] = mysqldOfSeries(mysqlSeries);
   } catch (thrown) {

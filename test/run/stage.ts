@@ -9,4 +9,5 @@ export interface Stage {
   readonly isPrerequisite?: boolean;
   /** The MySQL series for this stage, if not the MySQL of the run. */
   readonly mysqlSeries?: string;
+  readonly environment?: Readonly<Record<string, string>>;
 }

@@ -36,6 +36,11 @@ export const tiers: Readonly<Record<string, readonly Part[]>> = {
       command: { vitest: [mainJobFile] },
       mysqlSeries,
     })),
+    {
+      name: 'main-job-without-options',
+      command: { vitest: [mainJobFile] },
+      environment: { BINRAFT_TEST_OPTIONS: 'none' },
+    },
   ],
   'test:long': [
     ...longTierFiles,

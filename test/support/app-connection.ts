@@ -1,5 +1,6 @@
 import { type Connection, createConnection } from 'mysql2/promise';
 import type { BinraftCluster } from './binraft-cluster.ts';
+import { anyTls } from './cluster-settings.ts';
 import { eventually } from './eventually.ts';
 
 /** The proxy itself gives up sooner, when there is no primary. */
@@ -10,7 +11,7 @@ const connectTimeoutMs = 120_000;
  * next statement.
  */
 export async function connectApp(
-  cluster: Pick<BinraftCluster, 'appPassword'>,
+  cluster: { readonly appPassword: string; readonly requiresTls?: boolean },
   port: number,
 ): Promise<Connection & AsyncDisposable> {
   const connection = await createConnection({
@@ -20,6 +21,7 @@ export async function connectApp(
     password: cluster.appPassword,
     connectTimeout: connectTimeoutMs,
     multipleStatements: true,
+    ...(cluster.requiresTls && anyTls),
   });
   connection.on('error', () => undefined);
   return Object.assign(connection, {

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,9 +10,9 @@ import { isSettled } from '../../fault-test/checks/convergence.ts';
 import { fetchCluster } from '../../tools/client/admin-client.ts';
 import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { requestTransfer } from '../../tools/client/request-transfer.ts';
-import { joined } from '../../tools/local/kept-settings.ts';
 import { localPorts } from '../../tools/local/local-cluster.ts';
 import { reportOn } from './cluster-report.ts';
+import { combined, productionOptions, testSettings } from './cluster-settings.ts';
 import {
   deadlineScale,
   defaultDeadlines,
@@ -63,6 +63,8 @@ export interface TestClusterOptions {
   readonly isFirstStart?: boolean;
   /** YAML that is added to each `node.yaml`. */
   readonly settings?: string;
+  /** Adds `productionOptions`, with which clients need TLS and strong passwords. */
+  readonly hasProductionOptions?: boolean;
 }
 
 /**
@@ -113,7 +115,7 @@ export class BinraftCluster implements AsyncDisposable {
           cluster.directory,
           cluster.nodes.map(({ id }) => id),
         );
-      if (options.isFirstStart !== true) cluster.#writeSettings(options.settings ?? '{}');
+      await cluster.#writeSettings();
       await cluster.up();
     } catch (thrown) {
       await cluster[Symbol.asyncDispose]();
@@ -138,10 +140,29 @@ export class BinraftCluster implements AsyncDisposable {
     return found;
   }
 
-  #writeSettings(text: string): void {
-    const settings = joined(parse(text), { mysql: { timeZones: false } });
+  get requiresTls(): boolean {
+    return this.#options.hasProductionOptions === true;
+  }
+
+  async #writeSettings(): Promise<void> {
+    const {
+      isFirstStart = false,
+      hasProductionOptions,
+      main,
+      settings: own = '{}',
+    } = this.#options;
+    // A first start without further settings begins with an empty directory, as a user's does.
+    if (isFirstStart && !hasProductionOptions) return;
+    const settings = combined(
+      parse(own),
+      { mysql: { timeZones: isFirstStart } },
+      hasProductionOptions ? await productionOptions() : {},
+      // An earlier release would refuse the fields that it does not know.
+      main === undefined ? testSettings() : {},
+    );
     for (const { directory } of this.nodes) {
       const path = join(directory, 'node.yaml');
+      mkdirSync(directory, { recursive: true, mode: 0o700 });
       if (!existsSync(path)) writeFileSync(path, stringify(settings), { mode: 0o600 });
     }
   }

@@ -15,6 +15,7 @@ import {
   writeLocalCluster,
 } from '../../tools/local/local-cluster.ts';
 import { reportOn } from './cluster-report.ts';
+import { testSettings } from './cluster-settings.ts';
 import { deadlineScale, patientDeadlines, patientTickMs } from './deadline-scale.ts';
 import { eventually } from './eventually.ts';
 import { chosenMysqld } from './mysql-server.ts';
@@ -22,6 +23,7 @@ import { prepareServers } from './prepare-servers.ts';
 import { isDead, kill, lifeOf, processesNaming } from './processes.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
+const allIds = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
 /**
  * Unsupervised `binraft node` processes, as on separate hosts, each with an editable `node.yaml`.
@@ -55,13 +57,14 @@ export class LoneNodes implements AsyncDisposable {
       tickMs: patientTickMs,
     };
     writeLocalCluster(planLocalCluster(options), options);
+    for (const id of allIds) this.configure(id, { ...testSettings(), listen: { grpcPort: null } });
     for (const id of ['n1', 'n2', 'n3']) this.editMembers(id, ['n1', 'n2', 'n3']);
   }
 
   /** Creates nodes with initialised data directories, which saves seconds at their first start. */
   static async prepared(basePort: number): Promise<LoneNodes> {
     const nodes = new LoneNodes(basePort);
-    await prepareServers(nodes.directory, ['n1', 'n2', 'n3', 'n4', 'n5']);
+    await prepareServers(nodes.directory, allIds);
     return nodes;
   }
 
@@ -101,13 +104,22 @@ export class LoneNodes implements AsyncDisposable {
         forwardReadOnlyPort,
       };
     });
-    // An earlier release does not know these fields.
-    delete config.accounts.administrator;
-    delete config.admin;
-    delete config.listen.grpcPort;
-    delete config.mysql.timeZones;
     config.listen.host = this.#hostOf(id);
     writeFileSync(path, stringify({ ...config, members }));
+  }
+
+  /** Removes the fields that the earliest release does not know from every `node.yaml`. */
+  allowEarlierReleases(): void {
+    for (const id of allIds) {
+      const path = join(this.directoryOf(id), 'node.yaml');
+      const config = parse(readFileSync(path, 'utf8'));
+      delete config.accounts.administrator;
+      delete config.admin;
+      delete config.listen.grpcPort;
+      delete config.mysql.timeZones;
+      delete config.mysql.statistics;
+      writeFileSync(path, stringify(config));
+    }
   }
 
   /** Adds or changes settings in a node's `node.yaml`. */

@@ -4,6 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { definiteFailure } from '../../fault-test/load/outcome.ts';
 import { runAsApp } from './app-connection.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
+import { anyTls } from './cluster-settings.ts';
 import { until } from './eventually.ts';
 
 /** The outcome of one insert, as its client saw it. */
@@ -15,6 +16,7 @@ export interface WorkloadOptions {
   readonly hosts?: readonly string[];
   readonly user: string;
   readonly password: string;
+  readonly requiresTls?: boolean;
   readonly writers: number;
   readonly table: string;
   /** Keeps ids distinct when several workloads write to one table. */
@@ -152,7 +154,7 @@ export class Workload implements AsyncDisposable {
   }
 
   async #connect(): Promise<Connection | null> {
-    const { ports, hosts, user, password } = this.#options;
+    const { ports, hosts, user, password, requiresTls } = this.#options;
     // Choose at random: with the next port, all writers would gather on the same node.
     const index = Math.floor(Math.random() * ports.length);
     try {
@@ -162,6 +164,7 @@ export class Workload implements AsyncDisposable {
         user,
         password,
         connectTimeout: connectTimeoutMs,
+        ...(requiresTls && anyTls),
       });
       // Errors of an idle connection surface at the next statement; without a listener they would
       // end the process.

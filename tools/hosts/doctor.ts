@@ -14,7 +14,7 @@ import { evaluateHost } from './evaluate-host.ts';
 import { evaluateAccounts, evaluateMember, evaluateOwnName } from './evaluate-members.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { needsOf, readCapacity, readHostFacts } from './host-facts.ts';
-import { dataDirectoryName, hostSettings, withSizes } from './host-settings.ts';
+import { dataDirectoryName, hostSettings, withFirstSizes } from './host-settings.ts';
 import { askAllNodes, askOwnNode, readMemberFacts, resolveHost } from './member-facts.ts';
 import { sizesFor } from './sizing.ts';
 
@@ -38,7 +38,7 @@ export async function runDoctor(
 function defaultNodeConfig(): NodeConfig {
   const plan = { clusterId: 'not-there-yet', hosts: ['127.0.0.1'], self: 0, listenHost: '0.0.0.0' };
   const sizes = sizesFor(readCapacity(resolve(dataDirectoryName)));
-  return configOf(withSizes(hostSettings(plan), sizes), resolve('node.yaml'));
+  return configOf(withFirstSizes(hostSettings(plan), sizes), resolve('node.yaml'));
 }
 
 /**

@@ -1,7 +1,9 @@
 import { isIP } from 'node:net';
 import type { MemberConfig, NodeConfig } from '../../node/config/config-schema.ts';
 import { membersMax } from '../../node/config/member-issues.ts';
+import { joined } from '../local/kept-settings.ts';
 import { defaultBasePort, localPorts } from '../local/local-cluster.ts';
+import { firstSettings } from './first-settings.ts';
 import type { NodeSizes } from './sizing.ts';
 
 /** A `node.yaml` as a record. */
@@ -33,7 +35,7 @@ export function hostSettings(plan: {
   const account = (user: keyof typeof accountFiles): object => {
     return { user, passwordFile: accountFiles[user] };
   };
-  return {
+  const settings = {
     clusterId: plan.clusterId,
     members: plan.hosts.map((host, at) => ({
       id: `n${at + 1}`,
@@ -52,15 +54,15 @@ export function hostSettings(plan: {
       readOnlyPort: ports.readOnly,
       binlogPort: ports.binlog,
     },
-    mysql: { port: ports.mysql, adminPort: ports.mysqlAdmin, timeZones: true },
+    mysql: { port: ports.mysql, adminPort: ports.mysqlAdmin },
     accounts: {
       clusterSecretFile: accountFiles.clusterSecret,
       app: account('app'),
       administrator: account('administrator'),
       binlog: account('binlog'),
     },
-    admin: { openReads: 'loopback' },
   };
+  return joined(settings, firstSettings(null));
 }
 
 /** The settings with these sizes in place of the ones that they have. Pure. */
@@ -73,13 +75,9 @@ export function withSizes(settings: HostSettings, sizes: Partial<NodeSizes>): Ho
   };
 }
 
-/** For a new cluster. MySQL's statistics take 225 MiB, which hosts from 3 GiB can spare. */
+/** The settings of a new cluster whose hosts allow these sizes. Pure. */
 export function withFirstSizes(settings: HostSettings, sizes: NodeSizes): HostSettings {
-  const statistics = sizes.bufferPoolMiB >= 1024;
-  return withSizes(
-    { ...settings, mysql: { ...recordOf(settings['mysql']), ...(statistics && { statistics }) } },
-    sizes,
-  );
+  return withSizes(joined(settings, firstSettings(sizes)), sizes);
 }
 
 /**

@@ -23,7 +23,7 @@ import {
 } from './host-settings.ts';
 import { runInvite } from './invite.ts';
 import { resolveHost } from './member-facts.ts';
-import { sizesFor, sizesText } from './sizing.ts';
+import { sizesFor, sizesForMemory, sizesText } from './sizing.ts';
 
 const secretBytes = 24;
 const mebibyte = 1024 * 1024;
@@ -79,14 +79,7 @@ export function runInitInto(
   checkHosts(hosts);
   const clusterId = randomUUID();
   const secrets = newSecrets();
-  const sizes =
-    memoryMiB === undefined
-      ? null
-      : sizesFor({
-          memoryBytes: chosenMemoryBytes(memoryMiB),
-          diskBytes: null,
-          openFilesMax: null,
-        });
+  const sizes = memoryMiB === undefined ? null : sizesForMemory(chosenMemoryBytes(memoryMiB));
   const plans = hosts.map((host, self) => {
     const configFile = join(directory, `n${self + 1}`, 'node.yaml');
     checkNoHostFiles(configFile);

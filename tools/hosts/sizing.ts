@@ -46,6 +46,11 @@ export function sizesFor({ memoryBytes, diskBytes, openFilesMax }: HostCapacity)
   return { bufferPoolMiB, redoLogMiB: redoLogFor(bufferPoolMiB, diskBytes), sessionsMax };
 }
 
+/** The sizes for a host of which only the memory is known. */
+export function sizesForMemory(memoryBytes: number): NodeSizes {
+  return sizesFor({ memoryBytes, diskBytes: null, openFilesMax: null });
+}
+
 /** The redo log takes its whole size on disk, and a larger one makes crash recovery longer. */
 export function redoLogFor(bufferPoolMiB: number, diskBytes: number | null): number {
   const wantedMiB = Math.min(bufferPoolMiB / 8, (diskBytes ?? Infinity) / mebibyte / 50);

@@ -8,6 +8,7 @@ import { replaceFileSync } from '../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
+import { usableMemoryBytes } from '../../base/memory-limit.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { poll } from '../../base/poll.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
@@ -18,6 +19,8 @@ import { authoritiesOf } from '../../node/identity/authorities.ts';
 import { mayChange } from '../../node/identity/secret-change.ts';
 import { clusterAuthority, writeAuthority } from '../../node/identity/tls-identity.ts';
 import type { PortUse } from '../../node/ports.ts';
+import { firstSettings } from '../hosts/first-settings.ts';
+import { sizesForMemory } from '../hosts/sizing.ts';
 import { joined, withKeptSettings } from './kept-settings.ts';
 
 /**
@@ -78,15 +81,16 @@ const secretFile = 'cluster.secret';
 const administratorFile = 'administrator.password';
 const configHead =
   '# Written by `binraft up` at each start. What you add stays, such as mysql.options.\n';
+
 /**
  * These settings apply only to new clusters: an older one may already have an account of that name,
  * or be monitored from elsewhere. Once written, they are treated like the user's additions.
  */
-const newClusterDefaults = {
-  accounts: { administrator: { user: 'administrator', passwordFile: `../${administratorFile}` } },
-  admin: { openReads: 'loopback' },
-  mysql: { timeZones: true },
-};
+function newClusterDefaults(nodeCount: number): object {
+  const administrator = { user: 'administrator', passwordFile: `../${administratorFile}` };
+  const sizes = sizesForMemory(usableMemoryBytes() / nodeCount);
+  return { accounts: { administrator }, ...firstSettings(sizes) };
+}
 
 export function localPorts(basePort: number, number: number): LocalPorts {
   const first = basePort + number * 100;
@@ -170,7 +174,7 @@ export function writeLocalCluster(cluster: LocalCluster, options: LocalClusterOp
     // An added node inherits the user's additions to the first node's settings.
     const isAdded = at >= memberCount && !existsSync(node.configPath);
     const config = withKeptSettings((isAdded ? (nodes[0] ?? node) : node).configPath, written);
-    return { node, config: isNew ? joined(config, newClusterDefaults) : config };
+    return { node, config: isNew ? joined(config, newClusterDefaults(nodes.length)) : config };
   });
   writing(directory, () => {
     if (isNew) keepSecret(join(directory, administratorFile), null);

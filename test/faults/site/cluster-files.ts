@@ -6,6 +6,7 @@ import { smallLog } from '../../../fault-test/nemesis/clone.ts';
 import { usualMember } from '../../../node/member-book.ts';
 import type { NodeHosts, ScratchNode } from '../../../tools/scratch/scratch-files.ts';
 import { scratchNode, writeScratchFiles } from '../../../tools/scratch/scratch-files.ts';
+import { type Settings, testSettings } from '../../support/cluster-settings.ts';
 import { chosenMysqld } from '../../support/mysql-server.ts';
 import type { FaultNode } from '../site.ts';
 
@@ -19,10 +20,7 @@ export interface SiteNode extends ScratchNode, FaultNode {
 }
 
 /** Sections of `node.yaml` that differ from those of a usual fault run. */
-export interface NodeSettings {
-  readonly mysql?: Readonly<Record<string, number>>;
-  readonly snapshots?: Readonly<Record<string, number>>;
-}
+export type NodeSettings = Settings;
 
 export interface ClusterFilesOptions {
   readonly directory: string;
@@ -48,13 +46,13 @@ export async function writeClusterFiles(options: ClusterFilesOptions): Promise<{
   const { appPassword, adminPassword } = await writeScratchFiles({
     ...options,
     mysqld: chosenMysqld,
-    settings: {
+    settings: testSettings({
       // The test reads the status from another host.
       admin: { openReads: 'everywhere' },
       snapshots: usualSnapshots,
       ...(options.confirmsOnce && { proxy: { confirmOnce: 'all' } }),
       ...options.settings,
-    },
+    }),
   });
   const length = options.nodeCount + options.spareCount;
   return {
