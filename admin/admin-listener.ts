@@ -1,13 +1,14 @@
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
-import { createServer, type Server as Listener, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import type { PendingLogins } from '../base/pending-logins.ts';
+import { type ListenAddress, PortListener } from '../base/port-listener.ts';
 import { beginsTls } from '../base/tls-acceptor.ts';
 import { type AdminTls, nodesServerName } from './admin-tls.ts';
 
 /** One port for HTTP with and without TLS: the first byte of a connection tells which it is. */
 export class AdminListener {
-  readonly #listener: Listener;
+  readonly #listener: PortListener;
   readonly #plain: Server;
   readonly #secure: ReturnType<typeof createHttpsServer> | null;
   readonly #tls: AdminTls | null;
@@ -20,22 +21,21 @@ export class AdminListener {
     this.#tls = tls;
     this.#shown = tls?.identity ?? null;
     this.#secure = tls && createHttpsServer(httpsOptions(tls), handler);
-    this.#listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-      pending.add(socket);
-      this.#connected(socket);
-    });
+    this.#listener = new PortListener(() =>
+      createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+        pending.add(socket);
+        this.#connected(socket);
+      }),
+    );
   }
 
-  async open(at: { readonly host: string; readonly port: number }): Promise<void> {
-    await new Promise<void>((resolve, reject) => {
-      this.#listener.once('error', reject);
-      this.#listener.listen(at, resolve);
-    });
+  async open(at: ListenAddress): Promise<void> {
+    await this.#listener.open(at);
   }
 
   /** Stops listening and cuts every connection. */
   async close(): Promise<void> {
-    const closed = new Promise<void>((resolve) => this.#listener.close(() => resolve()));
+    const closed = this.#listener.close();
     for (const socket of this.#sockets) socket.destroy();
     await closed;
   }

@@ -7,6 +7,7 @@ import { codeOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
 import { PendingLogins } from '../base/pending-logins.ts';
+import type { ListenAddress } from '../base/port-listener.ts';
 import { withoutValues } from '../cluster/status/private-values.ts';
 import { AdminListener } from './admin-listener.ts';
 import { uploadType } from './client/http-request.ts';
@@ -16,7 +17,7 @@ import { refused } from './route.ts';
 import { adminRoutes, type RouteParts } from './routes.ts';
 
 export interface AdminServerOptions extends Omit<RouteParts, 'guard'> {
-  readonly listen: { readonly host: string; readonly port: number };
+  readonly listen: ListenAddress;
 }
 
 const defaultBodyBytesMax = 16 * 1024;

@@ -3,6 +3,7 @@ import { createServer } from 'node:net';
 import { codeOf, messageOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import { addressText } from '../base/host.ts';
+import { listenHostsOf } from '../base/port-listener.ts';
 import { findPortOwner } from '../base/port-owner.ts';
 import type { NodeConfig } from './config/config-schema.ts';
 
@@ -10,27 +11,30 @@ import type { NodeConfig } from './config/config-schema.ts';
 export interface PortUse {
   readonly port: number;
   readonly purpose: string;
+  /** See `ListenAddress`. */
+  readonly loopback?: boolean;
 }
 
 /** The ports that a node takes at its start. */
 export function portsOf({ listen, members, node }: NodeConfig): readonly PortUse[] {
+  const { loopback } = listen;
   const self = members.find((member) => member.id === node);
   const others =
     self === undefined
       ? []
       : [
           { port: self.raftPort, purpose: 'raft' },
-          { port: self.adminPort, purpose: 'admin' },
+          { port: self.adminPort, purpose: 'admin', loopback },
           { port: self.forwardReadWritePort, purpose: 'forwarded read-write sessions' },
           { port: self.forwardReadOnlyPort, purpose: 'forwarded read-only sessions' },
         ];
   // The ports of mysqld are left out. A mysqld left by a killed node may still hold them, and the
   // start kills it.
   return [
-    { port: listen.readWritePort, purpose: 'read-write' },
-    { port: listen.readOnlyPort, purpose: 'read-only' },
-    { port: listen.binlogPort, purpose: 'binlog' },
-    ...(listen.grpcPort === null ? [] : [{ port: listen.grpcPort, purpose: 'gRPC' }]),
+    { port: listen.readWritePort, purpose: 'read-write', loopback },
+    { port: listen.readOnlyPort, purpose: 'read-only', loopback },
+    { port: listen.binlogPort, purpose: 'binlog', loopback },
+    ...(listen.grpcPort === null ? [] : [{ port: listen.grpcPort, purpose: 'gRPC', loopback }]),
     ...others,
   ];
 }
@@ -38,8 +42,9 @@ export function portsOf({ listen, members, node }: NodeConfig): readonly PortUse
 /** Rejects with FatalError PORT_TAKEN, naming each port in use and, if known, its process. */
 export async function checkPortsFree(host: string, uses: readonly PortUse[]): Promise<void> {
   const taken: string[] = [];
-  for (const { port, purpose } of uses) {
-    if (await isFree(host, port)) continue;
+  for (const { port, purpose, loopback = false } of uses) {
+    const hosts = listenHostsOf({ host, port, loopback });
+    if ((await Promise.all(hosts.map((one) => isFree(one, port)))).every(Boolean)) continue;
     const owner = await findPortOwner(port);
     taken.push(`port ${port} (${purpose}) is taken${owner === null ? '' : ` by ${owner}`}`);
   }

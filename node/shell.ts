@@ -239,7 +239,7 @@ export class NodeShell {
       ...services,
       backups: this.#backups,
       monitor: this.#monitor,
-      listen: { host: config.listen.host, port: this.self.adminPort },
+      listen: { ...config.listen, port: this.self.adminPort },
       self: config.node,
       members: config.members,
       onRetire,

@@ -1,8 +1,9 @@
-import { createServer, type Server } from 'node:net';
+import { createServer } from 'node:net';
 import { codeOf, messageOf } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
+import { type ListenAddress, listenHostsOf, PortListener } from '../base/port-listener.ts';
 import { findPortOwner } from '../base/port-owner.ts';
-import { type ListenAddress, type PortName, portNames } from './options.ts';
+import { type PortName, portNames } from './options.ts';
 
 type Addresses = Readonly<Record<PortName, ListenAddress>>;
 
@@ -12,18 +13,18 @@ type Addresses = Readonly<Record<PortName, ListenAddress>>;
  * exclusively. Rejects with the FatalError PORT_TAKEN.
  */
 export async function claimPorts(addresses: Addresses): Promise<Addresses> {
-  const servers: Server[] = [];
+  const listeners: PortListener[] = [];
   try {
     const claimed: [PortName, ListenAddress][] = [];
     for (const name of portNames) {
-      const { host, port } = addresses[name];
-      const server = createServer();
-      servers.push(server);
-      claimed.push([name, { host, port: await listen(server, { host, port }) }]);
+      const address = addresses[name];
+      const listener = new PortListener(createServer);
+      listeners.push(listener);
+      claimed.push([name, { ...address, port: await listen(listener, address) }]);
     }
     return Object.fromEntries(claimed) as Record<PortName, ListenAddress>;
   } finally {
-    await Promise.all(servers.map((server) => closed(server)));
+    await Promise.all(listeners.map((listener) => listener.close()));
   }
 }
 
@@ -32,25 +33,14 @@ export async function portTaken(address: ListenAddress, reason: string): Promise
   const by = owner === null ? '' : ` by ${owner}`;
   return new FatalError(
     'PORT_TAKEN',
-    `port ${address.port} on ${address.host} is taken${by} (${reason}); stop what uses it, or choose another port`,
+    `port ${address.port} on ${listenHostsOf(address).join(' or ')} is taken${by} (${reason}); stop what uses it, or choose another port`,
   );
 }
 
-async function listen(server: Server, address: ListenAddress): Promise<number> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  server.once('error', reject);
-  server.listen({ ...address, exclusive: true }, resolve);
+async function listen(listener: PortListener, address: ListenAddress): Promise<number> {
   try {
-    await promise;
+    return await listener.open(address, { exclusive: true });
   } catch (thrown) {
     throw await portTaken(address, codeOf(thrown) ?? messageOf(thrown));
   }
-  const bound = server.address();
-  return typeof bound === 'object' && bound !== null ? bound.port : address.port;
-}
-
-function closed(server: Server): Promise<void> {
-  return new Promise((resolve) => {
-    server.close(() => resolve());
-  });
 }

@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { NodeCredentials } from '../base/node-tls.ts';
+import type { ListenAddress } from '../base/port-listener.ts';
 import type { Signer } from '../base/x509.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
 import type {
@@ -10,12 +11,6 @@ import type {
 import type { ServerHoldings } from '../mysql-bridge/replication/server/session-holdings.ts';
 import type { Confirming } from './core/transaction-steps.ts';
 import type { AdmissionBackend, ProxyHost } from './proxy-api.ts';
-
-export interface ListenAddress {
-  readonly host: string;
-  /** 0 chooses a free port, which `NodeProxy.ports` then returns. */
-  readonly port: number;
-}
 
 /** The listeners of a node, in the order of their counters in shared memory. */
 export const portNames = ['readWrite', 'readOnly', 'forwardReadWrite', 'forwardReadOnly'] as const;

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
@@ -8,6 +8,7 @@ import { FatalError } from '../../base/fatal.ts';
 import { addressText } from '../../base/host.ts';
 import type { Logger } from '../../base/logger.ts';
 import { PendingLogins } from '../../base/pending-logins.ts';
+import { type ListenAddress, PortListener } from '../../base/port-listener.ts';
 import { passOnErrors } from '../../base/queued-output.ts';
 import type { Peers } from '../../cluster/peers.ts';
 import type { TopologyFeed } from '../../cluster/topology-feed.ts';
@@ -17,7 +18,7 @@ import type { ConsumerLogins } from '../../mysql-bridge/replication/consumers/co
 import type { FromService, ServedStream, ServiceSettings, ToService } from './service-messages.ts';
 
 export interface GrpcPortOptions {
-  readonly listen: { readonly host: string; readonly port: number };
+  readonly listen: ListenAddress;
   readonly settings: () => ServiceSettings;
   readonly logins: Pick<ConsumerLogins, 'check'>;
   readonly consumers: Pick<ConsumerList, 'add'>;
@@ -45,7 +46,7 @@ const heapOptions: readonly string[] = [
  */
 export class GrpcPort {
   readonly #options: GrpcPortOptions;
-  readonly #listener: Server;
+  readonly #listener: PortListener;
   /** Connections that wait for the service to take them, the oldest first. */
   readonly #waiting = new Set<Socket>();
   readonly #pending: PendingLogins;
@@ -60,8 +61,11 @@ export class GrpcPort {
   constructor(options: GrpcPortOptions) {
     this.#options = options;
     this.#pending = new PendingLogins(options.clock);
-    this.#listener = createServer({ pauseOnConnect: true, noDelay: true }, (socket) =>
-      this.#accept(socket),
+    this.#listener = new PortListener(() =>
+      createServer({ pauseOnConnect: true, noDelay: true }, (socket) => this.#accept(socket)).on(
+        'error',
+        (error) => this.#logFailure(error.message),
+      ),
     );
   }
 
@@ -69,20 +73,19 @@ export class GrpcPort {
   async open(): Promise<void> {
     const { host, port } = this.#options.listen;
     try {
-      await once(this.#listener.listen({ host, port }), 'listening');
+      await this.#listener.open(this.#options.listen);
     } catch (cause) {
       if (codeOf(cause) !== 'EADDRINUSE') throw cause;
       throw new FatalError('PORT_TAKEN', `gRPC port ${addressText(host, port)} is taken`, {
         cause,
       });
     }
-    this.#listener.on('error', (error) => this.#logFailure(error.message));
   }
 
   /** The service keeps no state, so it is killed. Its clients go on at another node. */
   async close(): Promise<void> {
     const service = this.#service;
-    this.#listener.close();
+    void this.#listener.close();
     this.#forgetService();
     if (service?.kill('SIGKILL') === true) await once(service, 'exit');
   }

@@ -128,6 +128,8 @@ export const nodeSchema = z
       .strictObject({
         /** The address that all ports listen on. */
         host: host.default('127.0.0.1'),
+        /** The ports for clients and operators listen on 127.0.0.1 too. */
+        loopback: z.boolean().default(false),
         readWritePort: port,
         readOnlyPort: port,
         binlogPort: port,

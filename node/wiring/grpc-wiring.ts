@@ -34,14 +34,14 @@ interface GrpcParts {
 export async function openGrpcPort(parts: GrpcParts): Promise<void> {
   const { shell, control, logins } = parts;
   const { config, clock, logger, lifetime } = shell;
-  const { host, grpcPort } = config.listen;
+  const { grpcPort } = config.listen;
   if (grpcPort === null) return;
   /** The ports of the other nodes with MySQL, by node. */
   const otherPorts = new Map<string, NodeStatus['ports']>();
   let { identity } = shell.certificates;
   let authority = await authorityOf(config);
   const port = new GrpcPort({
-    listen: { host, port: grpcPort },
+    listen: { ...config.listen, port: grpcPort },
     settings: () => settingsOf(parts, otherPorts, authority),
     logins,
     consumers: shell.accessWatch.consumers,

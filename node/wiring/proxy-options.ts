@@ -31,12 +31,12 @@ export function proxyOptions(
   | 'serverSettings'
   | 'workers'
 > {
-  const { host } = listen;
+  const { host, loopback } = listen;
   const chosen = chosenOptions(mysql.options);
   return {
     addresses: {
-      readWrite: { host, port: listen.readWritePort },
-      readOnly: { host, port: listen.readOnlyPort },
+      readWrite: { host, loopback, port: listen.readWritePort },
+      readOnly: { host, loopback, port: listen.readOnlyPort },
       forwardReadWrite: { host, port: self.forwardReadWritePort },
       forwardReadOnly: { host, port: self.forwardReadOnlyPort },
     },

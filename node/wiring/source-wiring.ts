@@ -45,7 +45,7 @@ export function buildSource(
     raft,
     ledger,
     logger,
-    listen: { host: config.listen.host, port: config.listen.binlogPort },
+    listen: { ...config.listen, port: config.listen.binlogPort },
     primary: {
       endpoint: {
         kind: 'tcp',

@@ -1,5 +1,6 @@
 import type { Server } from 'node:net';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { PortListener } from '../../base/port-listener.ts';
 import { type PortName, type ProxyOptions, portNames } from '../options.ts';
 import { isForwarding } from './binding.ts';
 
@@ -16,7 +17,7 @@ export interface ListenFailure {
 export class Listeners {
   readonly #addresses: ProxyOptions['addresses'];
   readonly #createServer: (name: PortName) => Server;
-  readonly #servers = new Map<PortName, Server>();
+  readonly #servers = new Map<PortName, PortListener>();
   #retry: NodeJS.Timeout | undefined;
   #isDrained = false;
 
@@ -60,21 +61,21 @@ export class Listeners {
   #close(names: readonly PortName[]): void {
     clearTimeout(this.#retry);
     for (const name of names) {
-      this.#servers.get(name)?.close();
+      void this.#servers.get(name)?.close();
       this.#servers.delete(name);
     }
   }
 
-  #listen(name: PortName): Promise<ListenFailure | null> {
-    const { host, port } = this.#addresses[name];
-    const server = this.#createServer(name);
-    this.#servers.set(name, server);
-    return new Promise((resolve) => {
-      server.once('error', (error) => {
-        if (!server.listening && this.#servers.get(name) === server) this.#servers.delete(name);
-        resolve({ port, reason: codeOf(error) ?? messageOf(error) });
-      });
-      server.listen({ host, port, backlog, reusePort: true }, () => resolve(null));
-    });
+  async #listen(name: PortName): Promise<ListenFailure | null> {
+    const address = this.#addresses[name];
+    const listener = new PortListener(() => this.#createServer(name));
+    this.#servers.set(name, listener);
+    try {
+      await listener.open(address, { backlog, reusePort: true });
+      return null;
+    } catch (thrown) {
+      if (this.#servers.get(name) === listener) this.#servers.delete(name);
+      return { port: address.port, reason: codeOf(thrown) ?? messageOf(thrown) };
+    }
   }
 }

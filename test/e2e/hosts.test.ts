@@ -120,6 +120,22 @@ test('an application writes after two commands on each host', async ({ annotate 
   expect(output).toContain('2026-07-01 14:00');
 });
 
+test.each([7101, 7102, 7103])('a client on a host reaches port %i at 127.0.0.1', async (port) => {
+  const login = '--user=administrator --password="$(cat administrator.password)"';
+  const command = `mysql --host=127.0.0.1 --port=${port} ${login} --execute='SELECT @@gtid_mode'`;
+
+  const { status, output } = await typedToEnd(addresses[1] ?? '', command);
+
+  expect(status, output).toBe(0);
+  expect(output).toContain('ON');
+});
+
+test('a browser on a host reads the status at 127.0.0.1, without a password', async () => {
+  const script = 'fetch("http://127.0.0.1:7105/status").then(({ status }) => console.log(status))';
+
+  expect((await typedToEnd(addresses[1] ?? '', `node -e '${script}'`)).output).toContain('200');
+});
+
 test('join distinguishes an unreachable host from an invitation that has ended', async () => {
   const joinAt = async (host: string): Promise<string> => {
     const key = Buffer.alloc(keyBytes);

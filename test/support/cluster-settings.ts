@@ -18,9 +18,9 @@ const allowedDifferences = {
   sizes: /^(mysql\.(bufferPoolMiB|redoLogMiB)|proxy\.sessionsMax)$/,
   // Their 120,000 rows take seconds to load. The main job and tests of a first start have them.
   sizeOfData: /^mysql\.timeZones$/,
-  ports: /port$/i,
+  ports: /port$|^listen\.(host|loopback)$/i,
   deadlines: /^(timings\.tickMs|drain\.successorWaitMs)$/,
-  namesAndPaths: /^(clusterId|node|members|dataDirectory|listen\.host|mysql\.mysqld|.*File)$/,
+  namesAndPaths: /^(clusterId|node|members|dataDirectory|mysql\.mysqld|.*File)$/,
 };
 
 /** What `init` writes on a production host, with a test's own settings on top. */

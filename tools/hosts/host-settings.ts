@@ -50,6 +50,7 @@ export function hostSettings(plan: {
     dataDirectory: dataDirectoryName,
     listen: {
       host: plan.listenHost,
+      loopback: true,
       readWritePort: ports.readWrite,
       readOnlyPort: ports.readOnly,
       binlogPort: ports.binlog,

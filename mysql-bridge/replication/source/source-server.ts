@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { assert } from '../../../base/assert.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { addressText } from '../../../base/host.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { PendingLogins } from '../../../base/pending-logins.ts';
+import { type ListenAddress, PortListener } from '../../../base/port-listener.ts';
 import { sha256 } from '../../../base/sha256.ts';
 import {
   clientPortOptions,
@@ -79,7 +80,7 @@ export interface SourceServerOptions {
   /** `require_secure_transport` is on. */
   readonly requiresTls?: boolean;
   /** Port 0 takes a free one. */
-  readonly listen: { readonly host: string; readonly port: number };
+  readonly listen: ListenAddress;
   readonly accounts: readonly KnownAccount[];
   /** Checks MySQL accounts. Without it, only `accounts` can log in. */
   readonly logins?: Pick<ConsumerLogins, 'check' | 'primaryFor'>;
@@ -147,7 +148,7 @@ export interface SourceReader {
 export class SourceServer implements AsyncDisposable {
   readonly #options: SourceServerOptions;
   readonly #limits: SourceLimits;
-  readonly #listener: Server;
+  readonly #listener: PortListener;
   readonly #connections = new Set<SourceConnection>();
   readonly #pending: PendingLogins;
   readonly #loggedIn = new Map<SourceConnection, Client>();
@@ -165,8 +166,8 @@ export class SourceServer implements AsyncDisposable {
     this.#limits = checkSourceLimits({ ...defaultSourceLimits, ...options.limits });
     this.#pending = new PendingLogins(options.clock, { deadlineMs: this.#limits.loginTimeoutMs });
     this.setAccounts(options.accounts);
-    this.#listener = createServer({ noDelay: true, keepAlive: true }, (socket) =>
-      this.#accept(socket),
+    this.#listener = new PortListener(() =>
+      createServer({ noDelay: true, keepAlive: true }, (socket) => this.#accept(socket)),
     );
   }
 
@@ -224,21 +225,12 @@ export class SourceServer implements AsyncDisposable {
 
   /** Settles with the port. Rejects with Node's error, such as EADDRINUSE. */
   async open(): Promise<number> {
-    const { host, port } = this.#options.listen;
-    await new Promise<void>((resolve, reject) => {
-      this.#listener.once('error', reject);
-      this.#listener.listen({ host, port }, () => {
-        this.#listener.off('error', reject);
-        resolve();
-      });
-    });
-    const address = this.#listener.address();
-    return typeof address === 'object' && address !== null ? address.port : port;
+    return await this.#listener.open(this.#options.listen);
   }
 
   /** Ends all sessions; replicas try again by themselves. Idempotent. */
   async close(): Promise<void> {
-    const stopped = new Promise<void>((resolve) => this.#listener.close(() => resolve()));
+    const stopped = this.#listener.close();
     const connections = [...this.#connections];
     for (const connection of connections) connection.destroy('the node stops');
     await Promise.all([stopped, ...connections.map(({ closed }) => closed)]);
