@@ -12,9 +12,10 @@ import { reportError } from './report-error.ts';
 import { standardError, standardOutput as terminal } from './standard-streams.ts';
 
 const lingerMs = 1000;
+const commandsWithPublicReports: readonly string[] = ['check-history', 'fault-test'];
 
 // Nearly every file holds rows or secrets. This also covers LevelDB and child processes.
-process.umask(0o077);
+if (!commandsWithPublicReports.includes(process.argv[2] ?? '')) process.umask(0o077);
 if (process.argv[2] === 'node') enlargeThreadPool();
 process.exitCode = await main(process.argv);
 // The process normally exits by itself here. This timer ends it if a handle was left open.

@@ -5,7 +5,7 @@ import {
   scrypt,
   X509Certificate,
 } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { chmodSync, statSync, writeFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
@@ -83,6 +83,8 @@ export function writeAuthority(
 ): string {
   const path = dataPath(directory, 'authority');
   writeFileSync(path, trustedCertificates({ current, old }).join(''));
+  // Applications read this public certificate. A mode that somebody has chosen stays.
+  if ((statSync(path).mode & 0o777) === 0o600) chmodSync(path, 0o644);
   return path;
 }
 

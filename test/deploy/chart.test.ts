@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { configOf } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { differencesFromInit } from '../support/cluster-settings.ts';
 
 // What Helm makes of the chart without a Kubernetes. `kubernetes/run.ts` runs the result.
 
@@ -55,6 +56,15 @@ describe.skipIf(!hasHelm)('node.yaml', () => {
     const { members } = nodeConfig(render({ replicas }));
     expect(members).toHaveLength(replicas);
     expect(members[2]).toMatchObject({ id: 'db-2', host: 'db-2.db-peers.shop.svc.cluster.local' });
+  });
+
+  test('differs from that of `init` only in what pods need', () => {
+    expect(differencesFromInit(nodeConfig(render({}))).toSorted()).toEqual([
+      'certificateNames',
+      'membership',
+      'mysql.logToStdout',
+      'mysql.options.temptable_max_ram',
+    ]);
   });
 
   test("keeps the user's text and large numbers", () => {
@@ -117,6 +127,7 @@ describe.skipIf(!hasHelm)('the chart', () => {
 
   test.each([
     [{}, true],
+    [{ clusterId: 'shop-2026' }, false],
     [{ resources: { limits: { memory: '2Gi' } } }, false],
     [{ resources: { limits: { memory: '4096Mi' } } }, true],
     [{ config: { mysql: { statistics: false } } }, false],
@@ -126,6 +137,14 @@ describe.skipIf(!hasHelm)('the chart', () => {
       options: { temptable_max_ram: '256M' },
     });
   });
+
+  test.each(['temptable_max_ram', 'temptable-max-ram', 'loose-temptable_max_ram'])(
+    "sets no limit of its own beside the user's %s",
+    (name) => {
+      const options = { [name]: '2G' };
+      expect(nodeConfig(render({ config: { mysql: { options } } })).mysql.options).toEqual(options);
+    },
+  );
 
   test('gives Prometheus the alert rules, and a job whose name they match', () => {
     const objects = render(allOptions);

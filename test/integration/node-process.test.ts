@@ -92,11 +92,13 @@ test('a node serves, and makes no blocking call for commits, snapshots or new se
   expect(later.filter((call) => !/node_modules.*\.js$/.test(call))).toEqual([]);
 });
 
-test('all that it has written is private', () => {
+test('all that it has written is private, except the certificate that applications need', () => {
   const directories = [nodes.directoryOf('n1'), join(nodes.directoryOf('n1'), 'log/level')];
   const paths = directories.flatMap((one) => readdirSync(one).map((name) => join(one, name)));
   const modeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
-  expect(paths.filter((path) => (modeOf(path) & 0o077) !== 0)).toEqual([]);
+  const authority = join(nodes.directoryOf('n1'), 'ca.pem');
+  expect(paths.filter((path) => (modeOf(path) & 0o077) !== 0)).toEqual([authority]);
+  expect(modeOf(authority) & 0o777).toBe(0o644);
 });
 
 test('its thread pool has room beside the calls that a frozen disk holds', () => {

@@ -5,19 +5,28 @@
 {{- $names := concat $own.certificateNames ($given.certificateNames | default list) -}}
 {{- $reserved := dict "clusterId" 1 "members" 1 "node" 1 "newcomer" 1 "witnesses" 1 "backup" 1 -}}
 {{- include "binraft.refuseOverlap" (list "config" (omit $given "certificateNames") (merge $reserved $own)) -}}
+{{- /* MySQL takes the last spelling of an option, so that of values.yaml gives way to the user's. */ -}}
+{{- $options := $given.mysql | default dict | dig "options" dict | default dict -}}
+{{- range keys (omit $options "temptable_max_ram") -}}
+{{- if regexMatch "(?i)^(loose.)?temptable.max.ram$" . }}{{ $_ := unset $options "temptable_max_ram" }}{{ end -}}
+{{- end -}}
 {{- $defaults := dict "admin" (dict "openReads" "loopback") -}}
 {{- if include "binraft.hasStatistics" . }}{{ $_ := set $defaults "mysql" (dict "statistics" true) }}{{ end -}}
 {{- mergeOverwrite $defaults $given $own (dict "certificateNames" $names) | toYaml -}}
 {{- end }}
 
-{{/* Not empty for a new cluster whose pods may use 3 GiB. A running cluster keeps its setting. */}}
+{{/*
+Not empty for a new cluster whose pods may use 3 GiB. A running cluster keeps its setting. Without
+access to Kubernetes, a cluster with a given identity may be running too.
+*/}}
 {{- define "binraft.hasStatistics" -}}
 {{- $running := lookup "v1" "ConfigMap" .Release.Namespace (include "binraft.name" .) -}}
 {{- $limit := .Values.resources | default dict | dig "limits" "memory" "3Gi" | toString -}}
 {{- $mebibytes := mulf (regexFind "^[0-9.]+" $limit) (get (dict "G" 1024 "M" 1) (regexFind "[GM]" $limit) | default 0) -}}
+{{- $mayExist := or .Release.IsUpgrade (and .Values.clusterId (include "binraft.isOffline" .)) -}}
 {{- if $running -}}
 {{- if dig "data" "node.yaml" "" $running | fromYaml | dig "mysql" "statistics" false }}yes{{ end -}}
-{{- else if ge $mebibytes 3072.0 }}yes{{ end -}}
+{{- else if and (not $mayExist) (ge $mebibytes 3072.0) }}yes{{ end -}}
 {{- end }}
 
 {{/* Takes a path and two maps, and fails if both maps set the same field. */}}
