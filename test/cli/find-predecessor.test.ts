@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { writeMembersFile } from '../../node/config/members-file.ts';
 import { usualMember } from '../../node/member-book.ts';
 import { hostSettings } from '../../tools/hosts/host-settings.ts';
-import { findPredecessor } from '../../tools/restore/find-predecessor.ts';
+import { findPredecessor, findServerOptions } from '../../tools/restore/find-predecessor.ts';
 
 let host = '';
 const at = (name: string): string => join(host, name);
@@ -43,6 +43,18 @@ test('a data directory that was copied elsewhere needs the path of its node.yaml
   const copy = survivor(at('else/where'));
   expect(findPredecessor(copy, null)).toBeNull();
   expect(findPredecessor(copy, at('node.yaml'))).toMatchObject({ secret: 'the secret' });
+});
+
+test("the server options are those of a server, also if a witness's log is newer", () => {
+  const settings = parse(readFileSync(at('node.yaml'), 'utf8'));
+  const options = { div_precision_increment: '8' };
+  mkdirSync(at('witness'));
+  writeFileSync(at('witness/node.yaml'), stringify({ ...settings, node: 'n3', witnesses: ['n3'] }));
+  writeFileSync(at('node.yaml'), stringify({ ...settings, mysql: { ...settings.mysql, options } }));
+  const witness = survivor(at('witness/data'));
+
+  expect(findServerOptions(witness, null)).toBeNull();
+  expect(findServerOptions([...witness, ...survivor(at('data'))], null)).toEqual(options);
 });
 
 test.each([

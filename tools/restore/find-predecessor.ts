@@ -7,6 +7,7 @@ import { readMembersFile } from '../../node/config/members-file.ts';
 import { recordedOptions } from '../../node/config/recorded-options.ts';
 import { readSecrets } from '../../node/config/secret-files.ts';
 import type { Predecessor } from '../../node/directory/predecessor-file.ts';
+import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import type { MySqlOptions } from './restore-options.ts';
 import type { SurvivingNode } from './surviving-node.ts';
 
@@ -28,7 +29,11 @@ export function findServerOptions(
   nodes: Survivors,
   configFile: string | null,
 ): MySqlOptions | null {
-  return fromConfig(nodes, configFile, ({ mysql }) => recordedOptions(mysql.options));
+  return fromConfig(nodes, configFile, (config) => {
+    const { options } = config.mysql;
+    // A witness runs without options, so their absence says nothing about the servers.
+    return isWitness(config) && Object.keys(options).length === 0 ? null : recordedOptions(options);
+  });
 }
 
 function fromConfig<Found>(
@@ -47,7 +52,8 @@ function fromConfig<Found>(
   const near = nodes.flatMap(({ directory }) => [directory, dirname(directory)]);
   for (const file of near.map((directory) => join(directory, 'node.yaml')).filter(existsSync)) {
     try {
-      return readFrom(file);
+      const found = readFrom(file);
+      if (found !== null) return found;
     } catch (thrown) {
       if (!(thrown instanceof FatalError)) throw thrown;
     }

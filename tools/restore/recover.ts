@@ -48,6 +48,8 @@ import { logOf, readSurvivingNode } from './surviving-node.ts';
 import { checkServerStopped, findSurvivorData, type SurvivorData } from './survivor-data.ts';
 
 const dialTimeoutMs = scaledDeadline(2000);
+const withoutDataText =
+  "No directory here has MySQL data; a witness keeps only the log. If a server has survived, copy this directory to its host, and give both directories to one `binraft recover`, even if the server's index is lower.";
 
 export interface RecoverOptions {
   /** The data directories of the surviving nodes. */
@@ -187,7 +189,7 @@ async function recoveryOf(
   const [start] = starts;
   if (start === undefined)
     throw refused(
-      `the log of ${identity.node} begins at ${firstIndex}, and no directory has a usable snapshot or data for it (${faults.join('; ')}): see \`binraft rescue\``,
+      `the log of ${identity.node} begins at ${firstIndex}, and no directory has a usable snapshot or data for it (${faults.join('; ')}). ${seriesOfNodes(nodes) === null ? withoutDataText : 'See `binraft rescue`'}`,
     );
   const logFrom = (first: number): ReadableLog => logOf(newest, first);
   const ledger = new LedgerState(start === null ? emptyRecord(4) : recordOf(start), noMarks);
@@ -250,7 +252,7 @@ function planText(
   const loss =
     members.length > 0 && unread.length === 0
       ? 'These directories cover all members, so nothing is lost.'
-      : `Transactions that ${unread.join(', ') || 'other members'} committed after ${lastCommit} will be lost. If other hosts survive, run this there too, and use the directory with the highest term, then the highest index.`;
+      : `Transactions that ${unread.join(', ') || 'other members'} committed after ${lastCommit} will be lost. If other hosts survive, run this there too, and use the directory with the highest term, then the highest index. If that is a witness's, give it together with a server's.`;
   const directories = nodes.map(({ directory }) => quoteForShell(shortPath(directory))).join(' ');
   const config = configFile === null ? '' : ` --config ${quoteForShell(shortPath(configFile))}`;
   const given = Object.entries(source.options.given).map(
@@ -260,6 +262,7 @@ function planText(
     renderTable(['node', 'term', 'index', 'directory'], rows, { colours: false }),
     `${nodes[0]?.identity.node} is newest. It has these transactions:\n${source.wanted}`,
     wrap(loss).join('\n'),
+    ...(seriesOfNodes(nodes) === null ? [wrap(`Warning: ${withoutDataText}`).join('\n')] : []),
     ...(data === null ? [] : [wrap(dataText(data)).join('\n')]),
     `MySQL series: ${source.mysqlSeries ?? 'not recorded'}\n${optionSourcesText(source.options)}`,
     wrap(retirementText(predecessor)).join('\n'),
