@@ -164,10 +164,8 @@ function refuse(reply: FastifyReply, purpose: RouteAccess, credentials: Credenti
 function reasonOf(purpose: RouteAccess, { kind }: Credentials): string {
   if (kind === 'locked')
     return "the administrator's account is locked or dropped in MySQL (see docs/operating/security.md)";
+  if (purpose === 'node')
+    return "only nodes of this cluster may send this request: it needs the cluster secret, and the administrator's password is not enough";
   const what = kind === 'none' ? 'this needs a password' : 'the password is wrong';
-  const whose =
-    purpose === 'node'
-      ? 'only nodes of this cluster may say this'
-      : 'give that of accounts.administrator as HTTP Basic, or the header Authorization: Bearer with the one derived from the cluster secret';
-  return `${what}: ${whose}`;
+  return `${what}: give that of accounts.administrator as HTTP Basic, or the header Authorization: Bearer with the one derived from the cluster secret`;
 }
