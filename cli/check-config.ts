@@ -1,96 +1,10 @@
-import { dirname } from 'node:path';
-import { SystemClock } from '../base/clock.ts';
-import { messageOf } from '../base/errors.ts';
-import { newAddressKey } from '../mysql-bridge/replication/server/client-address.ts';
-import { dataDirectoryOf } from '../mysql-bridge/replication/server/data-directory.ts';
-import { initialOptionFaults } from '../mysql-bridge/replication/server/initial-options.ts';
-import {
-  type MySqlVersion,
-  oldestSupportedVersion,
-} from '../mysql-bridge/replication/server/mysql-version.ts';
-import { tryAllOptions } from '../mysql-bridge/replication/server/option-trial.ts';
-import { checkOption } from '../mysql-bridge/replication/server/server-config.ts';
-import { configRefusal, validateNodeConfig } from '../node/config/config.ts';
-import type { NodeConfig } from '../node/config/config-schema.ts';
-import { fileFaults } from '../node/config/named-files.ts';
-import { checkDataDirectory, isClaimed } from '../node/directory/data-directory.ts';
-import { dataPath } from '../node/directory/layout.ts';
-import { extraOptions } from '../node/wiring/server-options.ts';
-import { findPresentMySql, locateMySql, terminalLogger } from '../tools/install/locate-mysql.ts';
+import { configRefusal } from '../node/config/config.ts';
+import { findConfigFaults } from '../tools/hosts/config-faults.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 
-/** An option must be safe for the oldest version of MySQL, and for every later one. */
-const versions: readonly MySqlVersion[] = [
-  oldestSupportedVersion,
-  { major: 99, minor: 0, patch: 0 },
-];
-
-/**
- * `binraft node --check`: refuses what a start would refuse, with all faults at once, and changes
- * nothing. Ports, and members as the log has them, are only known at a start.
- */
+/** `binraft node --check`: refuses what a start would refuse, with all faults at once. */
 export async function checkConfig(configFile: string, terminal: Terminal): Promise<void> {
-  const { input, config, faults } = validateNodeConfig(configFile);
-  const all = [
-    ...faults,
-    ...fileFaults(input, { directory: dirname(configFile), hasData: isClaimed }).refused,
-    ...(config === null ? [] : await startFaults(config, terminal)),
-  ];
-  if (config !== null) all.push(...(await serverFaults(config, terminal)));
-  if (all.length > 0) throw configRefusal(configFile, all);
+  const { config, faults } = await findConfigFaults(configFile, { terminal, startsServer: true });
+  if (faults.length > 0) throw configRefusal(configFile, faults);
   terminal.line(`${configFile} is valid: node ${config?.node} of cluster ${config?.clusterId}`);
-}
-
-async function startFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
-  const { clusterId, node, dataDirectory, mysql } = config;
-  const checks = [
-    () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
-    ...Object.entries(mysql.options).flatMap(([name, value]) =>
-      versions.map((version) => () => checkOption(name, String(value), version)),
-    ),
-    ...(mysql.mysqld === ''
-      ? []
-      : [() => locateMySql(mysql.mysqld, { logger: terminalLogger(terminal), terminal })]),
-  ];
-  const found = new Set<string>();
-  for (const check of checks) {
-    try {
-      await check();
-    } catch (thrown) {
-      found.add(messageOf(thrown));
-    }
-  }
-  return [...found];
-}
-
-/** The faults of the allowed options that only the data directory and mysqld can reveal. */
-async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
-  const all = Object.entries(extraOptions(config));
-  const options = Object.fromEntries(all.filter(isAllowed));
-  const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
-  const known = await initialOptionFaults(serverData, options);
-  const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
-  // No trial is needed if the data directory has refused every option.
-  if (Object.keys(options).length <= known.length && addressKey === undefined) return known;
-  const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
-  if (installation === null) {
-    terminal.line(
-      'warning: mysql.options were not tried, because no MySQL server is installed yet',
-    );
-    return known;
-  }
-  terminal.line(`trying mysql.options on a temporary MySQL ${installation.version} server`);
-  const context = { installation, addressKey, clock: new SystemClock() };
-  const { faults, warnings } = await tryAllOptions(options, context);
-  for (const warning of warnings) terminal.line(`warning: ${warning}`);
-  return [...known, ...faults];
-}
-
-function isAllowed([name, value]: readonly [string, string]): boolean {
-  try {
-    for (const version of versions) checkOption(name, value, version);
-    return true;
-  } catch {
-    return false;
-  }
 }

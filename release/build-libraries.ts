@@ -8,14 +8,10 @@ import {
   libraryName,
   librarySource,
 } from '../mysql-bridge/replication/server/client-address.ts';
+import { compilers } from './compilers.ts';
 
 const checkout = dirname(import.meta.dirname);
 const packagedSource = join(checkout, 'dist', relative(checkout, librarySource));
-const compilers = {
-  x64: 'x86_64-linux-gnu-gcc',
-  arm64: 'aarch64-linux-gnu-gcc',
-  ...(process.platform === 'linux' && { [process.arch]: 'cc' }),
-};
 
 await copyFile(librarySource, packagedSource);
 for (const [architecture, compiler] of Object.entries(compilers))

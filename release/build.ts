@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { copyFile, glob, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { OperationalError } from '../base/errors.ts';
 import { libraryName, librarySource } from '../mysql-bridge/replication/server/client-address.ts';
 import { packageVersion } from '../node/version.ts';
+import { compilers } from './compilers.ts';
 import { unlockedPackages, versionMismatches } from './versions.ts';
 
 /** The absolute paths of what a release consists of. */
@@ -33,7 +34,7 @@ export async function buildRelease(directory: string): Promise<Release> {
     ['pack', '--loglevel=error', '--ignore-scripts=false', '--pack-destination', out],
     { cwd: checkout },
   );
-  checkLibrary();
+  checkLibraries();
 
   const imageContext = join(out, 'image');
   await mkdir(imageContext, { recursive: true });
@@ -65,10 +66,16 @@ function checkVersions(): void {
 }
 
 /** A build succeeds without a compiler, but the users of a release must not need one. */
-function checkLibrary(): void {
-  const name = libraryName(process.arch);
-  if (existsSync(join(checkout, 'dist', relative(checkout, dirname(librarySource)), name))) return;
-  throw new OperationalError('RELEASE_LIBRARY', `${name} was not built; install gcc and libc6-dev`);
+function checkLibraries(): void {
+  const directory = join(checkout, 'dist', relative(checkout, dirname(librarySource)));
+  for (const [architecture, compiler] of Object.entries(compilers)) {
+    const name = libraryName(architecture);
+    if (existsSync(join(directory, name))) continue;
+    // A cross compiler is optional, but one that is installed must work.
+    if (architecture !== process.arch && spawnSync(compiler, ['--version']).status !== 0) continue;
+    const message = `${compiler} did not build ${name}; install gcc and libc6-dev for ${architecture}`;
+    throw new OperationalError('RELEASE_LIBRARY', message);
+  }
 }
 
 /** A packed chart is a tar file with one directory, which has the name of the chart. */

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { initialOptionFaults } from '../../mysql-bridge/replication/server/initial-options.ts';
 import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
-import { tryOptions } from '../../mysql-bridge/replication/server/option-trial.ts';
+import { tryAllOptions, tryOptions } from '../../mysql-bridge/replication/server/option-trial.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { cloneServer } from '../../mysql-bridge/replication/snapshot/clone-server.ts';
 import { startTestMySql, testAccount, testInstallation } from '../support/mysql-server.ts';
@@ -81,6 +81,24 @@ test('a trial names the option with which mysqld does not start', async () => {
   expect((await tryOptions(options, around)).fault).toMatch(
     /does not start with option innodb_no_such_option = 1: unknown variable/,
   );
+});
+
+test('a trial names each outdated option of a MySQL 5.7, and no other', async () => {
+  const around = { installation: await testInstallation(), clock };
+  const removed = `query-cache-size query_cache_type query_cache_limit innodb_file_format
+    innodb_large_prefix innodb_support_xa innodb_checksums log_warnings secure_auth tx_read_only
+    sync_frm multi_range_count`.split(/\s+/);
+  const options = {
+    sort_buffer_size: '1M',
+    loose_no_such_option: '1',
+    sql_mode: 'NO_AUTO_CREATE_USER',
+    ...Object.fromEntries(removed.map((name) => [name, '1'])),
+  };
+
+  const trials = await Array.fromAsync(tryAllOptions(options, around));
+
+  const blamed = trials.map(({ fault }) => fault && /option (\S+) = [^,]+?: /.exec(fault)?.[1]);
+  expect(blamed).toEqual(['sql_mode', ...removed, null]);
 });
 
 test('a trial passes on what mysqld says about a value that it replaces', async () => {

@@ -7,10 +7,11 @@ import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { accessOfHost, adminAddressOf } from '../../node/config/own-node.ts';
 import { packageVersion } from '../../node/version.ts';
-import { ownMember } from '../../node/wiring/raft-wiring.ts';
+import { isWitness, ownMember } from '../../node/wiring/raft-wiring.ts';
 import { localNodeAt } from '../client/admin-client.ts';
 import type { Terminal } from '../text/terminal.ts';
-import { evaluateHost } from './evaluate-host.ts';
+import { findConfigFaults } from './config-faults.ts';
+import { evaluateHost, ok } from './evaluate-host.ts';
 import { evaluateAccounts, evaluateMember, evaluateOwnName } from './evaluate-members.ts';
 import { type Finding, isFailed, renderFindings } from './finding.ts';
 import { needsOf, readCapacity, readHostFacts } from './host-facts.ts';
@@ -27,9 +28,7 @@ export async function runDoctor(
   { terminal, clock }: { readonly terminal: Terminal; readonly clock: Clock },
 ): Promise<number> {
   const findings =
-    configFile === null
-      ? await examineWithoutConfig(clock)
-      : await examineAll(readNodeConfig(configFile), clock);
+    configFile === null ? await examineWithoutConfig(clock) : await examineAll(configFile, clock);
   terminal.line(renderFindings(findings, { colours: terminal.hasColours }));
   return isFailed(findings) ? 1 : 0;
 }
@@ -55,14 +54,26 @@ async function examineWithoutConfig(clock: Clock): Promise<readonly Finding[]> {
   return [...findings, { check: 'node.yaml', verdict: 'warning', found, advice }];
 }
 
-async function examineAll(config: NodeConfig, clock: Clock): Promise<readonly Finding[]> {
+async function examineAll(configFile: string, clock: Clock): Promise<readonly Finding[]> {
+  const config = readNodeConfig(configFile);
   const access = await accessOfHost(config);
   const own = await askOwnNode(config, access);
   return [
     ...(await examineHost(config, { clock, isRunning: own !== null })),
+    // A second server would take memory and disk space from a node that may be in trouble.
+    await examineSettings(configFile, own === null && !isWitness(config)),
     ...(await examineMembers(config, { clock, access, own })),
     ...evaluateAccounts(own === null ? [] : await askAllNodes(config)),
   ];
+}
+
+/** The checks of `binraft node --check`. */
+async function examineSettings(configFile: string, startsServer: boolean): Promise<Finding> {
+  const check = 'node.yaml';
+  const terminal = { hasColours: false, line: () => undefined, progress: () => undefined };
+  const { faults } = await findConfigFaults(configFile, { terminal, startsServer });
+  if (faults.length === 0) return ok(check, startsServer ? 'valid' : 'valid, not tried on MySQL');
+  return { check, verdict: 'failed', found: 'a start would fail', advice: faults.join('; ') };
 }
 
 /** Checks that a node with this configuration can run here, at the address that other nodes use. */

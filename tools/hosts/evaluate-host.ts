@@ -20,6 +20,7 @@ export interface HostFacts extends HostCapacity {
 
 export type MySqlFact =
   | { readonly kind: 'found'; readonly version: string }
+  | { readonly kind: 'confined'; readonly version: string; readonly advice: string }
   /** No server is installed, and the first start will download one. */
   | { readonly kind: 'fetchable' }
   | { readonly kind: 'missing'; readonly reason: string };
@@ -103,6 +104,13 @@ function checkMySql(mysql: MySqlFact): Finding {
   switch (mysql.kind) {
     case 'found':
       return ok(check, mysql.version);
+    case 'confined':
+      return {
+        check,
+        verdict: 'warning',
+        found: `${mysql.version}, confined`,
+        advice: mysql.advice,
+      };
     case 'fetchable':
       return ok(check, 'none yet: the first start fetches one');
     case 'missing':

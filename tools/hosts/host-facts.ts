@@ -18,6 +18,7 @@ import { checkPortsFree, portsOf } from '../../node/ports.ts';
 import { packageVersion } from '../../node/version.ts';
 import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { findPresentMySql } from '../install/locate-mysql.ts';
+import { confinementAdvice, confinementOf } from '../install/packaged-server.ts';
 import type { DiskFact, HostFacts, HostNeeds, MySqlFact, PortsFact } from './evaluate-host.ts';
 import { type HostCapacity, sizesOf } from './sizing.ts';
 
@@ -63,7 +64,11 @@ export async function readHostFacts(
 async function readMySql(mysqld: string): Promise<MySqlFact> {
   try {
     const found = await findPresentMySql(mysqld);
-    return found === null ? { kind: 'fetchable' } : { kind: 'found', version: found.version };
+    if (found === null) return { kind: 'fetchable' };
+    const { version } = found;
+    const confinement = await confinementOf(mysqld);
+    if (confinement === null) return { kind: 'found', version };
+    return { kind: 'confined', version, advice: `${confinement}. ${confinementAdvice}` };
   } catch (thrown) {
     return { kind: 'missing', reason: messageOf(thrown) };
   }

@@ -1,4 +1,4 @@
-import { readFile, realpath } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
@@ -7,7 +7,6 @@ import { FatalError } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
 import {
   type HostSystem,
-  pathExists,
   programsOnPath,
   readHostSystem,
 } from '../../mysql-bridge/replication/server/machine.ts';
@@ -23,6 +22,7 @@ import { failureOf, runProgram } from '../../mysql-bridge/replication/server/run
 import { type FetchProgress, fetchMySql } from './fetch-mysql.ts';
 import { newestFetchedTree } from './fetched-trees.ts';
 import { fetchableArchitectures } from './mysql-tree.ts';
+import { confinementOf, unprivilegedCommand } from './packaged-server.ts';
 
 export interface FindMySqlOptions {
   /** The path from `--mysqld` or `BINRAFT_MYSQLD`; null to search for a server. */
@@ -94,9 +94,8 @@ async function fetchOrExplain(
 }
 
 async function namedMySql(path: string, options: FindMySqlOptions): Promise<MySqlInstallation> {
-  const answer = await askProgram([path]);
-  if (answer.kind === 'suitable')
-    return await installationOf(path, answer.version, options, 'option');
+  const answer = await askProgram(path);
+  if (answer.kind === 'suitable') return await installationOf(path, answer, options, 'option');
   const reason = answer.kind === 'unusable' ? 'MYSQL_NOT_FOUND' : 'MYSQL_VERSION';
   throw new FatalError(reason, `${path} cannot be used: ${answer.reason}`);
 }
@@ -104,10 +103,10 @@ async function namedMySql(path: string, options: FindMySqlOptions): Promise<MySq
 async function installedMySql(options: FindMySqlOptions): Promise<MySqlInstallation | null> {
   const searchPath = [options.searchPath, ...usualDirectories].join(':');
   for (const path of await programsOnPath('mysqld', searchPath)) {
-    const answer = await askProgram([path]);
+    const answer = await askProgram(path);
     const confinement = answer.kind === 'suitable' ? await confinementOf(path) : null;
     if (answer.kind === 'suitable' && confinement === null) {
-      return await installationOf(path, answer.version, options, 'path');
+      return await installationOf(path, answer, options, 'path');
     }
     const reason = answer.kind === 'suitable' ? confinement : answer.reason;
     options.logger.warn('mysql-skipped', { path, reason });
@@ -115,13 +114,20 @@ async function installedMySql(options: FindMySqlOptions): Promise<MySqlInstallat
   return null;
 }
 
+interface SuitableProgram {
+  readonly kind: 'suitable';
+  readonly version: string;
+  readonly command: readonly string[];
+}
+
 type ProgramAnswer =
-  | { readonly kind: 'suitable'; readonly version: string }
+  | SuitableProgram
   | { readonly kind: 'unsuitable'; readonly reason: string }
   | { readonly kind: 'unusable'; readonly reason: string };
 
 /** Identifies a server by its `--version`. */
-async function askProgram(command: readonly string[]): Promise<ProgramAnswer> {
+async function askProgram(path: string): Promise<ProgramAnswer> {
+  const command = await unprivilegedCommand(path);
   const result = await runProgram([...command, '--version'], { timeoutMs: askTimeoutMs });
   if (result.status !== 0) return { kind: 'unusable', reason: failureOf(result) };
   const product = parseServerProduct(result.stdout);
@@ -138,28 +144,15 @@ async function askProgram(command: readonly string[]): Promise<ProgramAnswer> {
   }
   const version = formatVersion(product.version);
   if (compareVersions(product.version, oldestSupportedVersion) >= 0) {
-    return { kind: 'suitable', version };
+    return { kind: 'suitable', version, command };
   }
   const oldest = formatVersion(oldestSupportedVersion);
   return { kind: 'unsuitable', reason: `it is MySQL ${version}, ${oldest} or newer is needed` };
 }
 
-/**
- * Returns why the operating system would keep this program out of our directories, or null.
- * Ubuntu's AppArmor profile matches it by path, and lets it write only to /var/lib/mysql.
- */
-async function confinementOf(path: string): Promise<string | null> {
-  const profile = '/etc/apparmor.d/usr.sbin.mysqld';
-  if ((await realpath(path)) !== '/usr/sbin/mysqld' || !(await pathExists(profile))) return null;
-  const enabled = await readFile('/sys/module/apparmor/parameters/enabled', 'utf8').catch(() => '');
-  const isDisabled = await pathExists('/etc/apparmor.d/disable/usr.sbin.mysqld');
-  if (enabled.trim() !== 'Y' || isDisabled) return null;
-  return `the AppArmor profile ${profile} confines it to its own data directory`;
-}
-
 async function installationOf(
   path: string,
-  version: string,
+  { version, command }: SuitableProgram,
   options: FindMySqlOptions,
   origin: 'option' | 'path',
 ): Promise<MySqlInstallation> {
@@ -176,7 +169,7 @@ async function installationOf(
   return {
     version,
     origin,
-    mysqldCommand: [path],
+    mysqldCommand: command,
     mysqldOptions: await pluginOptions(path),
     mysqlCommand,
     mysqlbinlogCommand,

@@ -90,7 +90,7 @@ export async function verifyClientAddresses(
     socket.destroy();
   }
   throw unusable(
-    `mysqld has not loaded ${libraryName(process.arch)}. Its path must have no space or colon, its file system must allow execution, and mysqld must have no file capabilities and no AppArmor or SELinux rule against it`,
+    `mysqld has not loaded ${libraryName(process.arch)}. Its path must have no space or colon, its file system must allow execution, and mysqld must have no AppArmor or SELinux rule against it`,
   );
 }
 

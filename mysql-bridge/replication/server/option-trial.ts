@@ -10,11 +10,12 @@ import { silentLogger } from '../../../base/logger.ts';
 import { pathExists } from './machine.ts';
 import type { MySqlInstallation } from './mysql-server.ts';
 import { MysqldProcess } from './mysqld-process.ts';
-import { chosenOptions, plainName } from './option-names.ts';
+import { chosenOptions, plainName, spelledName } from './option-names.ts';
 import { defaultTuning } from './server-config.ts';
 
 type Options = Readonly<Record<string, string>>;
 
+const notStarting = 'a new MySQL server does not start';
 const startTimeoutMs = scaledDeadline(120_000);
 const smallBufferPoolBytes = 32 * 1024 * 1024;
 
@@ -58,20 +59,74 @@ export interface OptionTrial {
  * rebuild would. `mysqld --validate-config` would be cheaper, but it knows no options of InnoDB or
  * plugins, and looks up no character set, time zone or file.
  */
-export async function tryOptions(
+export async function tryOptions(options: Options, context: TrialContext): Promise<OptionTrial> {
+  await using directory = await trialDirectory(context);
+  const { fault, warnings } = await startIn(directory.path, options, context);
+  return { fault, warnings };
+}
+
+/**
+ * mysqld stops at its first objection, so this starts the same server again without the options to
+ * blame, and yields each result. Unknown options, of which an old my.cnf has many, take one start.
+ */
+export async function* tryAllOptions(
+  options: Options,
+  context: TrialContext,
+): AsyncGenerator<OptionTrial> {
+  await using directory = await trialDirectory(context);
+  const left = new Map(Object.entries(options));
+  for (let count = Infinity; left.size < count; ) {
+    count = left.size;
+    const { fault, warnings } = await startIn(directory.path, Object.fromEntries(left), context);
+    yield { fault, warnings };
+    if (fault === null) return;
+    for (const [name, value] of left) if (fault.includes(` ${name} = ${value}`)) left.delete(name);
+    if (left.size === 0) return;
+    if (!fault.includes('unknown variable')) continue;
+    for (const name of await unknownOptions(directory.path, left, context)) {
+      const option = `${name} = ${left.get(name)}`;
+      yield { fault: `${notStarting} with option ${option}: unknown variable`, warnings: [] };
+      left.delete(name);
+    }
+  }
+}
+
+/** With the prefix `loose_`, mysqld warns of every unknown option instead of stopping at one. */
+async function unknownOptions(
+  directory: string,
+  options: ReadonlyMap<string, string>,
+  context: TrialContext,
+): Promise<readonly string[]> {
+  const strict = [...options].filter(([name]) => !spelledName(name).startsWith('loose_'));
+  const loose = Object.fromEntries(strict.map(([name, value]) => [`loose_${name}`, value]));
+  const { log } = await startIn(directory, loose, context);
+  return strict
+    .map(([name]) => name)
+    .filter((name) => log.includes(`unknown variable 'loose_${spelledName(name)}=`));
+}
+
+async function trialDirectory({
+  parent = tmpdir(),
+}: TrialContext): Promise<AsyncDisposable & { readonly path: string }> {
+  const path = await mkdtemp(join(parent, 'binraft-trial-'));
+  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
+}
+
+/** Starts and kills a server, whose data the first call initializes. */
+async function startIn(
+  directory: string,
   extraOptions: Options,
-  { installation, clock, parent = tmpdir(), signal, addressKey }: TrialContext,
-): Promise<OptionTrial> {
+  { installation, clock, signal, addressKey }: TrialContext,
+): Promise<OptionTrial & { readonly log: string }> {
   const tried = Object.fromEntries(
     Object.entries(extraOptions).filter(([name]) => plainName(name) !== temporaryTables),
   );
   const named = chosenOptions(extraOptions).get(temporaryTables);
   if (named !== undefined && !(isAbsolute(named) && (await pathExists(named)))) {
     const fault = `option ${temporaryTables} = ${named} is not the absolute path of an existing directory`;
-    return { fault, warnings: [] };
+    return { fault, warnings: [], log: '' };
   }
   const [port = 0, adminPort = 0] = await freePorts(2);
-  const directory = await mkdtemp(join(parent, 'binraft-trial-'));
   const server = new MysqldProcess({
     installation: {
       ...installation,
@@ -88,32 +143,19 @@ export async function tryOptions(
     clock,
     logger: silentLogger,
   });
+  let fault: string | null = null;
   try {
+    await rm(server.errorLogPath, { force: true });
     await server.prepare();
     signal?.throwIfAborted();
     await server.start();
-    const log = await readFile(server.errorLogPath, 'utf8');
-    return { fault: null, warnings: replacedValues(log, extraOptions) };
   } catch (thrown) {
-    return { fault: faultOf(messageOf(thrown), extraOptions), warnings: [] };
+    fault = faultOf(messageOf(thrown), extraOptions);
   } finally {
     await server.kill();
-    await rm(directory, { recursive: true, force: true });
   }
-}
-
-/** mysqld stops at its first objection, so this tries again without the options to blame. */
-export async function tryAllOptions(
-  options: Options,
-  context: TrialContext,
-): Promise<{ readonly faults: readonly string[]; readonly warnings: readonly string[] }> {
-  const { fault, warnings } = await tryOptions(options, context);
-  if (fault === null) return { faults: [], warnings };
-  const all = Object.entries(options);
-  const rest = all.filter(([name, value]) => !fault.includes(` ${name} = ${value}`));
-  if (rest.length === 0 || rest.length === all.length) return { faults: [fault], warnings };
-  const later = await tryAllOptions(Object.fromEntries(rest), context);
-  return { ...later, faults: [fault, ...later.faults] };
+  const log = await readFile(server.errorLogPath, 'utf8').catch(() => '');
+  return { fault, log, warnings: fault === null ? replacedValues(log, extraOptions) : [] };
 }
 
 function replacedValues(log: string, extraOptions: Options): readonly string[] {
@@ -139,7 +181,7 @@ function faultOf(message: string, extraOptions: Options): string {
   );
   const blamed = (mentioned.length === 0 ? all : mentioned).map((pair) => pair.join(' = '));
   const options = blamed.length === 0 ? '' : ` with option ${blamed.join(', ')}`;
-  return `a new MySQL server does not start${options}: ${reason}`;
+  return `${notStarting}${options}: ${reason}`;
 }
 
 async function freePorts(count: number): Promise<readonly number[]> {

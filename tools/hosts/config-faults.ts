@@ -1,0 +1,106 @@
+import { dirname } from 'node:path';
+import { SystemClock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { newAddressKey } from '../../mysql-bridge/replication/server/client-address.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-directory.ts';
+import { initialOptionFaults } from '../../mysql-bridge/replication/server/initial-options.ts';
+import {
+  type MySqlVersion,
+  oldestSupportedVersion,
+} from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { tryAllOptions } from '../../mysql-bridge/replication/server/option-trial.ts';
+import { checkOption } from '../../mysql-bridge/replication/server/server-config.ts';
+import { validateNodeConfig } from '../../node/config/config.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { fileFaults } from '../../node/config/named-files.ts';
+import { checkDataDirectory, isClaimed } from '../../node/directory/data-directory.ts';
+import { dataPath } from '../../node/directory/layout.ts';
+import { extraOptions } from '../../node/wiring/server-options.ts';
+import { findPresentMySql, locateMySql, terminalLogger } from '../install/locate-mysql.ts';
+import { confinementAdvice, confinementOf } from '../install/packaged-server.ts';
+import type { Terminal } from '../text/terminal.ts';
+
+/** An option must be safe for the oldest version of MySQL, and for every later one. */
+const versions: readonly MySqlVersion[] = [
+  oldestSupportedVersion,
+  { major: 99, minor: 0, patch: 0 },
+];
+
+/**
+ * Finds what a start would refuse, and changes nothing. Ports, and members as the log has them, are
+ * only known at a start. With `startsServer`, the options are tried on a temporary server.
+ */
+export async function findConfigFaults(
+  configFile: string,
+  { terminal, startsServer }: { readonly terminal: Terminal; readonly startsServer: boolean },
+): Promise<{ readonly config: NodeConfig | null; readonly faults: readonly string[] }> {
+  const { input, config, faults } = validateNodeConfig(configFile);
+  const all = [
+    ...faults,
+    ...fileFaults(input, { directory: dirname(configFile), hasData: isClaimed }).refused,
+    ...(config === null ? [] : await startFaults(config, terminal)),
+  ];
+  if (config !== null && startsServer) all.push(...(await serverFaults(config, terminal)));
+  return { config, faults: all };
+}
+
+async function startFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
+  const { clusterId, node, dataDirectory, mysql } = config;
+  const checks = [
+    () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
+    ...Object.entries(mysql.options).flatMap(([name, value]) =>
+      versions.map((version) => () => checkOption(name, String(value), version)),
+    ),
+    ...(mysql.mysqld === ''
+      ? []
+      : [() => locateMySql(mysql.mysqld, { logger: terminalLogger(terminal), terminal })]),
+  ];
+  const found = new Set<string>();
+  for (const check of checks) {
+    try {
+      await check();
+    } catch (thrown) {
+      found.add(messageOf(thrown));
+    }
+  }
+  return [...found];
+}
+
+/** The faults of the allowed options that only the data directory and mysqld can reveal. */
+async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
+  const confinement = await confinementOf(config.mysql.mysqld);
+  if (confinement !== null) terminal.line(`warning: mysqld: ${confinement}. ${confinementAdvice}`);
+  const all = Object.entries(extraOptions(config));
+  const options = Object.fromEntries(all.filter(isAllowed));
+  const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
+  const known = await initialOptionFaults(serverData, options);
+  const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
+  // No trial is needed if the data directory has refused every option.
+  if (Object.keys(options).length <= known.length && addressKey === undefined) return known;
+  const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
+  if (installation === null) {
+    terminal.line(
+      'warning: mysql.options were not tried, because no MySQL server is installed yet',
+    );
+    return known;
+  }
+  terminal.line(`trying mysql.options on a temporary MySQL ${installation.version} server`);
+  const context = { installation, addressKey, clock: new SystemClock() };
+  const faults = [...known];
+  for await (const { fault, warnings } of tryAllOptions(options, context)) {
+    for (const warning of warnings) terminal.line(`warning: ${warning}`);
+    if (fault === null) continue;
+    terminal.line(`refused: ${fault}`);
+    faults.push(fault);
+  }
+  return faults;
+}
+
+function isAllowed([name, value]: readonly [string, string]): boolean {
+  try {
+    for (const version of versions) checkOption(name, value, version);
+    return true;
+  } catch {
+    return false;
+  }
+}
