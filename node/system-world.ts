@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { stat, writeFile } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { AdminServer } from '../admin/admin-server.ts';
 import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
@@ -32,7 +32,7 @@ import { formatOf, raiseFormat } from './directory/data-directory.ts';
 import { openFlagFile } from './directory/flag-file.ts';
 import { dataPath } from './directory/layout.ts';
 import { recordLogWrite } from './heap-growth.ts';
-import { authoritiesOf, trustedCertificates } from './identity/authorities.ts';
+import { authoritiesOf } from './identity/authorities.ts';
 import { makeNodeCredentials } from './identity/node-credentials.ts';
 import { deriveSecretCheck } from './identity/secrets.ts';
 import { makeServerIdentity } from './identity/server-identity.ts';
@@ -41,6 +41,7 @@ import {
   crossSignedIdentity,
   identityFiles,
   isReplaced,
+  writeAuthority,
 } from './identity/tls-identity.ts';
 import { FileSyncProbe } from './status/file-sync-probe.ts';
 import { MoveWatch } from './status/move-watch.ts';
@@ -49,7 +50,7 @@ import type { ShellWorld, World } from './world.ts';
 /** The real `World`: the disks, sockets, threads and mysqld of this machine. */
 export function systemWorld(clock: Clock): World {
   return {
-    ...shellWorld(clock, writeFile),
+    ...shellWorld(clock, writeAuthority),
     random: () => new SeededRandom(randomInt(2 ** 31)),
     exists: existsSync,
     openSyncProbe: (directories) => new FileSyncProbe(directories, clock),
@@ -111,7 +112,7 @@ export function readOnlyWorld(clock: Clock): ShellWorld {
 }
 
 /** `keepAuthority` stores the certificate authority with which clients verify the nodes. */
-function shellWorld(clock: Clock, keepAuthority: typeof writeFile | null): ShellWorld {
+function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): ShellWorld {
   return {
     clock,
     hostResolver,
@@ -130,9 +131,8 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeFile | null): Shell
       const authorities = await authoritiesOf(secrets, (secret) =>
         clusterAuthority(secret, config.clusterId),
       );
-      const path = dataPath(config.dataDirectory, 'authority');
       if (config.tls === null)
-        await keepAuthority?.(path, trustedCertificates(authorities).join(''));
+        await keepAuthority?.(config.dataDirectory, authorities.current, authorities.old);
       const read = await readAhead(identityFiles(config));
       return crossSignedIdentity(config, authorities, clock.wallMs(), read);
     },

@@ -4,7 +4,6 @@ import type { ProxyOptions } from './options.ts';
 export { NodeProxy } from './node-proxy.ts';
 export {
   defaultProxyLimits,
-  type ListenAddress,
   type PortName,
   type ProxyLimits,
   type ProxyOptions,

@@ -5,7 +5,7 @@ import {
   scrypt,
   X509Certificate,
 } from 'node:crypto';
-import { chmodSync, statSync, writeFileSync } from 'node:fs';
+import { chmod, stat, writeFile } from 'node:fs/promises';
 import { createSecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
@@ -76,15 +76,15 @@ async function deriveKeys(
  * Writes the authority with which clients verify nodes, and returns the path. `old` is included
  * while it is still accepted.
  */
-export function writeAuthority(
+export async function writeAuthority(
   directory: string,
   current: Signer,
   old: Signer | null = null,
-): string {
+): Promise<string> {
   const path = dataPath(directory, 'authority');
-  writeFileSync(path, trustedCertificates({ current, old }).join(''));
+  await writeFile(path, trustedCertificates({ current, old }).join(''));
   // Applications read this public certificate. A mode that somebody has chosen stays.
-  if ((statSync(path).mode & 0o777) === 0o600) chmodSync(path, 0o644);
+  if (((await stat(path)).mode & 0o777) === 0o600) await chmod(path, 0o644);
   return path;
 }
 

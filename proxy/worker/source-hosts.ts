@@ -1,10 +1,10 @@
+import type { ListenAddress } from '../../base/port-listener.ts';
 import { localhost } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
 import {
   addressAnnouncement,
   announcerAddress,
 } from '../../mysql-bridge/formats/protocol/address-announcement.ts';
 import { sourceHostsFor } from '../core/login/source-host.ts';
-import type { ListenAddress } from '../options.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
 import type { WorkerSettings } from './worker-messages.ts';
 

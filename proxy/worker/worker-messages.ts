@@ -1,12 +1,12 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
+import type { ListenAddress } from '../../base/port-listener.ts';
 import type { AdmissionEvent, AdmissionRequest } from '../admission-messages.ts';
 import type { KillNotice } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { SuspectDigest } from '../core/suspect-statements.ts';
 import type {
   ConfirmationLists,
-  ListenAddress,
   PortName,
   ProxyCertificates,
   ProxyLimits,

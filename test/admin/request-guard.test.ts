@@ -77,6 +77,7 @@ async function serve(
 interface Answer {
   readonly status: number | undefined;
   readonly code: unknown;
+  readonly body: string;
   readonly headers: NodeJS.Dict<string | string[]>;
 }
 
@@ -97,7 +98,7 @@ function ask(
       response.on('end', () => {
         const { statusCode: status, headers: answered } = response;
         const code = text.startsWith('{') ? JSON.parse(text).code : undefined;
-        resolve({ status, code, headers: answered });
+        resolve({ status, code, body: text, headers: answered });
       });
     });
     asked.on('error', reject);
@@ -152,7 +153,10 @@ test('the routes between nodes refuse everybody else, including administrators',
     ['/statements', suspects],
     ['/retire', '{"recovered":"a","into":"b"}'],
   ] as const)
-    expect(await ask(port, path, { headers, body })).toMatchObject({ status: 401 });
+    expect(await ask(port, path, { headers, body })).toMatchObject({
+      status: 401,
+      body: expect.stringContaining('"message":"only nodes'),
+    });
 });
 
 test('wrong passwords are throttled, and the cluster secret still works meanwhile', async () => {

@@ -248,6 +248,8 @@ test('the surviving nodes are recovered into a new cluster with every acknowledg
   const files = (): string =>
     execFileSync('find', [nodes.directoryOf(last), '-printf', '%p %s %T@\n'], { encoding: 'utf8' });
   const before = files();
+  const ofWitness = await runCommand(['recover', copy, '--plan']);
+  expect(ofWitness.output).toMatch(/give\s+both\s+directories/);
 
   const { output } = await runCommand([...recover, '--plan']);
   expect(files()).toBe(before);

@@ -3,7 +3,7 @@ import { chmodSync, copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
-// The kernel treats all programs alike, so `cat` stands in for a mysqld. It can show its own status.
+// The kernel treats all programs alike, and `cat`, unlike a mysqld, can show its own status.
 
 const nobody = 65_534;
 const canSetCapabilities = process.getuid?.() === 0 && spawnSync('setcap').error === undefined;

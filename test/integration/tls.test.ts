@@ -28,7 +28,7 @@ let authorityPath = '';
 beforeAll(async () => {
   const directory = await mkdtemp(join(tmpdir(), 'binraft-tls-'));
   const authority = await clusterAuthority('secret', '12345678');
-  authorityPath = writeAuthority(directory, authority);
+  authorityPath = await writeAuthority(directory, authority);
   identity = tlsIdentity({ node: 'n1', tls: null, members: [] }, authority);
   return () => rm(directory, { recursive: true });
 });

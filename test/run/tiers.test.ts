@@ -7,7 +7,7 @@ const { 'test:full': full = [] } = tiers;
 
 test('every file with servers or tools runs in exactly one tier', () => {
   const files = stagesOf(Object.values(tiers).flat())
-    .filter(({ mysqlSeries }) => mysqlSeries === undefined)
+    .filter(({ mysqlSeries, environment }) => (mysqlSeries ?? environment) === undefined)
     .flatMap(({ command }) => ('vitest' in command ? command.vitest : []))
     .filter((argument) => !argument.startsWith('--'));
 

@@ -145,12 +145,7 @@ export class BinraftCluster implements AsyncDisposable {
   }
 
   async #writeSettings(): Promise<void> {
-    const {
-      isFirstStart = false,
-      hasProductionOptions,
-      main,
-      settings: own = '{}',
-    } = this.#options;
+    const { isFirstStart = false, hasProductionOptions, settings: own = '{}' } = this.#options;
     // A first start without further settings begins with an empty directory, as a user's does.
     if (isFirstStart && !hasProductionOptions) return;
     const settings = combined(
@@ -158,7 +153,7 @@ export class BinraftCluster implements AsyncDisposable {
       { mysql: { timeZones: isFirstStart } },
       hasProductionOptions ? await productionOptions() : {},
       // An earlier release would refuse the fields that it does not know.
-      main === undefined ? testSettings() : {},
+      this.#options.main === undefined ? testSettings() : {},
     );
     for (const { directory } of this.nodes) {
       const path = join(directory, 'node.yaml');

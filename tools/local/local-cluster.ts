@@ -211,7 +211,9 @@ export async function writeClusterAuthority(
   secrets: ClusterSecrets = readSecrets(join(directory, secretFile)),
 ): Promise<string> {
   const { current, old } = await authoritiesOf(secrets, (one) => clusterAuthority(one, clusterId));
-  return writing(directory, () => writeAuthority(directory, current, old));
+  return await writeAuthority(directory, current, old).catch((cause: unknown) => {
+    throw writeError(directory, cause);
+  });
 }
 
 const secretPollMs = 1000;
@@ -291,10 +293,14 @@ function writing<Result>(directory: string, write: () => Result): Result {
   try {
     return write();
   } catch (cause) {
-    const reason = codeOf(cause) === 'ENOSPC' ? 'DISK_FULL' : 'DATA_NOT_WRITABLE';
-    const message = `cannot write to the data directory ${directory}: ${messageOf(cause)}`;
-    throw new FatalError(reason, message, { cause });
+    throw writeError(directory, cause);
   }
+}
+
+function writeError(directory: string, cause: unknown): FatalError {
+  const reason = codeOf(cause) === 'ENOSPC' ? 'DISK_FULL' : 'DATA_NOT_WRITABLE';
+  const message = `cannot write to the data directory ${directory}: ${messageOf(cause)}`;
+  return new FatalError(reason, message, { cause });
 }
 
 /**

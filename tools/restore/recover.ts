@@ -189,7 +189,7 @@ async function recoveryOf(
   const [start] = starts;
   if (start === undefined)
     throw refused(
-      `the log of ${identity.node} begins at ${firstIndex}, and no directory has a usable snapshot or data for it (${faults.join('; ')}). ${seriesOfNodes(nodes) === null ? withoutDataText : 'See `binraft rescue`'}`,
+      `the log of ${identity.node} begins at ${firstIndex}, and no directory has a usable snapshot or data for it (${faults.join('; ')}). ${adviceFor(nodes)}`,
     );
   const logFrom = (first: number): ReadableLog => logOf(newest, first);
   const ledger = new LedgerState(start === null ? emptyRecord(4) : recordOf(start), noMarks);
@@ -228,6 +228,10 @@ async function recoveryOf(
 /** Null if none of them has MySQL data, as with witnesses. */
 function seriesOfNodes(nodes: readonly SurvivingNode[]): string | null {
   return nodes.flatMap(({ directory }) => seriesOfData(directory) ?? []).at(0) ?? null;
+}
+
+function adviceFor(nodes: readonly SurvivingNode[]): string {
+  return seriesOfNodes(nodes) === null ? withoutDataText : 'See `binraft rescue`';
 }
 
 interface Plan extends Recovery, Pick<RecoverOptions, 'configFile'> {

@@ -20,7 +20,7 @@ export interface SiteNode extends ScratchNode, FaultNode {
 }
 
 /** Sections of `node.yaml` that differ from those of a usual fault run. */
-export type NodeSettings = Settings;
+export type NodeSettings = Settings & { readonly snapshots?: Readonly<Record<string, number>> };
 
 export interface ClusterFilesOptions {
   readonly directory: string;

@@ -37,7 +37,7 @@ test('the key of the authority stays what it was: clients keep its certificate',
 
 test('the certificate that one node writes verifies the others, by each of their names', async () => {
   using directory = temporaryDirectory();
-  const path = writeAuthority(directory.path, await clusterAuthority('secret', '12345678'));
+  const path = await writeAuthority(directory.path, await clusterAuthority('secret', '12345678'));
   const authority = new X509Certificate(readFileSync(path));
   const identity = tlsIdentity(node, await clusterAuthority('secret', '12345678'));
   const certificate = new X509Certificate(identity.certificate);
@@ -80,7 +80,7 @@ test('a certificate of your own is taken with its key, and refused by name other
 test('the authority of clients is read with the certificate, and again when its file changes', async () => {
   using directory = temporaryDirectory();
   const authority = await clusterAuthority('secret', '12345678');
-  const clientAuthorityFile = writeAuthority(directory.path, authority);
+  const clientAuthorityFile = await writeAuthority(directory.path, authority);
   const config = { ...node, clientAuthorityFile };
   const identity = crossSignedIdentity(config, { current: authority, old: null }, Date.now());
   expect(identity.clientAuthorities).toBe(readFileSync(clientAuthorityFile, 'utf8'));

@@ -40,7 +40,13 @@ test('a joining host inherits added settings, but no file paths of the other mac
     ...first,
     node: 'n2',
     timings: { tickMs: 50 },
-    listen: { host: '0.0.0.0', readWritePort: 7101, readOnlyPort: 7102, binlogPort: 7103 },
+    listen: {
+      host: '0.0.0.0',
+      loopback: true,
+      readWritePort: 7101,
+      readOnlyPort: 7102,
+      binlogPort: 7103,
+    },
     mysql: { port: 3307, adminPort: 3308, options: { max_connections: 9 } },
     accounts: {
       clusterSecretFile: 'cluster.secret',
