@@ -98,7 +98,7 @@ test('a trial names each outdated option of a MySQL 5.7, and no other', async ()
   const trials = await Array.fromAsync(tryAllOptions(options, around));
 
   const blamed = trials.map(({ fault }) => fault && /option (\S+) = [^,]+?: /.exec(fault)?.[1]);
-  expect(blamed).toEqual(['sql_mode', ...removed, null]);
+  expect(blamed, trials.at(-1)?.fault ?? undefined).toEqual(['sql_mode', ...removed, null]);
 });
 
 test('a trial passes on what mysqld says about a value that it replaces', async () => {

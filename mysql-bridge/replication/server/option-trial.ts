@@ -17,6 +17,7 @@ type Options = Readonly<Record<string, string>>;
 
 const notStarting = 'a new MySQL server does not start';
 const startTimeoutMs = scaledDeadline(120_000);
+const account = { user: 'binraft', password: randomBytes(24).toString('base64url') };
 const smallBufferPoolBytes = 32 * 1024 * 1024;
 
 /**
@@ -137,7 +138,7 @@ async function startIn(
     adminPort,
     serverId: 1,
     addressKey,
-    account: { user: 'binraft', password: randomBytes(24).toString('base64url') },
+    account,
     tuning: { ...defaultTuning, bufferPoolBytes: smallBufferPoolBytes, extraOptions: tried },
     startTimeoutMs,
     clock,
