@@ -177,8 +177,8 @@ test('a backup survives leader changes and its own restart, and restores the sta
     'shop.orders',
   ]);
   expect(restored.status, restored.output).toBe(0);
-  expect(restored.output).toContain(
-    'default_week_format=3, div_precision_increment=8, thread_stack=2M (from the',
+  expect(restored.output).toMatch(
+    /default_week_format=3, div_precision_increment=8, .*plugin_load_add=.*, thread_stack=2M \(from the/,
   );
   expect(await checksums(connection, 'shop.orders')).toEqual(orders);
 

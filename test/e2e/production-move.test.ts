@@ -8,7 +8,6 @@ import { parse, stringify } from 'yaml';
 import { joined } from '../../tools/local/kept-settings.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { anyTls } from '../support/cluster-settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
@@ -41,12 +40,7 @@ beforeAll(async () => {
   ];
   [source, cluster] = await Promise.all([
     startSource({ series: '8.0', zone: 'Europe/Berlin', options }),
-    BinraftCluster.start({
-      basePort,
-      isFirstStart: true,
-      isPatient: true,
-      hasProductionOptions: true,
-    }),
+    BinraftCluster.start({ basePort, isFirstStart: true, isPatient: true }),
   ]);
   writeFileSync(join(scratch.path, 'password'), password);
   const accounts = [
@@ -90,7 +84,7 @@ afterAll(async () => {
 });
 
 async function logIn(port: number, user: string, secret = password) {
-  const session = await createConnection({ ...anyTls, host, port, user, password: secret });
+  const session = await createConnection({ host, port, user, password: secret });
   session.on('error', () => undefined);
   return Object.assign(session, { [Symbol.dispose]: () => session.destroy() });
 }

@@ -36,7 +36,9 @@ export function combined(...all: readonly Settings[]): Settings {
 /** All options that the manual recommends for production. Clients need `anyTls`. */
 export async function productionOptions(): Promise<Settings> {
   const { version } = await testInstallation();
-  const delays = version.startsWith('8.') ? 'connection_control' : 'component_connection_control';
+  const [delays, separator] = version.startsWith('8.')
+    ? ['connection_control', '_']
+    : ['component_connection_control', '.'];
   return {
     mysql: {
       statistics: true,
@@ -45,6 +47,7 @@ export async function productionOptions(): Promise<Settings> {
       options: {
         require_secure_transport: true,
         plugin_load_add: `component_validate_password;${delays}`,
+        [`${delays}${separator}max_connection_delay`]: 2000,
         ...(version.startsWith('8.4.') && { mysql_native_password: 'ON' }),
       },
     },
