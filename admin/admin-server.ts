@@ -64,7 +64,7 @@ export class AdminServer {
     await this.#http.ready();
     this.#listener = new AdminListener(this.#http.routing, this.#options.access.tls, this.#pending);
     try {
-      await this.#listener.open({ host, port });
+      await this.#listener.open(this.#options.listen);
     } catch (cause) {
       if (codeOf(cause) !== 'EADDRINUSE') throw cause;
       throw new FatalError('PORT_TAKEN', `admin port ${addressText(host, port)} is taken`, {

@@ -261,6 +261,7 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     ({ name }) => /^snapshot.*json$/.test(name),
   );
   expect(readFileSync(join(manualBackup, note), 'utf8')).toContain('"rootPassword":""');
+  const { sharedOptions: oldOptions } = await cluster.leader();
   await cluster[Symbol.asyncDispose]();
   await killAndAwait(backup.pid ?? 0);
 
@@ -280,11 +281,14 @@ test('all nodes are destroyed: the backup becomes a new cluster, which grows, an
     isFirstStart: true,
     nodeCount: 5,
     isPatient: true,
-    hasProductionOptions: true,
   });
 
   const { raft, sharedOptions } = await cluster.leader();
-  expect(sharedOptions).toEqual({ default_week_format: '3', div_precision_increment: '8' });
+  expect(sharedOptions).toEqual({
+    ...oldOptions,
+    default_week_format: '3',
+    div_precision_increment: '8',
+  });
   expect(restored).toContain('The password of app becomes the one in');
   // Root has a new password, which the node knows.
   await (await connectRoot(cluster.node('n1'))).end();

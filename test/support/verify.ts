@@ -3,6 +3,7 @@ import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { statusDifferences } from '../../fault-test/checks/convergence.ts';
+import { anyTls } from './cluster-settings.ts';
 import { eventually } from './eventually.ts';
 import type { WriteHistory } from './workload.ts';
 
@@ -19,6 +20,7 @@ export interface Verdict {
 /** The part of a cluster that `verify` uses. */
 export interface VerifiedCluster {
   readonly appPassword: string;
+  readonly requiresTls?: boolean;
   /** Every node's status, once all have applied everything. */
   settled(): Promise<readonly NodeStatus[]>;
 }
@@ -107,6 +109,7 @@ async function rowsOf(
     port: status.mysql.role === 'primary' ? ports.readWrite : ports.readOnly,
     user: 'app',
     password: cluster.appPassword,
+    ...(cluster.requiresTls && anyTls),
   });
   try {
     const [rows] = await connection.query<RowDataPacket[]>(`SELECT id FROM ${table}`);
