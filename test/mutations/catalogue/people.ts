@@ -58,6 +58,7 @@ export const peopleMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
+    emphasis: { faults: { kinds: ['emptied-behind-leader'], everyMs: 15_000 } },
   },
   {
     id: 'loss-outlives-the-term',
