@@ -201,7 +201,8 @@ test('a proof fails when a restore computes other rows than the cluster, and sta
   await mustSucceed(['backup', backup, ...admin]);
   const store = directoryStore(backup);
   const { clusterId, serverSettings } = (await openBackup(store)).identity;
-  const options = { div_precision_increment: '8' };
+  // MySQL 8 stores nine decimal places for any smaller value.
+  const options = { div_precision_increment: '12' };
   const writer = await BackupWriter.open({ store, clusterId });
   await writer.updateIdentity(() => ({
     serverSettings: serverSettings.map((one) => ({ ...one, options })),
