@@ -57,7 +57,11 @@ export const repairMutations: readonly Mutation[] = [
     breaks: 'A repair of rows commits on a server that has become the primary meanwhile.',
     edits: [
       // Otherwise the replica knows that it differs, and is seldom promoted.
-      { file: 'mysql-bridge/consistency/verify/own-differences.ts', find: 'names: added', replace: 'names: []' },
+      {
+        file: 'mysql-bridge/consistency/verify/own-differences.ts',
+        find: 'names: added',
+        replace: 'names: []',
+      },
       { file: 'node/parts.ts', find: 'await this.comparison.rowRepairs.stop();', replace: '' },
       { file: 'node/wiring/compare-wiring.ts', find: "kind !== 'replica'", replace: 'false' },
       {
