@@ -164,8 +164,8 @@ export const nodeSchema = z
         /** A mysqld that does not answer `SELECT 1` for this long counts as failed. */
         probeTimeoutMs: z.int().min(200).max(60_000).default(scaledDeadline(3000)),
         diskTimeoutMs: z.int().min(1000).max(600_000).default(scaledDeadline(5000)),
-        /** How long a session on a replica may block replication. */
-        readerHoldMs: z.int().min(0).max(86_400_000).default(30_000),
+        /** How long a session on a replica may block replication. `ReaderHolds` has defaults. */
+        readerHoldMs: z.int().min(0).max(86_400_000).nullable().default(null),
       })
       .readonly(),
     accounts: z

@@ -79,6 +79,37 @@ test('the read-only port refuses every kind of write (S4, H32)', async () => {
     expect(answer).toEqual({ accepted: [], rows: [{ id: 1, value: 1 }] });
 });
 
+test('a report that blocks a schema change is ended, and the readers behind it get their rows', async () => {
+  const leader = await cluster.leader();
+  await using writer = await connectApp(cluster, leader.ports.readWrite);
+  await writer.query(
+    'CREATE DATABASE queue; CREATE TABLE queue.t (id INT PRIMARY KEY); INSERT INTO queue.t VALUES (1)',
+  );
+  await cluster.settled();
+  await using stack = new AsyncDisposableStack();
+  const replicas = [];
+  for (const { id, readOnlyPort } of cluster.nodes.filter((node) => node.id !== leader.node)) {
+    const report = stack.use(await connectApp(cluster, readOnlyPort));
+    const reader = stack.use(await connectApp(cluster, readOnlyPort));
+    await report.query('BEGIN; SELECT * FROM queue.t');
+    // This ends a wait for the 30 s that a report gets while nobody queues.
+    await reader.query('SET lock_wait_timeout = 20');
+    replicas.push({ id, reader, ended: new Promise((resolve) => report.once('error', resolve)) });
+  }
+
+  await writer.query('SET lock_wait_timeout = 1; ALTER TABLE queue.t ADD added INT');
+
+  for (const { id, reader, ended } of replicas) {
+    await eventually(
+      async () => (await cluster.nodeStatus(id)).mysql.heldBy ?? null,
+      'the applier waits',
+    );
+    expect((await reader.query('SELECT id FROM queue.t'))[0]).toEqual([{ id: 1 }]);
+    expect(messageOf(await ended)).toContain('PROXY_READER_ENDED');
+  }
+  await cluster.settled();
+});
+
 test('a follower that was stopped under load catches up and serves (C10)', async () => {
   const leader = await cluster.leader();
   await using writer = await connectApp(cluster, leader.ports.readWrite);

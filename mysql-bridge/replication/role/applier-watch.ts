@@ -19,8 +19,8 @@ export interface ApplierWatchOptions {
   readonly backlog: BridgeParts['backlog'];
   readonly clock: Clock;
   readonly logger: Logger;
-  /** How long a reader may block the applier. */
-  readonly readerHoldMs: number;
+  /** How long a reader may block the applier; null for the limits of `ReaderHolds`. */
+  readonly readerHoldMs: number | null;
 }
 
 /**

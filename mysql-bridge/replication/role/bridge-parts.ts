@@ -78,5 +78,5 @@ export interface BridgeOptions {
   readonly diskTimeoutMs: number;
   readonly transferDeadlineMs: number;
   /** How long a session may block the applier of a replica. */
-  readonly readerHoldMs: number;
+  readonly readerHoldMs: number | null;
 }

@@ -10,6 +10,10 @@ export interface MetadataLock {
   readonly object: string;
   readonly type: string;
   readonly isGranted: boolean;
+  /** Its thread waits until others have closed a table that FLUSH TABLES has marked. */
+  readonly awaitsFlush?: boolean;
+  /** It belongs to a transaction that is idle, or whose statement has only just begun. */
+  readonly isTableClosed?: boolean;
 }
 
 /**
@@ -17,7 +21,7 @@ export interface MetadataLock {
  * (`m_granted_incompatible` in `sql/mdl.cc`).
  */
 const conflicts: Readonly<Record<string, readonly string[]>> = {
-  SHARED: ['EXCLUSIVE'],
+  SHARED: ['INTENTION_EXCLUSIVE', 'EXCLUSIVE'],
   SHARED_HIGH_PRIO: ['EXCLUSIVE'],
   SHARED_READ: ['SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
   SHARED_WRITE: ['SHARED_READ_ONLY', 'SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
@@ -29,28 +33,61 @@ const conflicts: Readonly<Record<string, readonly string[]>> = {
   ],
   SHARED_UPGRADABLE: ['SHARED_UPGRADABLE', 'SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
   SHARED_READ_ONLY: ['SHARED_WRITE', 'SHARED_WRITE_LOW_PRIO', 'SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
+  SHARED_NO_WRITE: [
+    'SHARED_WRITE',
+    'SHARED_WRITE_LOW_PRIO',
+    'SHARED_UPGRADABLE',
+    'SHARED_NO_WRITE',
+    'SHARED_NO_READ_WRITE',
+    'EXCLUSIVE',
+  ],
   // Scoped locks: on schemas, backups and commits.
   INTENTION_EXCLUSIVE: ['SHARED', 'EXCLUSIVE'],
 };
 
 /**
- * Returns the connections that block a server's appliers. That includes those with a pending
- * request ahead of the applier's, because a pending table lock is granted first.
+ * For each lock type, the pending requests that are granted before it, whichever came first
+ * (`m_waiting_incompatible`). The other types yield only to EXCLUSIVE.
  */
-export function blockingConnections(locks: readonly MetadataLock[]): ReadonlySet<number> {
-  const waiting = locks.filter(({ isApplier, isGranted }) => isApplier && !isGranted);
-  const blocking = locks.flatMap((lock) => {
-    const isBlocking = waiting.some(
-      (wanted) => wanted.object === lock.object && isConflict(wanted.type, lock.type),
-    );
-    return isBlocking && !lock.isApplier && lock.connectionId !== null ? [lock.connectionId] : [];
-  });
-  return new Set(blocking);
+const yieldsTo: Readonly<Record<string, readonly string[]>> = {
+  SHARED_HIGH_PRIO: [],
+  SHARED_READ: ['SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
+  SHARED_WRITE: ['SHARED_NO_WRITE', 'SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
+  SHARED_WRITE_LOW_PRIO: [
+    'SHARED_READ_ONLY',
+    'SHARED_NO_WRITE',
+    'SHARED_NO_READ_WRITE',
+    'EXCLUSIVE',
+  ],
+  SHARED_READ_ONLY: ['SHARED_WRITE', 'SHARED_NO_READ_WRITE', 'EXCLUSIVE'],
+  EXCLUSIVE: [],
+  INTENTION_EXCLUSIVE: ['SHARED', 'EXCLUSIVE'],
+};
+
+/** The locks of sessions that an applier waits for. */
+export function blockingLocks<Lock extends MetadataLock>(locks: readonly Lock[]): readonly Lock[] {
+  const ofAppliers = locks.filter((lock) => lock.isApplier && isWaiting(lock));
+  return locks.filter((lock) => isOfSession(lock) && ofAppliers.some((own) => waitsFor(own, lock)));
 }
 
-/**
- * A type that is not listed, such as SHARED_NO_WRITE or EXCLUSIVE, conflicts with any lasting lock.
- */
-function isConflict(wanted: string, other: string): boolean {
-  return conflicts[wanted]?.includes(other) ?? true;
+/** The requests of sessions that wait for an object which an applier holds, or waits for too. */
+export function queuedLocks<Lock extends MetadataLock>(locks: readonly Lock[]): readonly Lock[] {
+  const objects = new Set(locks.filter(({ isApplier }) => isApplier).map(({ object }) => object));
+  return locks.filter((lock) => isOfSession(lock) && isWaiting(lock) && objects.has(lock.object));
+}
+
+function isOfSession({ isApplier, connectionId }: MetadataLock): boolean {
+  return !isApplier && connectionId !== null;
+}
+
+function isWaiting({ isGranted, awaitsFlush = false }: MetadataLock): boolean {
+  return !isGranted || awaitsFlush;
+}
+
+function waitsFor(waiting: MetadataLock, other: MetadataLock): boolean {
+  if (waiting.object !== other.object) return false;
+  if (waiting.awaitsFlush) return !isWaiting(other) && !other.isTableClosed;
+  if (!other.isGranted) return (yieldsTo[waiting.type] ?? ['EXCLUSIVE']).includes(other.type);
+  // A type that is not listed, such as EXCLUSIVE, conflicts with any lasting lock.
+  return conflicts[waiting.type]?.includes(other.type) ?? true;
 }

@@ -9,7 +9,7 @@ const pauseSeconds = 0.02;
 const holdersSql = `
   SELECT PROCESSLIST_ID AS id FROM performance_schema.metadata_locks
   JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
-  WHERE OBJECT_TYPE = 'BACKUP LOCK' AND LOCK_TYPE = 'SHARED'
+  WHERE OBJECT_TYPE = 'BACKUP LOCK' AND LOCK_TYPE = 'SHARED' AND LOCK_STATUS = 'GRANTED'
     AND PROCESSLIST_USER <> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)`;
 
 /**

@@ -4,12 +4,18 @@ export interface ApplierBlocker {
   readonly user: string;
   /** A description of what the session holds, such as `a lock (TABLE shop.orders)`. */
   readonly object: string;
+  /** Other sessions wait behind the applier, and so for this one too. */
+  readonly hasQueue?: boolean;
 }
 
 /** A session that the applier has waited for since `sinceMs`. */
 export interface ReaderHold extends ApplierBlocker {
   readonly sinceMs: number;
 }
+
+/** The limits without `mysql.readerHoldMs`. Lag harms less than clients that get no answer. */
+const defaultHoldMs = 30_000;
+const queueHoldMs = 2000;
 
 /** Tracks which sessions block the applier of a replica, and since when. */
 export class ReaderHolds {
@@ -20,15 +26,18 @@ export class ReaderHolds {
     return this.#holds;
   }
 
-  /** Records the blocking sessions, and returns those that have blocked for `holdMs`. */
+  /** Records the blocking sessions, and returns those that have blocked for too long. */
   observe(
     sessions: readonly ApplierBlocker[],
-    { nowMs, holdMs }: { readonly nowMs: number; readonly holdMs: number },
+    { nowMs, holdMs }: { readonly nowMs: number; readonly holdMs: number | null },
   ): readonly ReaderHold[] {
     const since = new Map(this.#holds.map(({ connectionId, sinceMs }) => [connectionId, sinceMs]));
     this.#holds = sessions
       .map((session) => ({ ...session, sinceMs: since.get(session.connectionId) ?? nowMs }))
       .sort((one, other) => one.sinceMs - other.sinceMs);
-    return this.#holds.filter(({ sinceMs }) => nowMs - sinceMs >= holdMs);
+    return this.#holds.filter(
+      ({ sinceMs, hasQueue }) =>
+        nowMs - sinceMs >= (holdMs ?? (hasQueue ? queueHoldMs : defaultHoldMs)),
+    );
   }
 }

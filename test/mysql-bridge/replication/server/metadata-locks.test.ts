@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import {
-  blockingConnections,
+  blockingLocks,
   type MetadataLock,
 } from '../../../../mysql-bridge/replication/server/metadata-locks.ts';
 
@@ -15,6 +15,10 @@ function lock(type: string, options: Partial<MetadataLock> = {}): MetadataLock {
     isGranted: true,
     ...options,
   };
+}
+
+function blockingConnections(locks: readonly MetadataLock[]): readonly (number | null)[] {
+  return blockingLocks(locks).map(({ connectionId }) => connectionId);
 }
 
 function waiting(type: string, options: Partial<MetadataLock> = {}): MetadataLock {

@@ -24,3 +24,14 @@ test('the time starts over for a reader that stops blocking and blocks again', (
 test('with a hold time of 0, a blocking reader is ended at once', () => {
   expect(new ReaderHolds().observe([reader], { nowMs: 0, holdMs: 0 })).toHaveLength(1);
 });
+
+test.each([
+  [30_000, null, false],
+  [2000, null, true],
+  [30_000, 30_000, true],
+])('a reader gets %i ms with the setting %s and a queue: %s', (limitMs, holdMs, hasQueue) => {
+  const holds = new ReaderHolds();
+  const overdueAt = (nowMs: number) =>
+    holds.observe([{ ...reader, hasQueue }], { nowMs, holdMs }).length;
+  expect([0, limitMs - 1, limitMs].map(overdueAt)).toEqual([0, 0, 1]);
+});
