@@ -196,6 +196,8 @@ export const logEvents = {
       'No replica could replay the log entries `first` to `last` correctly. From now on, rebuilds and restores start from a snapshot taken after them.',
     'replay-note-lost':
       'The node could not read its record of which transactions the last rebuild replayed.',
+    'replication-restarted':
+      'Replication had stopped for `reason`, and the node sets it up anew. MySQL keeps running.',
     'reseed-wanted':
       'Verification found that this replica differs from the primary. It will be rebuilt from a copy of the primary.',
     'role-task-failed': "A step in starting, promoting or demoting this node's MySQL failed.",

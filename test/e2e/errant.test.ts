@@ -307,18 +307,20 @@ test('a follower whose GTIDs were reset is rebuilt instead of applying its data 
   await expectEqualNodes();
 });
 
-test('a follower whose replication was stopped by hand follows again', async () => {
-  const follower = await someFollower();
-  {
+test.for(['STOP REPLICA', 'STOP REPLICA IO_THREAD', 'STOP REPLICA; RESET REPLICA ALL'])(
+  'a follower follows again after %s, and keeps its sessions',
+  async (script) => {
+    const follower = await someFollower();
     await using root = await connectRoot(follower);
-    await root.query('STOP REPLICA');
-  }
-  await using app = await connectApp(cluster, follower.readWritePort);
-  await insertMark(app, 'after the stop');
+    for (const sql of script.split(';')) await root.query(sql);
+    await using app = await connectApp(cluster, follower.readWritePort);
+    await insertMark(app, script);
 
-  await expectEqualNodes();
-  expect(await nodesHolding('after the stop')).toEqual(['n1', 'n2', 'n3']);
-});
+    await expectEqualNodes();
+    expect(await nodesHolding(script)).toEqual(['n1', 'n2', 'n3']);
+    await root.ping();
+  },
+);
 
 test('killing sessions that wait for their ack lets nothing through (N8, G2)', async () => {
   const primary = cluster.node((await cluster.leader()).node);

@@ -48,6 +48,7 @@ export class ApplierManager {
   readonly #options: ApplierManagerOptions;
   readonly #policy = new ApplierPolicy();
   #isPolling = false;
+  #followsPending = 0;
   #refusedGtid = '';
   /** How often in a row the channel has refused the SQL of this transaction. */
   #refusedSql = { gtid: '', count: 0 };
@@ -58,6 +59,11 @@ export class ApplierManager {
 
   get replicationStop(): ReplicationStop | null {
     return this.#policy.replicationStop;
+  }
+
+  /** The server reports no faults of replication while that is being set up anew. */
+  get isFollowingAgain(): boolean {
+    return this.#followsPending > 0;
   }
 
   /** See `BridgeStatus.reseedNotice`. */
@@ -116,9 +122,17 @@ export class ApplierManager {
     });
   }
 
+  /** Sets replication up anew, with an empty relay log. Never rejects. */
+  async restartReplication(reason: string): Promise<void> {
+    const following = this.#options.server();
+    if (following === null) return;
+    this.#options.parts.logger.warn('replication-restarted', { reason });
+    await this.#followAgain(following.admin);
+  }
+
   /** False if the feed has no other form of the transaction. */
   async #retryCarefully(failure: ApplierFailure, admin: ServerAdmin): Promise<boolean> {
-    const { parts, repairs, server, followAgain, onUntrusted } = this.#options;
+    const { parts, repairs, server } = this.#options;
     if (server()?.admin !== admin) return false;
     // The feed has sent SQL, and the channel only has to allow that. This is not a replication
     // stop.
@@ -134,13 +148,21 @@ export class ApplierManager {
     this.#refusedGtid = failure.gtid;
     if (parts.replay?.retry(failure) !== true) return false;
     repairs.stuck(null);
+    await this.#followAgain(admin);
+    return true;
+  }
+
+  async #followAgain(admin: ServerAdmin): Promise<void> {
+    const { server, followAgain, onUntrusted } = this.#options;
+    this.#followsPending += 1;
     try {
       await followAgain(admin);
     } catch (thrown) {
       const reason = `replication could not be restarted: ${messageOf(thrown)}`;
       if (server()?.admin === admin) onUntrusted({ kind: 'restart', reason });
+    } finally {
+      this.#followsPending -= 1;
     }
-    return true;
   }
 
   #needsChannelChange({ gtid, number }: ApplierFailure): boolean {
@@ -189,6 +211,8 @@ export class ApplierManager {
     const trust = classifyApplierFailure(failure, remedy);
     if (trust.kind !== 'fine') {
       onUntrusted(trust);
+    } else if (remedy === 'follow-again') {
+      await this.restartReplication(`its relay log is damaged: ${failure.error}`);
     } else if (remedy === 'try-again') {
       const errorKind = classifyApplierError(failure);
       await this.#tryAgain(admin, errorKind.kind === 'server' ? errorKind.plugin : null);

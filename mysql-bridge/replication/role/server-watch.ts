@@ -334,7 +334,13 @@ export class ServerWatch {
     const mayHelp = this.#following() !== null && this.#diskFault === null;
     const isApplierStuck = mayHelp && faults.some(isApplierError);
     if (isApplierStuck) void this.#applier.poll();
-    const isCurable = mayHelp && !isApplierStuck;
-    this.#context.feedTrust(this.#stopPolls.classify(faults, { isCurable }));
+    if (this.#applier.isFollowingAgain) return;
+    const remedy = this.#stopPolls.remedy(faults, {
+      isCurable: mayHelp && !isApplierStuck,
+      isElected: this.#context.state().kind === 'catching-up',
+    });
+    const reason = `replication has stopped: ${faults.join('; ')}`;
+    if (remedy === 'follow-again') void this.#applier.restartReplication(reason);
+    if (remedy === 'restart') this.#context.feedTrust({ kind: 'restart', reason });
   }
 }

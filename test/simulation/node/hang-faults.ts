@@ -1,7 +1,9 @@
 import type { Random } from '../../../base/random.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
+import type { SimStatement } from '../mysql/statements.ts';
 import { disturbances, leaderFaults } from './disturbances.ts';
 import { type FaultTable, strikeOf } from './fault-table.ts';
+import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
 
 interface HangFaultContext {
@@ -9,6 +11,7 @@ interface HangFaultContext {
   readonly random: Random;
   readonly forUs: number;
   readonly pause: (process: SimProcess | null, forUs: number) => void;
+  asRoot(machine: Machine, statements: readonly SimStatement[]): void;
 }
 
 /** A shared cause does not end on all hosts in the same instant. */
@@ -24,6 +27,11 @@ const passing: FaultTable<HangFaultContext> = {
   'pause-replica-mysqlds': ({ cluster, forUs, pause }) => {
     for (const machine of cluster.machines)
       if (machine !== cluster.primary) pause(machine.mysqld.process, forUs);
+  },
+  'stopped-replicas': ({ cluster, asRoot }) => {
+    for (const machine of cluster.machines)
+      if (machine.node?.bridge?.state.kind === 'replica')
+        asRoot(machine, [{ kind: 'stop-replica' }]);
   },
   'hang-all-mysqld-disks': ({ cluster, random, forUs }) => {
     for (const { mysqld } of cluster.machines)

@@ -32,7 +32,7 @@ export type ApplierErrorKind =
    * A transient lack of disk space, memory or a lock. A later retry can succeed on the same data.
    */
   | { readonly kind: 'passing'; readonly lacks: string }
-  /** The relay log is damaged. A restart creates a new one. */
+  /** The relay log is damaged, and must be received again. */
   | { readonly kind: 'relay-log' }
   /** This mysqld or its settings refuse what the primary accepted, regardless of the data. */
   | { readonly kind: 'server'; readonly plugin: string | null }

@@ -6,7 +6,7 @@ import {
 } from './applier-errors.ts';
 
 /** The reaction to a stopped applier. Only the repair machine may replace the data. */
-export type Remedy = 'wait' | 'try-again';
+export type Remedy = 'wait' | 'try-again' | 'follow-again';
 
 /** A transaction that this server cannot apply, as reported to other nodes. */
 export interface ReplicationStop extends ApplierFailure {
@@ -104,7 +104,7 @@ export class ApplierPolicy {
     this.#recurrences.set(failure.number, { count: count + 1, firstMs, lastMs: nowMs });
     this.#triedMs = nowMs;
     this.#freeBytes = freeBytes;
-    return 'try-again';
+    return errorKind.kind === 'relay-log' && count === 0 ? 'follow-again' : 'try-again';
   }
 
   /** Called when the transaction has been applied, or the server was replaced. */

@@ -161,7 +161,7 @@ export function classifyErrantWrite(gtid: string, fate: WriteFate | 'in-the-log'
 
 /** Decides whether an applier failure needs a restart, given the remedy of `ApplierPolicy`. */
 export function classifyApplierFailure(failure: ApplierFailure, remedy: Remedy): Trust {
-  // A restart creates a new relay log.
+  // The remedy `follow-again` came first, so a new relay log alone has not helped.
   const isRelayLog = remedy === 'try-again' && classifyApplierError(failure).kind === 'relay-log';
   return isRelayLog ? restart(`its relay log is damaged: ${failure.error}`) : fine;
 }

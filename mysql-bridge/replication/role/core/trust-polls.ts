@@ -1,5 +1,3 @@
-import type { Trust } from './server-trust.ts';
-
 /** A finding that lasts for this many consecutive polls is not an accident of timing. */
 const pollsMax = 3;
 
@@ -38,9 +36,12 @@ export class MissingPolls {
   }
 }
 
+/** Replication has been set up anew three times before this poll. */
+const stoppedPollsMax = 8;
+
 /**
- * Counts the polls in which replication was stopped. It gives replication time to recover, and then
- * asks for a restart, which fixes most causes.
+ * Counts the polls in which replication was stopped. It gives replication time to recover, then
+ * asks to set it up anew, and only then for a restart of the server, which ends all its sessions.
  */
 export class ReplicationStopPolls {
   #polls = 0;
@@ -50,11 +51,18 @@ export class ReplicationStopPolls {
     this.#polls = 0;
   }
 
-  /** `isCurable` means that a restart of the server may help. */
-  classify(faults: readonly string[], { isCurable }: { readonly isCurable: boolean }): Trust {
+  /** `isCurable`: a remedy may help. `isElected`: all writes wait for this server. */
+  remedy(
+    faults: readonly string[],
+    { isCurable, isElected = false }: { readonly isCurable: boolean; readonly isElected?: boolean },
+  ): 'wait' | 'follow-again' | 'restart' {
     this.#polls = faults.length > 0 ? this.#polls + 1 : 0;
-    if (!isCurable || this.#polls < pollsMax) return { kind: 'fine' };
-    this.#polls = 0;
-    return { kind: 'restart', reason: `replication has stopped: ${faults.join('; ')}` };
+    // Once the obstacle has gone, the milder remedy is due at once.
+    if (!isCurable) this.#polls = Math.min(this.#polls, 1);
+    if (this.#polls >= (isElected ? pollsMax : stoppedPollsMax)) {
+      this.#polls = 0;
+      return 'restart';
+    }
+    return this.#polls > 0 && this.#polls % 2 === 0 ? 'follow-again' : 'wait';
   }
 }

@@ -50,6 +50,16 @@ test('a rows-only channel that refuses SQL is reconfigured at once, and no repli
   expect(node.bridge.status.replicationStop).toBeNull();
 });
 
+test('a damaged relay log is replaced, and the server is restarted only if the error recurs', async () => {
+  await using node = await replica();
+  stop(node, 13121);
+
+  await node.pass(2200);
+  expect(node.world.calls.list).toEqual(['follow']);
+  await node.pass(2200);
+  expect(node.world.calls.list).toContain('kill');
+});
+
 test('a plug-in that is missing is installed before the next try', async () => {
   await using node = await replica();
   stop(node, 1524, "Plugin 'mysql_no_login' is not loaded");

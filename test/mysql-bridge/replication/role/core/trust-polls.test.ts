@@ -30,34 +30,31 @@ test.each([
   expect(results.map((missing) => polls.observe(missing, server))).toEqual(expected);
 });
 
-test('replication that is stopped for three polls causes a restart, and the count starts over', () => {
+test('stopped replication is set up anew three times before a restart, and the count starts over', () => {
   const polls = new ReplicationStopPolls();
-  const results = [stopped, stopped, [], stopped, stopped, ['receiver stopped'], stopped];
+  const results = [stopped, stopped, [], ...Array.from({ length: 9 }, () => stopped)];
+  const attempt = ['wait', 'follow-again'];
 
-  expect(results.map((faults) => polls.classify(faults, mayHelp).kind)).toEqual([
-    ...['fine', 'fine', 'fine', 'fine', 'fine'],
-    'restart',
-    'fine',
+  expect(results.map((faults) => polls.remedy(faults, mayHelp))).toEqual([
+    ...[...attempt, 'wait'],
+    ...[...attempt, ...attempt, ...attempt, 'wait', 'restart'],
+    'wait',
   ]);
 });
 
-test('a fault that a restart cannot fix causes none, but its polls are counted', () => {
+test('nothing is tried while nothing can help, and then the milder remedy comes at once', () => {
   const polls = new ReplicationStopPolls();
-  for (let poll = 0; poll < 5; poll += 1) {
-    expect(polls.classify(stopped, { isCurable: false }).kind).toBe('fine');
+  for (let poll = 0; poll < 10; poll += 1) {
+    expect(polls.remedy(stopped, { isCurable: false })).toBe('wait');
   }
 
-  expect(polls.classify(stopped, mayHelp)).toEqual({
-    kind: 'restart',
-    reason: 'replication has stopped: applier stopped',
-  });
+  expect(polls.remedy(stopped, mayHelp)).toBe('follow-again');
 });
 
 test('a role change resets the count of polls', () => {
   const polls = new ReplicationStopPolls();
-  polls.classify(stopped, mayHelp);
-  polls.classify(stopped, mayHelp);
+  polls.remedy(stopped, mayHelp);
   polls.forget();
 
-  expect(polls.classify(stopped, mayHelp).kind).toBe('fine');
+  expect(polls.remedy(stopped, mayHelp)).toBe('wait');
 });
