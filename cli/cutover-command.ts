@@ -19,7 +19,7 @@ interface CutoverArguments extends AskingArguments, SslArguments, WayBackSslArgu
   readonly sourceIsStopped?: true;
   readonly wayBack: boolean;
   readonly reuseComparison?: true;
-  readonly ignoreAccounts?: true;
+  readonly ignoreAccounts?: true | readonly string[];
   readonly back?: true;
   readonly finish?: true;
   readonly force?: true;
@@ -52,7 +52,10 @@ export function addCutover(program: Command, { terminal, clock }: CommandShell):
     .option('--source-is-stopped', 'you have stopped the writers of a source that cannot be fenced')
     .option('--no-way-back', 'do not make the source a replica of the cluster')
     .option('--reuse-comparison', 'rely on the last comparison instead of comparing again')
-    .option('--ignore-accounts', 'cut over although clients of the source could not log in')
+    .option(
+      '--ignore-accounts [names...]',
+      'cut over although these users of the source, or any, could not log in',
+    )
     .addOption(new Option('--back', 'return the writes to the source').conflicts(forwardOnly))
     .addOption(
       new Option('--finish', 'end the move, and with it the way back').conflicts([
@@ -75,6 +78,10 @@ export function addCutover(program: Command, { terminal, clock }: CommandShell):
         isSourceStopped: options.sourceIsStopped === true,
         reusesComparison: options.reuseComparison === true,
         ignoresAccounts: options.ignoreAccounts === true,
+        excusedAccounts:
+          typeof options.ignoreAccounts === 'object'
+            ? options.ignoreAccounts.flatMap((names) => names.split(','))
+            : [],
         wantsWayBack: options.wayBack,
         wayBackSsl: askedWayBackSsl(options, command),
         timeoutSeconds: options.timeout,

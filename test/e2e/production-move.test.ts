@@ -54,6 +54,7 @@ beforeAll(async () => {
     "report@'10.0.1.7'",
     'app',
     'tenants',
+    'backup',
     'root',
     'rdsadmin@localhost',
   ];
@@ -68,6 +69,8 @@ beforeAll(async () => {
     'CREATE PROCEDURE mysql.rds_kill() DO 0',
     ...accounts.map((account) => `CREATE USER ${account} IDENTIFIED BY '${password}'`),
     `CREATE USER legacy IDENTIFIED WITH mysql_native_password BY '${password}' WITH MAX_USER_CONNECTIONS 7 PASSWORD EXPIRE NEVER COMMENT 'kept'`,
+    `ALTER USER backup IDENTIFIED BY '${newPassword}' RETAIN CURRENT PASSWORD`,
+    'GRANT SELECT, RELOAD ON *.* TO backup',
     'CREATE ROLE reader',
     "GRANT ALL ON shop.* TO clerk@'app.example.com'",
     'GRANT SELECT ON `%`.* TO tenants',
@@ -162,6 +165,7 @@ test('the check names what would change, and its advice makes the settings equal
     /rdsadmin@localhost: not imported/,
     /mysql.rds_kill is left out/,
     /pattern `db_`/,
+    /event shop.tick: disabled until binraft cutover enables it/,
   ])
     expect(output).toMatch(named);
   expect(output).not.toContain('innodb_io_capacity');
@@ -231,6 +235,10 @@ test('patterns cover the imported schemas, and an account with a lost password k
 test('the cutover refuses until a missing table is dropped and a connected client could log in', async () => {
   using _client = await logIn(source.port, 'legacy');
   using _namesake = await logIn(source.port, 'app');
+  using _backup = await logIn(source.port, 'backup');
+  using _rotated = await logIn(source.port, 'tenants');
+  const rotate = `ALTER USER tenants IDENTIFIED BY '${newPassword}' RETAIN CURRENT PASSWORD`;
+  await ask('source', rotate);
   await ask('source', 'CREATE TABLE shop.sink (n INT) ENGINE = BLACKHOLE');
   await following.says('table shop.sink is not imported');
   expect((await runCommand(cutoverArgs('--no-way-back'))).output).toMatch(
@@ -241,6 +249,11 @@ test('the cutover refuses until a missing table is dropped and a connected clien
     /Cannot log in:(?=.*\n {2}legacy: )(?=.*\n {2}app: ).*CUTOVER_REFUSED/s,
   );
   await mustSucceed(cutoverArgs('--dry-run', '--ignore-accounts'));
+  expect((await runCommand(cutoverArgs('--ignore-accounts', 'legacy,app@%'))).output).toMatch(
+    /Cannot log in:\n {2}tenants: .*two passwords.*\n.*CUTOVER_REFUSED/,
+  );
+  await ask('cluster', rotate);
+  await mustSucceed(cutoverArgs('--dry-run', '--ignore-accounts', 'legacy,app@%'));
 
   writeFileSync(join(cluster.directory, 'app.password'), password);
   using _app = await eventually(
@@ -262,6 +275,10 @@ test('the cutover refuses until a missing table is dropped and a connected clien
       .toMatch(/'report'@.*mysql\.clientAddresses/s);
   const port = cluster.node('n2').readWritePort;
   using _legacy = await logIn(port, 'legacy', newPassword);
+  for (const secret of [password, newPassword]) {
+    using backup = await logIn(port, 'backup', secret);
+    await backup.query('FLUSH LOCAL TABLES');
+  }
   using clerk = await logIn(port, 'clerk');
   expect(
     (await clerk.query("SELECT id FROM shop.items WHERE MATCH (name) AGAINST ('tv')"))[0],

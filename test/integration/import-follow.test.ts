@@ -436,6 +436,7 @@ test('the settings that give statements another meaning in the cluster are liste
     { run: (sql) => runAt(plain, sql), requiresTls: false },
     report,
   );
+  expect(lines.join()).not.toContain('before any data is copied');
   expect(lines).toContain('      explicit_defaults_for_timestamp: OFF');
   expect(lines.filter((line) => line.includes('at the source'))).toEqual([
     expect.stringMatching(/^character_set_server /),

@@ -80,6 +80,7 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
     only: choices.schemas,
     definers: new Set([...cluster.owners, ...copied]),
     isDump: source.tool !== null || source.live !== null,
+    isFollowing: choices.isFollowing,
     sourceVersion: source.live?.server.version,
     risksOf: (sql, from) => upgradeRisks(sql, from, versionNumber(version)),
   };
@@ -122,7 +123,11 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   const sourceVersion = source.live?.server.version ?? planner.origin.serverVersion ?? version;
   report.field('Version', ...upgradeLines(sourceVersion, version));
   if (source.live !== null)
-    await printSettingDifferences(source.live.server, { run, requiresTls }, report);
+    await printSettingDifferences(
+      source.live.server,
+      { run, requiresTls, isCheck: choices.isCheck },
+      report,
+    );
   report.findings(findings.all, 'Cannot be imported');
   if (findings.missingCount > 0 && !choices.isForced) {
     const message = `found ${counted(findings.missingCount, 'problem')}, and wrote nothing. Fix the source, or use --force to import the rest`;

@@ -27,6 +27,8 @@ export interface AccountState {
   readonly isSocketOnly: boolean;
   readonly needs: 'certificate' | 'cipher' | null;
   readonly passwordHash: string;
+  /** RETAIN CURRENT PASSWORD has kept an older password. */
+  readonly hasSecondPassword?: boolean;
   readonly passwordChangedSeconds: number;
 }
 
@@ -45,6 +47,8 @@ export interface AccountsAtCutover {
   readonly toUnlock: readonly string[];
   /** The accounts that are known to have another password than at the source. */
   readonly withOtherPassword?: readonly string[];
+  /** The names after `--ignore-accounts`: users, or accounts as `user@host`. */
+  readonly excused?: readonly string[];
   readonly rules: LoginRules;
   /** The source runs on a node's host, so its local clients are local to the cluster too. */
   readonly isSameHost: boolean;
@@ -71,11 +75,43 @@ export function loginObstacles(
   clients: readonly SourceClient[],
   facts: AccountsAtCutover,
 ): readonly ImportFinding[] {
-  return clients.flatMap((client) => {
+  return clients.flatMap((client): ImportFinding[] => {
     const why = obstacleOf(client, facts);
     const what = client.address === null ? client.user : `${client.user} from ${client.address}`;
-    return why === null ? [] : [{ kind: 'missing', what, why } as const];
+    if (why === null) return [];
+    return isExcused(client, facts)
+      ? [{ kind: 'note', what, why: `ignored, although it cannot log in: ${why}` }]
+      : [{ kind: 'missing', what, why }];
   });
+}
+
+function isExcused({ user, address }: SourceClient, facts: AccountsAtCutover): boolean {
+  const named = (facts.excused ?? []).map((name) => name.replaceAll(/['"`]/g, ''));
+  const addresses = address === null ? ['127.0.0.1', '::1'] : [address];
+  const used = [facts.source, facts.cluster].flatMap((accounts) =>
+    addresses.flatMap((one) => accountsFor(accounts, { user, address: one })),
+  );
+  const names = [
+    user,
+    ...used.map(({ name }) => name),
+    ...(address === null ? [`${user}@${localhost}`] : []),
+  ];
+  return names.some((name) => named.includes(name));
+}
+
+/** Says why none of the cluster's accounts is meant for this client. */
+function whyNoAccount(
+  { user, address }: Omit<SourceClient, 'lacksTls'>,
+  cluster: readonly AccountState[],
+): string {
+  const own = cluster.filter((one) => one.user === user);
+  const names = own.map(({ name }) => name).join(', ');
+  if (own.length === 0) return 'the cluster has no account for this user; create one';
+  if (address !== null)
+    return `the cluster has no account for this address, only ${names}, and resolves no host names; create one, or use RENAME USER`;
+  return own.every(({ isSocketOnly }) => isSocketOnly)
+    ? `${names} is only for MySQL's own socket; create an account with a password`
+    : `${names} admits only clients on a node's host, and this one runs on the source's host; move it, or use RENAME USER`;
 }
 
 function obstacleOf(
@@ -89,8 +125,7 @@ function obstacleOf(
           (one) => one.user === user && !one.isSocketOnly && (isSameHost || !isLocal(one.host)),
         )
       : accountsFor(cluster, { user, address });
-  if (own.length === 0)
-    return 'the cluster has no account for this user and host; create one, or use RENAME USER';
+  if (own.length === 0) return whyNoAccount({ user, address }, cluster);
   const reached = own.filter(({ host }) => !isOutOfReach(host, rules.addresses));
   if (reached.length === 0)
     return own.every(({ host }) => isOutOfReach(host, 'any'))
@@ -121,6 +156,8 @@ function faultOf(
     return `${name} needs a client certificate; set clientAuthorityFile on all nodes`;
   if (withOtherPassword?.includes(name))
     return `the cluster's own account ${name} has another password; write the application's into its password file on every host`;
+  if (original?.hasSecondPassword && !account.hasSecondPassword)
+    return `${name} has two passwords at the source, but not in the cluster; set the older one there, and then the newer one with RETAIN CURRENT PASSWORD`;
   const isOutdated =
     original !== undefined &&
     original.passwordHash !== account.passwordHash &&

@@ -17,6 +17,7 @@ import { versionNumber } from '../../mysql-bridge/replication/server/mysql-versi
 import type { OldAccount } from './core/accounts.ts';
 import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';
+import { readRetainedHashes } from './retained-passwords.ts';
 
 /** The address of the source server, and the account that reads it. */
 export interface OldServerAddress extends SslServer {
@@ -160,6 +161,7 @@ export class OldServer implements Disposable {
       await this.#connection.query('SET print_identified_with_as_hex = ON').catch(() => undefined);
     }
     const rows = await this.query('SELECT User AS user, Host AS host FROM mysql.user');
+    const retained = await readRetainedHashes((sql) => this.query(sql));
     const accounts: OldAccount[] = [];
     for (const { user, host } of rows.map(accountOf)) {
       const isRole = this.isMariaDb && host === '';
@@ -170,6 +172,7 @@ export class OldServer implements Disposable {
         name: `${user}@${host}`,
         definition: valuesOf(definition)[0] ?? '',
         grants: valuesOf(grants),
+        retainedHash: retained.get(`${user}@${host}`),
       });
     }
     return accounts;

@@ -37,7 +37,11 @@ const withoutOption: readonly string[] = [
 /** Prints the settings in which the source differs from the cluster, and how to make them equal. */
 export async function printSettingDifferences(
   server: OldServer,
-  { run, requiresTls }: { readonly run: RunSql; readonly requiresTls: boolean },
+  {
+    run,
+    requiresTls,
+    isCheck = false,
+  }: { readonly run: RunSql; readonly requiresTls: boolean; readonly isCheck?: boolean },
   report: Pick<ImportReport, 'field'>,
 ): Promise<void> {
   const source = await readSettings((sql) => server.query(sql));
@@ -52,7 +56,12 @@ export async function printSettingDifferences(
   );
   if (settings !== null)
     lines.push(
-      'Add this to each node.yaml and run binraft restart, before any data is copied:',
+      ...(isCheck
+        ? ['Add this to each node.yaml and run binraft restart, before any data is copied:']
+        : [
+            'This command changes no setting. Some, such as those of full-text indexes, affect only tables that are created later.',
+            'To make them equal, add this to each node.yaml and run binraft restart:',
+          ]),
       ...stringify(settings, { lineWidth: 0 })
         .trimEnd()
         .split('\n')

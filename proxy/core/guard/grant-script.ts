@@ -1,3 +1,4 @@
+import { grantedAs } from '../../../mysql-bridge/formats/protocol/privilege-substitutes.ts';
 import type { Script } from '../own-statements.ts';
 import { refuse } from './refusal.ts';
 import { accessDenied, refusedAnswer, type ScriptSteps, withWarning } from './script-steps.ts';
@@ -18,17 +19,6 @@ export function globalPrivileges(statement: Statement): readonly string[] | null
   const words = statement.tokens.slice(from, to).map(({ text }) => text.toUpperCase());
   return words.every((word) => /^(?:[A-Z_]+|,)$/.test(word)) ? words.join(' ').split(' , ') : null;
 }
-
-/**
- * The privileges that are granted instead of RELOAD. They allow neither RESET nor FLUSH LOGS;
- * `flush-script.ts` handles the latter.
- */
-export const reloadSubstitutes: readonly string[] = [
-  'FLUSH_OPTIMIZER_COSTS',
-  'FLUSH_STATUS',
-  'FLUSH_TABLES',
-  'FLUSH_USER_RESOURCES',
-];
 
 /** The privileges that the session's account may grant on `*.*`; none if it lacks CREATE USER. */
 export function* grantablePrivileges(): ScriptSteps<readonly string[]> {
@@ -59,9 +49,7 @@ export function* grantScript(statement: Statement, written: WrittenText): Script
     );
   }
   const isAll = wanted.includes('ALL');
-  const granted = isAll
-    ? own
-    : wanted.flatMap((name) => (name === 'RELOAD' ? reloadSubstitutes : name));
+  const granted = isAll ? own : wanted.flatMap(grantedAs);
   const rest = written(statement.find(1, 'on'), statement.tokens.length);
   const warning = isAll
     ? 'ALL was granted as all privileges of your own account; see SHOW GRANTS'

@@ -1,11 +1,7 @@
 import type { RevokeRequest } from '../../../mysql-bridge/formats/protocol/node-requests.ts';
+import { reloadSubstitutes } from '../../../mysql-bridge/formats/protocol/privilege-substitutes.ts';
 import type { Script } from '../own-statements.ts';
-import {
-  globalPrivileges,
-  grantablePrivileges,
-  grantDenials,
-  reloadSubstitutes,
-} from './grant-script.ts';
+import { globalPrivileges, grantablePrivileges, grantDenials } from './grant-script.ts';
 import { askNode, newTicket, storeAttribute, unconfirmedAnswer } from './request-steps.ts';
 import { errorAnswer, type ScriptSteps } from './script-steps.ts';
 import type { Statement } from './statement.ts';

@@ -69,6 +69,7 @@ test.each<[string, Partial<AccountsAtCutover>]>([
     'lacks its password',
     { source: [account('%', { passwordHash: 'CD', passwordChangedSeconds: 6 })] },
   ],
+  ['two passwords', { source: [account('%', { hasSecondPassword: true })] }],
   ['TLS', { rules: { ...rules, requiresTls: true } }],
 ])('the obstacle to a login matches %s (case %#)', (pattern, facts) => {
   const usual = { source: [], cluster: [account('%')], toUnlock: [], rules, isSameHost: false };
@@ -79,6 +80,23 @@ test.each<[string, Partial<AccountsAtCutover>]>([
 
   expect(found?.why ?? '').toMatch(new RegExp(pattern));
 });
+
+test.each([
+  [[], 'missing'],
+  [['v', 'u@10.%'], 'missing'],
+  [['u'], 'note'],
+  [["u@'127.0.0.1'"], 'note'],
+])(
+  "a client on the source's own host is explained, and with the excuses %j it is a %s finding",
+  (excused, kind) => {
+    const cluster = [account('127.0.0.1')];
+    const facts = { source: cluster, cluster, toUnlock: [], rules, isSameHost: false, excused };
+
+    expect(loginObstacles([{ user: 'u', address: null, lacksTls: true }], facts)).toMatchObject([
+      { kind, why: expect.stringContaining("u@127.0.0.1 admits only clients on a node's host") },
+    ]);
+  },
+);
 
 test('a renamed account is found by its password, and is not guessed among several', () => {
   const other = (host: string) => account(host, { passwordHash: host });

@@ -10,6 +10,8 @@ export interface OldAccount {
   readonly definition: string;
   /** The answer to `SHOW GRANTS`. */
   readonly grants: readonly string[];
+  /** The hash of its second password in hex, which `SHOW CREATE USER` leaves out. */
+  readonly retainedHash?: string | undefined;
 }
 
 /** The accounts of the cluster, and what the importing account may do with them. */
@@ -96,10 +98,11 @@ export function planAccounts(
 }
 
 function creationOf(
-  { name, definition }: OldAccount,
+  account: OldAccount,
   { plugins, disabledPlugins, isFollowing, validatesPasswords }: ClusterAccounts,
   findings: ImportFinding[],
 ): readonly string[] {
+  const { name, definition } = account;
   const quoted = quotedAccount(name);
   const create = `CREATE USER IF NOT EXISTS ${quoted}`;
   if (definition === '') return [`CREATE ROLE IF NOT EXISTS ${quoted}`];
@@ -110,8 +113,9 @@ function creationOf(
     /^ IDENTIFIED WITH '([^']+)'( AS (?:0x[0-9A-F]+|'(?:[^'\\]|\\.|'')*'))?/i.exec(rest) ?? [];
   const isRefused =
     validatesPasswords === true && hash === undefined && plugin.endsWith('_password');
-  if (plugins.has(plugin) && !isRefused) return [`${create}${rest}`];
   const options = rest.slice(identified.length);
+  if (plugins.has(plugin) && !isRefused)
+    return [`${create}${rest}`, ...bothPasswords(account, plugin, identified)];
   const random = `${create} IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD`;
   // This is a role, which needs no password.
   if (identified !== '' && hash === undefined && options.includes(' ACCOUNT LOCK'))
@@ -137,6 +141,20 @@ function creationOf(
   return [
     `${random} ${limits} ${lifetime} ACCOUNT LOCK${later}`,
     ...(isFollowing ? [`ALTER USER ${quoted} PASSWORD EXPIRE`] : []),
+  ];
+}
+
+/** The two statements are one step, because repeating only the second would lose a password. */
+function bothPasswords(
+  { name, definition, retainedHash }: OldAccount,
+  plugin: string,
+  identified: string,
+): readonly string[] {
+  if (retainedHash === undefined) return [];
+  const alter = `ALTER USER ${quotedAccount(name)}`;
+  const [expired = ''] = / PASSWORD EXPIRE(?= ACCOUNT)/.exec(definition) ?? [];
+  return [
+    `${alter} IDENTIFIED WITH '${plugin}' AS 0x${retainedHash}; ${alter}${identified} RETAIN CURRENT PASSWORD${expired}`,
   ];
 }
 

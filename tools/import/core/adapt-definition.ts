@@ -11,6 +11,8 @@ export interface DefinitionContext {
   readonly functions: ReadonlySet<string>;
   /** True if the statement was copied from another server, where its events may still run. */
   readonly isCopy: boolean;
+  /** The import follows its source until a cutover. */
+  readonly isFollowing?: boolean | undefined;
   /** The `VERSION()` of the server that the statement was written for, if that is known. */
   readonly sourceVersion?: string | undefined;
   /** The source's default collation for utf8mb4, if its version does not tell it. */
@@ -61,7 +63,7 @@ function removeEncryption(sql: ParsedSql, target: StatementTarget): readonly str
 function adaptProgram(
   sql: ParsedSql,
   target: StatementTarget,
-  { definers, functions, isCopy }: DefinitionContext,
+  { definers, functions, isCopy, isFollowing }: DefinitionContext,
 ): AdaptedDefinition {
   const notes: string[] = [];
   const missing = missingFunctionsIn(sql).filter((name) => !functions.has(name));
@@ -82,7 +84,11 @@ function adaptProgram(
     const state = sql.find(sql.rest(target.afterName), 'enable', 'do');
     if (sql.word(state) === 'enable') {
       sql.replace(state, 'DISABLE');
-      notes.push('disabled; run ALTER EVENT … ENABLE when the old server has stopped');
+      notes.push(
+        isFollowing
+          ? 'disabled until binraft cutover enables it'
+          : 'disabled; run ALTER EVENT … ENABLE when the old server has stopped',
+      );
     }
   }
   return { refusal: null, notes };

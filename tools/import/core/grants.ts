@@ -1,5 +1,6 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { isLike } from '../../../mysql-bridge/formats/protocol/account-hosts.ts';
+import { grantedAs } from '../../../mysql-bridge/formats/protocol/privilege-substitutes.ts';
 
 // Turns the lines of a source's SHOW GRANTS into statements that the cluster accepts.
 
@@ -25,6 +26,8 @@ const onObject = new RegExp(
   'is',
 );
 const everyPrivilege = /^ALL(?: PRIVILEGES)?$/i;
+/** How many withheld privileges a note names. */
+const namedMax = 4;
 const readsMysql = /^(?:SELECT|LOCK TABLES|SHOW VIEW|EVENT)\b/i;
 
 /** `grants` are all lines of one account. */
@@ -51,15 +54,21 @@ export function changeGrants(
 function globalGrant(grant: string, { grantable }: GrantTargets): ChangedGrant | null {
   const [, list, receiver] = /^GRANT (.*) ON \*\.\* (TO .*)$/is.exec(grant) ?? [];
   if (list === undefined) return null;
-  const wanted = list.split(/,\s*/).filter((privilege) => !/^USAGE$/i.test(privilege));
+  const wanted = list
+    .toUpperCase()
+    .split(/,\s*/)
+    .filter((name) => name !== 'USAGE')
+    .flatMap((name) => (grantable.has(name) ? name : grantedAs(name)));
   const given = everyPrivilege.test(list)
     ? [...grantable]
-    : wanted.filter((privilege) => grantable.has(privilege.toUpperCase()));
+    : wanted.filter((name) => grantable.has(name));
   const statements = given.length === 0 ? [] : [`GRANT ${given.join(', ')} ON *.* ${receiver}`];
-  if (wanted.every((privilege) => given.includes(privilege))) return { statements };
+  const withheld = wanted.filter((name) => !given.includes(name));
+  if (withheld.length === 0) return { statements };
+  const more = withheld.length > namedMax ? ` and ${withheld.length - namedMax} more` : '';
   return {
     statements,
-    note: "gets only the global privileges that the cluster's administrator has",
+    note: `gets only the global privileges that the cluster's administrator has, and so lacks ${withheld.slice(0, namedMax).join(', ')}${more}`,
   };
 }
 

@@ -46,6 +46,8 @@ export interface PlannerOptions {
   readonly definers: ReadonlySet<string>;
   /** True if the input is known to be a dump, although it may have no header. */
   readonly isDump?: boolean;
+  /** The import follows its source until a cutover. */
+  readonly isFollowing?: boolean;
   /** The `VERSION()` of the source server; absent for files. */
   readonly sourceVersion?: string | undefined;
   /** Says how the cluster's MySQL would break a definition from a server of this version. */
@@ -353,6 +355,7 @@ export class ImportPlanner {
     const { refusal, notes } = adaptDefinition(sql, target, {
       definers: this.#definers,
       functions: this.#functions,
+      isFollowing: this.#options.isFollowing,
       isCopy: this.#isCopy(sql),
       sourceVersion,
       utf8mb4Collation: this.#utf8mb4Collation,

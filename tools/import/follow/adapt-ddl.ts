@@ -28,6 +28,7 @@ export function adaptDdl(ddl: FollowedDdl, origin: DdlOrigin): AdaptedDefinition
     ...origin,
     functions: new Set(),
     isCopy: true,
+    isFollowing: true,
     ...(!isDefault && { utf8mb4Collation: 'utf8mb4_general_ci' }),
   });
 }

@@ -216,7 +216,11 @@ async function planDetails(
   report: ImportReport,
 ): Promise<Pick<MoveDetails, 'imported' | 'clusterFence' | 'sourceFence' | 'wayBack'>> {
   const { follower } = following.options;
-  const { imported, toUnlock, findings } = await readPresentAccounts(following, server);
+  const { imported, toUnlock, findings } = await readPresentAccounts(
+    following,
+    server,
+    choices.excusedAccounts,
+  );
   const skipped = Object.entries(follower.skipped).map(([rule, count]) => `${rule} ${count}`);
   if (skipped.length > 0) report.field('Skipped', skipped.join(', '));
   const source: RunSql = (sql) => server.query(sql);
@@ -230,7 +234,7 @@ async function planDetails(
   report.findings(findings, 'Cannot log in');
   if (notes.length < findings.length && choices.ignoresAccounts !== true)
     throw cutoverRefused(
-      'these clients have sessions at the source, and could not log in to the cluster. Correct that, or add --ignore-accounts',
+      'these clients have sessions at the source, and could not log in to the cluster. Correct that, or name those that need no login with --ignore-accounts USER,USER',
     );
   const events = await listEvents(source, follower.schemas, 'ENABLED');
   return {

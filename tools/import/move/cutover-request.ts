@@ -21,6 +21,8 @@ export interface CutoverChoices {
   readonly reusesComparison: boolean;
   /** Cut over although clients of the source could not log in. Version 0.3.0 does not send this. */
   readonly ignoresAccounts?: boolean;
+  /** The same for these users or accounts only. An import of version 0.4.0 still refuses. */
+  readonly excusedAccounts?: readonly string[];
 }
 
 interface Answer {

@@ -12,6 +12,7 @@ import { ImportReport } from '../report.ts';
 import { carryOutCutover } from './carry-out-cutover.ts';
 import { raiseCounters } from './counters.ts';
 import { CutoverRequest } from './cutover-request.ts';
+import { listEvents } from './events.ts';
 import type { Following } from './following.ts';
 import { printComparison } from './live-comparison.ts';
 import { forgetMove, reportLag } from './move-record.ts';
@@ -174,7 +175,10 @@ export class FollowLoop {
       },
     };
     const { renamed, findings } = await readPresentAccounts(following, server);
-    new ImportReport(terminal).findings(findings, 'Cannot log in');
+    const events = await listEvents((sql) => server.query(sql), follower.schemas, 'ENABLED');
+    const why = 'stays disabled without binraft cutover; run ALTER EVENT … ENABLE in the cluster';
+    const notes = events.map((event) => ({ kind: 'note', what: `event ${event}`, why }) as const);
+    new ImportReport(terminal).findings([...findings, ...notes], 'Cannot log in');
     const { details } = following.move;
     const accounts = details.clusterFence.accounts.map((name) => renamed.get(name) ?? name);
     const attempt = {

@@ -12,6 +12,7 @@ import {
   type SourceClient,
 } from '../login-obstacles.ts';
 import type { OldServer } from '../old-server.ts';
+import { readRetainedHashes } from '../retained-passwords.ts';
 import { ownPasswordsOf } from '../target.ts';
 import type { FollowingOptions } from './following.ts';
 import type { RunSql } from './sql.ts';
@@ -23,6 +24,7 @@ export async function readAccountStates(run: RunSql): Promise<readonly AccountSt
     await run(`SELECT User AS user, Host AS host, account_locked AS locked, password_expired AS expired,
       ssl_type AS tls, LENGTH(ssl_cipher) AS cipher, HEX(COALESCE(authentication_string, '')) AS hash,
       UNIX_TIMESTAMP(password_last_changed) AS changed FROM mysql.user`);
+  const retained = await readRetainedHashes(run);
   return rows.map(({ user, host, locked, expired, tls, cipher, hash, changed }) => {
     const certificate = tls === 'X509' || tls === 'SPECIFIED' ? 'certificate' : null;
     return {
@@ -34,6 +36,7 @@ export async function readAccountStates(run: RunSql): Promise<readonly AccountSt
       isSocketOnly: host === 'localhost' && (user === 'root' || hash === ''),
       needs: Number(cipher) > 0 ? 'cipher' : certificate,
       passwordHash: String(hash),
+      hasSecondPassword: retained.has(`${user}@${host}`),
       passwordChangedSeconds: Number(changed),
     };
   });
@@ -59,7 +62,7 @@ export async function checkLogins(
     'SELECT user AS user, host AS host FROM performance_schema.accounts WHERE user IS NOT NULL';
   const seen = await server.query(sql).catch(() => []);
   const existing = seen.filter(({ user }) => known.source.some((one) => one.user === user));
-  const earlier = loginObstacles(await clientsOf(existing, server), facts)
+  const earlier = loginObstacles(await clientsOf(existing, server), { ...facts, excused: [] })
     .filter(({ what }) => present.every((one) => one.what !== what))
     .map(
       ({ what, why }) =>

@@ -19,6 +19,7 @@ export interface PresentAccounts {
 export async function readPresentAccounts(
   { options, move }: Following,
   server: OldServer,
+  excused: readonly string[] = [],
 ): Promise<PresentAccounts> {
   const isWhole = options.named.length === 0;
   const source = isWhole ? await readAccountStates((sql) => server.query(sql)) : [];
@@ -40,7 +41,7 @@ export async function readPresentAccounts(
         why: `cannot run in the cluster, which lacks its definer ${definer}; create that account with its privileges`,
       }),
     );
-  const logins = await checkLogins(server, options, { source, cluster, toUnlock, rules });
+  const logins = await checkLogins(server, options, { source, cluster, toUnlock, rules, excused });
   return {
     imported: move.details.imported.accounts.map((name) => renamed.get(name) ?? name),
     toUnlock,
