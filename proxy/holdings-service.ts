@@ -67,11 +67,15 @@ export class HoldingsService {
     const server = await this.#open();
     const locks = await server?.locks().catch(() => null);
     const holdings = await server?.sessions(ids).catch(() => null);
-    const obstacleOf = ({ connectionId, preparedStatements = 0 }: ListedSession): string | null => {
+    const open = await server?.connectionIds().catch(() => null);
+    const obstacleOf = (session: ListedSession): string | null => {
+      const { connectionId, preparedStatements = 0, mayHaveNamedObjects = true } = session;
+      // The client has left since the list was made.
+      if (open?.has(connectionId) === false) return null;
       const own = holdings?.get(connectionId);
       if (own === undefined || !locks) return unreported;
       if (locks.get(connectionId) === 'lasting') return lockObstacle('lasting');
-      return holdingsObstacle(own, preparedStatements);
+      return holdingsObstacle(own, { statementsOnServer: preparedStatements, mayHaveNamedObjects });
     };
     const sessions = list.sessions.map((session) =>
       mayMove(session) ? { ...session, endsBecause: obstacleOf(session) } : session,

@@ -131,6 +131,8 @@ export interface ListedSession {
   readonly endsBecause?: string | null;
   /** How many statements its driver has prepared on the primary. Version 0.2.0 does not send it. */
   readonly preparedStatements?: number;
+  /** See `UnreportedState`. Version 0.4.0 and earlier do not send it. */
+  readonly mayHaveNamedObjects?: boolean;
 }
 
 export interface SessionList {

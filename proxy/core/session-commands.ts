@@ -1,6 +1,10 @@
 import { fromLatin1 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
-import { asksAboutPreviousStatement } from './move/previous-statement.ts';
+import {
+  asksAboutPreviousStatement,
+  firstStatement,
+  type LostDiagnostics,
+} from './move/previous-statement.ts';
 import { SeenVariables } from './move/seen-variables.ts';
 import { UnreportedState } from './move/unreported-state.ts';
 import type { LostCommand } from './outcome.ts';
@@ -27,7 +31,7 @@ export class SessionCommands {
   /** The latest COM_SET_OPTION, whose effect cannot be read from the server. */
   #option: Uint8Array | null = null;
   /** See `SessionArrival`. Null unless the session has moved, and has run no statement since. */
-  #backwardPrograms: readonly string[] | null = null;
+  #lost: LostDiagnostics | null = null;
 
   constructor(confirming: () => Confirming) {
     this.steps = new TransactionSteps(confirming);
@@ -47,6 +51,7 @@ export class SessionCommands {
       commands: this.#option === null ? [] : [this.#option],
       variableNames: this.variables.names,
       untrackedCalls: [...(this.#unreported.untrackedCalls ?? [])],
+      mayHaveNamedObjects: this.#unreported.mayHaveNamedObjects,
       mayHaveSavepoint: this.#unreported.mayHaveSavepoint,
       mayHaveSetTransaction: this.#unreported.mayHaveSetTransaction,
     };
@@ -54,11 +59,11 @@ export class SessionCommands {
 
   /** The command with this run would get a wrong answer, because the session has moved. */
   needsFormerServer(run: Run): boolean {
-    if (this.#backwardPrograms === null || this.latest.kind === 'none') return false;
-    return asksAboutPreviousStatement(
-      this.prepared.namedPacket ?? run.bytes,
-      this.#backwardPrograms,
-    );
+    if (this.#lost === null || this.latest.kind === 'none') return false;
+    // Later statements of the command ask about the first one, unless that keeps the diagnostics.
+    const text = this.#isWhole && this.latest.kind !== 'other' ? this.#text : null;
+    const asking = text === null ? (this.prepared.namedPacket ?? run.bytes) : firstStatement(text);
+    return asksAboutPreviousStatement(asking, this.#lost);
   }
 
   /** The command under way is what a pool sends when a connection comes back. */
@@ -104,10 +109,10 @@ export class SessionCommands {
     if (kind !== 'none' && text !== null) {
       this.prepared.recordStatement(text, response.isSeries ? 'other' : kind);
       this.#unreported.answered({ kind, text, isWhole: this.#isWhole }, response);
-    }
+    } else if (kind === 'other') this.#unreported.mayHaveNamedObjects = true;
     this.prepared.answered(response, packet);
     this.steps.answered(response);
-    if (kind !== 'none') this.#backwardPrograms = null;
+    if (kind !== 'none') this.#lost = null;
     if (this.#code === CommandCode.setOption && !response.hasFailed) this.#option = packet();
     if (this.#code === CommandCode.resetConnection) this.#reset();
     this.#code = -1;
@@ -115,8 +120,11 @@ export class SessionCommands {
   }
 
   /** See `PreparedStatements.moved`. */
-  moved({ backwardPrograms = [], statementIds }: SessionArrival): number {
-    this.#backwardPrograms = [...new Set([...(this.#backwardPrograms ?? []), ...backwardPrograms])];
+  moved({ backwardPrograms = [], hadWarnings = true, statementIds }: SessionArrival): number {
+    this.#lost = {
+      programs: [...new Set([...(this.#lost?.programs ?? []), ...backwardPrograms])],
+      hadWarnings: hadWarnings || this.#lost?.hadWarnings === true,
+    };
     return this.prepared.moved(statementIds);
   }
 
@@ -124,6 +132,6 @@ export class SessionCommands {
     this.#hasSetGtidTracking = false;
     this.variables.clear();
     this.#unreported.clear();
-    this.#backwardPrograms = null;
+    this.#lost = null;
   }
 }

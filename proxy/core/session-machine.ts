@@ -143,6 +143,7 @@ export class SessionMachine {
       choices: { attributes, capabilities, characterSet: facts.collation & 0xff, database: null },
       connectionId: connectionId ?? 0,
       greetedId: greetedId ?? 0,
+      hasKeptWarnings: this.#guard.hasKeptWarnings,
       ...this.#commands.record,
     };
   }

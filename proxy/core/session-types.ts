@@ -63,6 +63,8 @@ export interface SessionArrival {
   readonly statementIds: readonly number[];
   /** The next statement must not use these: see `move/previous-statement.ts`. */
   readonly backwardPrograms?: readonly string[];
+  /** False if the previous statement is known to have left no warning or error. */
+  readonly hadWarnings?: boolean | undefined;
 }
 
 /** The session's data for a new server, besides the state that is read from the old one. */
@@ -78,6 +80,8 @@ export interface SessionRecord extends CommandRecord {
   /** The connection id on the server that the session leaves, and the id that the client knows. */
   readonly connectionId: number;
   readonly greetedId: number;
+  /** See `KeptWarnings`. */
+  readonly hasKeptWarnings: boolean;
 }
 
 /** The facts about a session's earlier commands that a move needs. */
@@ -89,7 +93,8 @@ export interface CommandRecord {
   readonly statementsOnServer: number;
   /** See `SeenVariables`. */
   readonly variableNames: readonly string[];
-  /** See `UnreportedState` for these three fields. */
+  /** See `UnreportedState` for these four fields. */
+  readonly mayHaveNamedObjects: boolean;
   readonly mayHaveSavepoint: boolean;
   readonly untrackedCalls: readonly string[];
   readonly mayHaveSetTransaction: boolean;

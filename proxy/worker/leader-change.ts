@@ -82,9 +82,16 @@ export class LeaderChange {
   }
 
   /** The facts for a dry run of a switchover. */
-  get forecast(): Pick<ListedSession, 'endsBecause' | 'preparedStatements'> {
-    const preparedStatements = this.#session.machine.record.statementsOnServer;
-    return { endsBecause: this.obstacle, preparedStatements };
+  get forecast(): Pick<
+    ListedSession,
+    'endsBecause' | 'preparedStatements' | 'mayHaveNamedObjects'
+  > {
+    const { statementsOnServer, mayHaveNamedObjects } = this.#session.machine.record;
+    return {
+      endsBecause: this.obstacle,
+      preparedStatements: statementsOnServer,
+      mayHaveNamedObjects,
+    };
   }
 
   /** See `SessionMachineOptions.inquirer`. */

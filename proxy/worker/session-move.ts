@@ -6,7 +6,7 @@ import { MySqlConnectionError } from '../../mysql-bridge/replication/client/erro
 import { movedAnswer } from '../core/login/moved-login.ts';
 import type { MoveQueue, QueuedMove } from '../core/move/move-queue.ts';
 import { lockObstacle, unreported } from '../core/move/obstacles.ts';
-import { beginTransaction, readFoundRows, readState } from '../core/move/read-state.ts';
+import { beginTransaction, readPreviousStatement, readState } from '../core/move/read-state.ts';
 import { finishState, restoreState, type SessionState } from '../core/move/session-state.ts';
 import type { SessionMachine } from '../core/session-machine.ts';
 import type { SessionArrival } from '../core/session-types.ts';
@@ -139,12 +139,12 @@ export class SessionMove implements QueuedMove {
     environment: SessionEnvironment,
   ): Promise<SessionState | string> {
     const { record } = this.#session.machine;
-    const foundRows = await dialogue.run(readFoundRows());
+    const previous = await dialogue.run(readPreviousStatement());
     // An error has no status, so it can hide a transaction that a procedure has begun.
     if (dialogue.inTransaction) return 'it has an open transaction';
     await dialogue.run(beginTransaction());
     const holdings = await this.#host.main.ask('holdings', record.connectionId);
-    return await dialogue.run(readState({ environment, foundRows, holdings, record }));
+    return await dialogue.run(readState({ ...previous, environment, holdings, record }));
   }
 
   async #arrive(state: SessionState): Promise<MoveResult> {
@@ -197,7 +197,8 @@ export class SessionMove implements QueuedMove {
       throw new MySqlConnectionError('MYSQL_CONNECTION_LOST', 'it was cut off');
     this.#current = null;
     const backwardPrograms = state.previous?.backwardPrograms ?? ['found_rows'];
-    return { kind: 'arrived', server, connectionId, arrival: { backwardPrograms, statementIds } };
+    const arrival = { backwardPrograms, hadWarnings: state.previous?.hadWarnings, statementIds };
+    return { kind: 'arrived', server, connectionId, arrival };
   }
 
   #talkTo(server: Backend): ServerDialogue {

@@ -172,6 +172,36 @@ test('a prepared statement whose table is gone fails as before, and works when i
     expect((await session.execute(select, [3]))[0]).toEqual([{ n: 3 }]);
 });
 
+test('sessions move although one has used up max_prepared_stmt_count, and may ask for warnings', async () => {
+  await using stack = new AsyncDisposableStack();
+  const greedy = stack.use(await connect(0));
+  await greedy.query('CREATE DATABASE asks; CREATE TABLE asks.t (id SERIAL PRIMARY KEY)');
+  const insert = 'INSERT INTO asks.t VALUES ()';
+  const trials = [];
+  for (const [before, after, answer] of [
+    [insert, 'SHOW WARNINGS', '[[],'],
+    [insert, 'SELECT @@warning_count', '[[[0]],'],
+    [`SET autocommit = 0; SHOW COLLATION; ${insert}; COMMIT`, 'SHOW WARNINGS', '[[],'],
+    [insert, `${insert}; SELECT ROW_COUNT()`, '[[1,[[1]]],'],
+    ["DO 1 + 'x'; SHOW WARNINGS", 'SHOW WARNINGS', ended],
+    ['SELECT missing', 'SHOW ERRORS', ended],
+  ] as const)
+    for (const number of [0, 1, 2]) {
+      const session = stack.use(await connect(number));
+      await answerTo(session, before, number);
+      await session.ping();
+      trials.push({ session, after, answer });
+    }
+  const prepares = Array.from({ length: 16_383 }, (_, at) => `PREPARE s${at} FROM 'DO 0'`);
+  await expect(greedy.query(prepares.join(';'))).rejects.toMatchObject({ errno: 1461 });
+
+  expect(await mustSucceed(['transfer', '--dry-run', ...adminArguments()])).toContain('18 of 19');
+  expect((await cluster.transfer(null)).sessions).toMatchObject({ moved: 18, ended: 1 });
+
+  for (const { session, after, answer } of trials)
+    expect(await answerTo(session, after, 0), after).toContain(answer);
+});
+
 test('transfer counts the sessions, and each one that ends is logged', async () => {
   await using stack = new AsyncDisposableStack();
   const logged = () =>

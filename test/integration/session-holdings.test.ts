@@ -1,9 +1,11 @@
-import type { RowDataPacket } from 'mysql2/promise';
+import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { readHoldings } from '../../mysql-bridge/replication/server/session-holdings.ts';
-import { holdingsObstacle } from '../../proxy/core/move/obstacles.ts';
-import { startTestMySql } from '../support/mysql-server.ts';
-import { makeWritable } from './source-support.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
+import { holdingsObstacle, unreported } from '../../proxy/core/move/obstacles.ts';
+import { HoldingsService } from '../../proxy/holdings-service.ts';
+import { eventually } from '../support/eventually.ts';
+import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
+import { clock, makeWritable } from './source-support.ts';
 
 const prepare = "PREPARE s FROM 'DO 1'";
 const named = 'it has a statement from PREPARE';
@@ -18,6 +20,10 @@ const cases = [
   ['HANDLER d.t OPEN; HANDLER t CLOSE', null],
 ] as const;
 
+function adminOf({ account, installation: { version }, server }: TestMySql): Promise<MySqlAdmin> {
+  return MySqlAdmin.connect({ adminPort: server.adminPort, account, version, clock });
+}
+
 test.each([
   ['without statistics', false, {}],
   ['with statistics', true, {}],
@@ -28,6 +34,7 @@ test.each([
   'only what a session holds keeps it from moving, %s',
   async (_, performanceSchema, extraOptions) => {
     await using mysql = await startTestMySql({ tuning: { performanceSchema, extraOptions } });
+    await using admin = await adminOf(mysql);
     await makeWritable(mysql);
     const node = await mysql.connect();
     await node.query(`CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY);
@@ -39,14 +46,89 @@ test.each([
         for (let at = 0; at < driverStatements; at += 1) await session.execute(`DO ${at}`);
         await session.query(sql);
 
-        const server = await readHoldings(
-          async (text) => (await node.query<RowDataPacket[]>(text))[0],
-        );
-        const [holdings] = (await server?.sessions([session.threadId]))?.values() ?? [];
+        const seen = { statementsOnServer: driverStatements, mayHaveNamedObjects: true };
 
-        expect(holdings && holdingsObstacle(holdings, driverStatements), sql).toBe(obstacle);
-        expect(holdings?.variables).toBe(sql.includes('@') ? 1 : 0);
+        // With a limit of 0, the node cannot prepare a statement of its own.
+        for (const limit of ['0', 'DEFAULT']) {
+          await node.query(`SET GLOBAL max_prepared_stmt_count = ${limit}`);
+          const server = await admin.readHoldings();
+          const [holdings] = (await server?.sessions([session.threadId]))?.values() ?? [];
+
+          expect(holdings && holdingsObstacle(holdings, seen), sql).toBe(obstacle);
+          expect(holdings?.variables).toBe(sql.includes('@') ? 1 : 0);
+        }
       }
     }
   },
 );
+
+test.each(['Prepared_statement::infrastructure', 'THD::handler_tables_hash'])(
+  'if %s is not counted, only the sessions that depend on it cannot move',
+  async (name) => {
+    await using mysql = await startTestMySql();
+    await using admin = await adminOf(mysql);
+    const session = await mysql.connect();
+    await session.query(
+      `UPDATE performance_schema.setup_instruments SET ENABLED = 'NO' WHERE NAME = 'memory/sql/${name}'`,
+    );
+
+    const [holdings] =
+      (await (await admin.readHoldings())?.sessions([session.threadId]))?.values() ?? [];
+
+    const obstacles = [false, true].map(
+      (mayHaveNamedObjects) =>
+        holdings && holdingsObstacle(holdings, { statementsOnServer: 0, mayHaveNamedObjects }),
+    );
+    expect(obstacles).toEqual([null, unreported]);
+  },
+);
+
+test('a dry run reports no obstacle for a session that has just ended', async () => {
+  await using mysql = await startTestMySql();
+  await using admin = await adminOf(mysql);
+  const gone = {
+    connectionId: 9999,
+    port: 'read-write',
+    user: 'app',
+    client: '',
+    isSecure: false,
+    ageMs: 0,
+    endsBecause: null,
+  } as const;
+  const list = { sessions: [gone], total: 1 };
+
+  expect(await new HoldingsService(() => admin.readHoldings()).addObstacles(list)).toEqual(list);
+});
+
+test('a lock is lasting only if it outlives its statement and its transaction', async () => {
+  await using mysql = await startTestMySql();
+  await using admin = await adminOf(mysql);
+  await makeWritable(mysql);
+  const root = await mysql.connect();
+  await root.query(`CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY); CREATE TABLE d.u LIKE d.t; CREATE TABLE d.v LIKE d.t;
+    CREATE USER app; GRANT ALL ON *.* TO app; SET GLOBAL rpl_semi_sync_source_enabled = ON`);
+  const server = await admin.readHoldings();
+
+  // Nobody acknowledges the commits, so the writes keep their locks.
+  for (const [sql, kind] of [
+    ["DO GET_LOCK('job', 0)", 'lasting'],
+    ["DO GET_LOCK('job', 600)", 'some'],
+    ['LOCK TABLES d.u READ', 'lasting'],
+    ['HANDLER d.u OPEN', 'lasting'],
+    ['INSERT INTO d.t VALUES (1)', 'some'],
+    ['ALTER TABLE d.v ADD n INT', 'some'],
+  ] as const) {
+    const session = await createConnection({ socketPath: mysql.server.socketPath, user: 'app' });
+    session.on('error', () => undefined);
+    const answer = session.query(sql).catch(() => undefined);
+    const waits = async () => {
+      const [rows] = await root.query(
+        `SELECT state FROM information_schema.processlist WHERE id = ${session.threadId}`,
+      );
+      return /User lock|semi-sync ACK|handler commit/.exec(JSON.stringify(rows));
+    };
+    await (kind === 'lasting' ? answer : eventually(waits, `${sql} waits`));
+
+    expect((await server?.locks())?.get(session.threadId), sql).toBe(kind);
+  }
+});

@@ -6,12 +6,16 @@ export interface SessionHoldings {
   readonly hasNamedStatements: boolean | null;
   /**
    * The entries in its lists of prepared statements: one for each statement of a driver, two for
-   * each made by PREPARE, and one for each of the two lists that has ever been long.
+   * each made by PREPARE, and one for each of the two lists that has ever been long. Null if
+   * that count has failed its test on this server.
    */
-  readonly statementEntries: number;
+  readonly statementEntries: number | null;
   readonly hasTemporaryTables: boolean;
-  /** It has a table open with HANDLER, even if MySQL has taken the lock away for a while. */
-  readonly hasHandlers: boolean;
+  /**
+   * It has a table open with HANDLER, even if MySQL has taken the lock away for a while. Null if
+   * that count has failed its test.
+   */
+  readonly hasHandlers: boolean | null;
   readonly hasResourceGroup: boolean;
   /** Its open transaction, such as `READ COMMITTED` and `READ ONLY`; null if it has none. */
   readonly transaction: { readonly isolation: string; readonly access: string } | null;

@@ -93,6 +93,7 @@ const unknownThread = 1094;
 export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #options: MySqlAdminOptions;
   readonly #version: MySqlVersion;
+  readonly #newConnection: () => SqlConnection;
   /** Used only for the liveness probe. */
   readonly #reserved: SqlConnection;
   readonly #facts: SqlConnection;
@@ -130,6 +131,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
       new SqlConnection({ ...options.account, endpoint }, options.clock, options.openSession);
     this.#options = options;
     this.#version = version;
+    this.#newConnection = connection;
     this.#reserved = connection();
     this.#facts = connection();
     this.#control = connection();
@@ -435,10 +437,15 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   async readHoldings(): Promise<ServerHoldings | null> {
+    const probe = this.#newConnection();
+    const deadline = { timeoutMs: holdingsTimeoutMs };
     return await readHoldings(
-      (sql) => this.#holdings.query(sql, { timeoutMs: holdingsTimeoutMs }),
+      {
+        query: (sql) => this.#holdings.query(sql, deadline),
+        probe: (sql) => probe.query(sql, deadline),
+      },
       this.#settings.unmeasured,
-    );
+    ).finally(() => probe.close());
   }
 
   async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {

@@ -18,6 +18,7 @@ export interface ServerHoldings {
   environment(): Promise<SessionEnvironment>;
   /** The locks of the node's own account are left out. */
   locks(): Promise<ReadonlyMap<number, HeldLocks>>;
+  connectionIds(): Promise<ReadonlySet<number>>;
   /** A session that the server does not report on is missing. */
   sessions(connectionIds: readonly number[]): Promise<ReadonlyMap<number, SessionHoldings>>;
 }
@@ -38,38 +39,67 @@ export const holdingsInstruments: readonly string[] = [
   'transaction',
 ];
 
+/** Which signs work on this server, with its settings. */
+interface Signs {
+  readonly listsStatements: boolean;
+  readonly countsStatements: boolean;
+  readonly countsHandlers: boolean;
+}
+
 /**
- * Null if the server does not report what sessions hold. That is tried on the session of `query`,
- * which nobody else may use. The sessions in `unmeasured` are left out, because they have worked
- * while an instrument was off.
+ * Null if the server does not report what sessions hold. That is tried on `probe`, a new session
+ * that the caller closes afterwards. The sessions in `unmeasured` are left out, because they have
+ * worked while an instrument was off.
  */
 export async function readHoldings(
-  query: Query,
+  { query, probe }: { readonly query: Query; readonly probe: Query },
   unmeasured: ReadonlySet<number> = new Set(),
 ): Promise<ServerHoldings | null> {
-  await query("PREPARE probe FROM 'DO 0'");
-  await query('SET @probe = 1');
-  const [row] = await query('SELECT CONNECTION_ID() AS id');
-  if (row === undefined) return null;
-  const own = (await readSessions(query, [idOf(row)], false)).get(idOf(row));
-  const locks = await query(`SELECT 1 FROM performance_schema.metadata_locks
-    WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()`);
-  if (own?.variables !== 1 || own.statementEntries < 2 || locks.length === 0) return null;
-  const areListed = await listsStatements(query);
+  const signs = await trySigns(probe);
+  if (signs === null) return null;
   return {
     environment: () => readEnvironment(query),
     locks: () => readLocks(query),
+    connectionIds: async () =>
+      new Set((await query('SELECT ID AS id FROM information_schema.PROCESSLIST')).map(idOf)),
     sessions: async (connectionIds) => {
-      const sessions = await readSessions(query, connectionIds, areListed);
-      return new Map([...sessions].filter(([id]) => !unmeasured.has(id)));
+      const rows = await query(sessionsSql(connectionIds, signs.listsStatements));
+      const measured = rows.filter((row) => !unmeasured.has(idOf(row)));
+      return new Map(measured.map((row) => [idOf(row), holdingsOf(row, signs)]));
     },
   };
 }
 
-/** Whether MySQL lists every prepared statement. The session of `query` must have one. */
+/** A count must show nothing in a new session, and then exactly what that session has taken. */
+async function trySigns(probe: Query): Promise<Signs | null> {
+  const [own] = await probe('SELECT CONNECTION_ID() AS id');
+  if (own === undefined) return null;
+  const ownSql = sessionsSql([idOf(own)], false);
+  const [before] = await probe(ownSql);
+  await probe('SET @probe = 1, lock_wait_timeout = 1');
+  // At `max_prepared_stmt_count`, MySQL refuses the statement after its allocations, so the peak
+  // shows them in either case. Any other failure leaves the sign unconfirmed.
+  for (const sql of ["PREPARE probe FROM 'DO 0'", 'HANDLER mysql.server_cost OPEN'])
+    await probe(sql).catch(() => undefined);
+  const [after] = await probe(ownSql);
+  const locks = await probe(`SELECT 1 FROM performance_schema.metadata_locks
+    WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()`);
+  if (before === undefined || after === undefined || locks.length === 0) return null;
+  const counts = (column: string): boolean =>
+    entriesOf(before, column) === 0 && entriesOf(after, column) === 1;
+  if (!counts('variables')) return null;
+  const growth = Number(after['statements_peak']) - Number(before['statements']);
+  return {
+    listsStatements: await listsStatements(probe),
+    countsStatements: statementEntriesOf(before) === 0 && growth === allocationsPerEntry,
+    countsHandlers: counts('handlers'),
+  };
+}
+
+/** Whether MySQL lists every prepared statement. False while no session has one. */
 async function listsStatements(query: Query): Promise<boolean> {
-  const rows = await query(`SELECT 1 FROM performance_schema.prepared_statements_instances
-    WHERE OWNER_THREAD_ID = PS_CURRENT_THREAD_ID()
+  const rows = await query(`SELECT 1 FROM DUAL
+    WHERE EXISTS (SELECT 1 FROM performance_schema.prepared_statements_instances)
       AND NOT EXISTS (SELECT 1 FROM performance_schema.setup_instruments
         WHERE NAME LIKE 'statement/%' AND ENABLED = 'NO')
       AND NOT EXISTS (SELECT 1 FROM performance_schema.global_status
@@ -81,11 +111,17 @@ async function listsStatements(query: Query): Promise<boolean> {
 const hasNamedSql = `thread.THREAD_ID IN (SELECT /*+ SUBQUERY(MATERIALIZATION) */ OWNER_THREAD_ID
   FROM performance_schema.prepared_statements_instances WHERE STATEMENT_NAME IS NOT NULL)`;
 
+/** The duration alone says nothing: a running statement takes EXPLICIT locks too, as to commit. */
+const isLastingSql = `LOCK_STATUS = 'GRANTED' AND CASE
+  WHEN OBJECT_TYPE IN ('GLOBAL', 'BACKUP LOCK') THEN LOCK_TYPE = 'SHARED'
+  WHEN OBJECT_TYPE = 'TABLE' THEN LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE')
+    OR (LOCK_DURATION = 'EXPLICIT' AND PROCESSLIST_COMMAND = 'Sleep')
+  ELSE OBJECT_TYPE IN ('USER LEVEL LOCK', 'LOCKING SERVICE') END`;
+
 /** Without autocommit, CALL and SHOW VARIABLES leave shared locks that protect no data. */
 async function readLocks(query: Query): Promise<ReadonlyMap<number, HeldLocks>> {
   const rows = await query(`
-    SELECT PROCESSLIST_ID AS id, IF(MAX(LOCK_DURATION = 'EXPLICIT'
-      OR LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_READ_WRITE')), 'lasting', 'some') AS kind
+    SELECT PROCESSLIST_ID AS id, IF(MAX(${isLastingSql}), 'lasting', 'some') AS kind
     FROM performance_schema.metadata_locks
     STRAIGHT_JOIN performance_schema.threads ON THREAD_ID = OWNER_THREAD_ID
       AND CAST(IFNULL(PROCESSLIST_USER, '') AS BINARY) <> SUBSTRING_INDEX(CURRENT_USER(), '@', 1)
@@ -96,16 +132,13 @@ async function readLocks(query: Query): Promise<ReadonlyMap<number, HeldLocks>> 
 }
 
 /** Temporary tables are all InnoDB, because the other engines are disabled. */
-async function readSessions(
-  query: Query,
-  connectionIds: readonly number[],
-  areListed: boolean,
-): Promise<ReadonlyMap<number, SessionHoldings>> {
-  const rows = await query(`
+function sessionsSql(connectionIds: readonly number[], areListed: boolean): string {
+  return `
     SELECT PROCESSLIST_ID AS id, IFNULL(RESOURCE_GROUP, 'USR_default') AS resource_group,
       IFNULL(ISOLATION_LEVEL, '') AS isolation, ACCESS_MODE AS access,
       ${allocationsSql(variableMemory)} AS variables,
       ${allocationsSql(statementMemory)} AS statements,
+      ${allocationsSql(statementMemory, 'HIGH')} AS statements_peak,
       ${allocationsSql(handlerMemory)} AS handlers,
       ${allocationsSql(handlerMemory, 'HIGH')} AS handlers_peak,
       ${areListed ? hasNamedSql : 'NULL'} AS has_named,
@@ -115,8 +148,7 @@ async function readSessions(
     FROM performance_schema.threads AS thread FORCE INDEX (PROCESSLIST_ID)
     LEFT JOIN performance_schema.events_transactions_current AS latest FORCE INDEX (PRIMARY)
       ON latest.THREAD_ID = thread.THREAD_ID AND latest.STATE = 'ACTIVE'
-    WHERE PROCESSLIST_ID IN (${connectionIds.join(', ')}) AND INSTRUMENTED = 'YES'`);
-  return new Map(rows.map((row) => [idOf(row), holdingsOf(row)]));
+    WHERE PROCESSLIST_ID IN (${connectionIds.join(', ')}) AND INSTRUMENTED = 'YES'`;
 }
 
 function allocationsSql(instrument: string, count: 'CURRENT' | 'HIGH' = 'CURRENT'): string {
@@ -124,17 +156,25 @@ function allocationsSql(instrument: string, count: 'CURRENT' | 'HIGH' = 'CURRENT
     WHERE THREAD_ID = thread.THREAD_ID AND EVENT_NAME = '${instrument}')`;
 }
 
-function holdingsOf(row: SqlRow): SessionHoldings {
+function holdingsOf(row: SqlRow, signs: Signs): SessionHoldings {
   const isolation = textOf(row, 'isolation');
   return {
-    variables: Math.floor(Number(row['variables']) / allocationsPerEntry),
+    variables: entriesOf(row, 'variables'),
     hasNamedStatements: textOf(row, 'has_named') === '' ? null : Number(row['has_named']) !== 0,
-    statementEntries: Number(row['statements']) - (countsEmptyLists(row) ? 2 : 0),
+    statementEntries: signs.countsStatements ? statementEntriesOf(row) : null,
     hasTemporaryTables: Number(row['has_temporary']) !== 0,
-    hasHandlers: Number(row['handlers']) >= allocationsPerEntry,
+    hasHandlers: signs.countsHandlers ? entriesOf(row, 'handlers') > 0 : null,
     hasResourceGroup: textOf(row, 'resource_group') !== 'USR_default',
     transaction: isolation === '' ? null : { isolation, access: textOf(row, 'access') },
   };
+}
+
+function entriesOf(row: SqlRow, column: string): number {
+  return Math.floor(Number(row[column]) / allocationsPerEntry);
+}
+
+function statementEntriesOf(row: SqlRow): number {
+  return Number(row['statements']) - (countsEmptyLists(row) ? 2 : 0);
 }
 
 /**

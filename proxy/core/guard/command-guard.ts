@@ -72,6 +72,10 @@ export class CommandGuard {
     return this.#statements.keyChange !== null || this.#statements.rewrites.length > 0;
   }
 
+  get hasKeptWarnings(): boolean {
+    return this.#warnings.hasAny;
+  }
+
   /** A login or a change of user has begun. */
   logIn(login: LoginFacts): void {
     this.#capabilities = login.capabilities;

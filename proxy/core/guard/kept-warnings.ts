@@ -11,6 +11,10 @@ const requestBytesMax = 1024;
 export class KeptWarnings {
   #shown: OwnAnswer | undefined;
 
+  get hasAny(): boolean {
+    return this.#shown !== undefined && this.#shown.rows.length > 0;
+  }
+
   /** Runs a script, and keeps the warnings of its answer. */
   *keeping(script: Script): Script {
     const result = yield* script;

@@ -1,4 +1,5 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
+import { SqlLexer } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 
 // Handles queries about the previous statement after a session has moved. FOUND_ROWS() is restored.
 // The row count and the warnings cannot be, but they last only until the next statement.
@@ -6,22 +7,41 @@ import { fromUtf8 } from '../../../base/bytes.ts';
 /** The largest FOUND_ROWS() that is restored. A server needs up to 100 ms to count that far. */
 export const foundRowsMax = 1_000_000;
 
+const semicolon = 0x3b;
+const backslash = 0x5c;
 /** Blanks and comments between two words, and the marks of a comment that MySQL executes. */
 const gap = String.raw`(?:\s|/\*!\d*|\*/|/\*(?!!)(?:[^*]|\*(?!/))*\*/|(?:#|--)[^\n]*\n)*`;
-const asksForDiagnostics = new RegExp(
-  [
-    String.raw`row_count\x60?${gap}\(`,
-    String.raw`@@(?:\w+\s*\.\s*)?\x60?(?:warning|error)_count`,
-    String.raw`show${gap}(?:count|warnings|errors)\b`,
-    String.raw`get${gap}(?:current${gap})?diagnostics\b`,
-  ].join('|'),
-  'i',
+const asksForRowCount = new RegExp(
+  String.raw`row_count\x60?${gap}\(|get${gap}(?:current${gap})?diagnostics\b`,
+);
+const asksForWarnings = new RegExp(
+  String.raw`@@(?:\w+\s*\.\s*)?\x60?(?:warning|error)_count|show${gap}(?:count|warnings|errors)\b`,
 );
 
-/** Whether the text asks about the previous statement, itself or through one of `programs`. */
-export function asksAboutPreviousStatement(text: Uint8Array, programs: readonly string[]): boolean {
+/** What a session has left behind on its former server, besides the row count. */
+export interface LostDiagnostics {
+  /** The stored programs that may ask for the row count. */
+  readonly programs: readonly string[];
+  readonly hadWarnings: boolean;
+}
+
+/** Whether the text asks for something that is lost, itself or through a stored program. */
+export function asksAboutPreviousStatement(text: Uint8Array, lost: LostDiagnostics): boolean {
   const sql = fromUtf8(text).toLowerCase();
-  return asksForDiagnostics.test(sql) || programs.some((name) => hasWord(sql, name.toLowerCase()));
+  if (asksForRowCount.test(sql) || (lost.hadWarnings && asksForWarnings.test(sql))) return true;
+  return lost.programs.some((name) => hasWord(sql, name.toLowerCase()));
+}
+
+/** Returns the whole text if the end of its first statement depends on the SQL mode. */
+export function firstStatement(text: Uint8Array): Uint8Array {
+  if (!text.includes(semicolon)) return text;
+  let end = text.length;
+  const lexer = new SqlLexer((token, start) => {
+    if (token.kind === 'mark' && token.text === ';') end = Math.min(end, start);
+  });
+  lexer.push(text);
+  const first = text.subarray(0, end);
+  return first.includes(backslash) ? text : first;
 }
 
 function hasWord(sql: string, word: string): boolean {

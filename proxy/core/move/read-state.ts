@@ -13,17 +13,23 @@ import { readUserVariables } from './user-variables.ts';
 // Reads the state of an idle session without locks from the server that it leaves. The three
 // scripts run in the order of this file, and the session is of no use afterwards.
 
-export interface LeavingSession {
+interface PreviousStatement {
+  readonly foundRows: number;
+  readonly hadWarnings: boolean;
+}
+
+export interface LeavingSession extends PreviousStatement {
   readonly record: SessionRecord;
   readonly environment: SessionEnvironment;
-  readonly foundRows: number;
   /** The session's resources on the server, read after `beginTransaction`. */
   readonly holdings: SessionHoldings | null;
 }
 
-export function* readFoundRows(): Dialogue<number> {
+export function* readPreviousStatement(): Dialogue<PreviousStatement> {
+  // This leaves FOUND_ROWS() as it is, whereas that function causes a warning of its own.
+  const warnings = yield 'SHOW WARNINGS LIMIT 1';
   const [[count] = []] = yield 'SELECT CAST(CONVERT(FOUND_ROWS() USING ascii) AS BINARY) LIMIT 1';
-  return Number(count);
+  return { foundRows: Number(count), hadWarnings: warnings.length > 0 };
 }
 
 /** MySQL shows the effect of SET TRANSACTION only in the transaction that it was meant for. */
@@ -35,7 +41,7 @@ export function* beginTransaction(): Dialogue<void> {
 export function* readState(session: LeavingSession): Dialogue<SessionState | string> {
   const { environment, foundRows, holdings, record } = session;
   if (holdings === null || holdings.transaction === null) return unreported;
-  const obstacle = holdingsObstacle(holdings, record.statementsOnServer);
+  const obstacle = holdingsObstacle(holdings, record);
   if (obstacle !== null) return obstacle;
   if (foundRows > foundRowsMax) return `its last query found more than ${foundRowsMax} rows`;
   if (
@@ -65,7 +71,12 @@ export function* readState(session: LeavingSession): Dialogue<SessionState | str
     insertId,
     statements: [...(schema === '' ? [] : [`USE ${quoteName(schema)}`]), ...assignments],
     variables: { ...variables, changed },
-    previous: { foundRows, backwardPrograms: environment.backwardPrograms },
+    previous: {
+      foundRows,
+      hadWarnings:
+        session.hadWarnings || record.hasKeptWarnings || values.get('max_error_count') === '0',
+      backwardPrograms: environment.backwardPrograms,
+    },
   };
 }
 

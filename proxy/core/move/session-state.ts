@@ -31,7 +31,12 @@ export interface SessionState {
   /** They are set last, because they change how statements are read. */
   readonly variables: SystemVariables;
   /** See `previous-statement.ts`. Version 0.2.0 does not send this field. */
-  readonly previous?: { readonly foundRows: number; readonly backwardPrograms: readonly string[] };
+  readonly previous?: {
+    readonly foundRows: number;
+    readonly backwardPrograms: readonly string[];
+    /** Version 0.4.0 and earlier do not send this field. */
+    readonly hadWarnings?: boolean;
+  };
 }
 
 /**

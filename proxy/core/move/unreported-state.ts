@@ -3,6 +3,8 @@ import type { StatementKind } from '../statement-kind.ts';
 import type { StateChange } from '../wire/state-report.ts';
 
 const maySetSavepoint = /savepoint|call\b|execute\b/i;
+/** MySQL allows PREPARE in no function or trigger, and HANDLER in no stored program. */
+const mayNameObject = /prepare|call|execute|handler/i;
 const setsTransaction = /set(?:\s|\/\*[^*]*\*\/)+transaction\b/i;
 const setsSeed = /\brand_seed[12]`?\s*:?=/i;
 const changesTracking = /session_track_system_variables/i;
@@ -35,6 +37,8 @@ export class UnreportedState {
   /** SET TRANSACTION may be pending. Version 0.2.0 does not report that in a session's state. */
   mayHaveSetTransaction = false;
   hasSeededRandom = false;
+  /** It has sent something that can leave a statement from PREPARE, or an open HANDLER. */
+  mayHaveNamedObjects = false;
   /** The procedures called since `session_track_system_variables` changed; null if it has not. */
   untrackedCalls: Set<string> | null = null;
 
@@ -52,17 +56,23 @@ export class UnreportedState {
     // An error has no status, so it can hide that autocommit was turned off.
     if (isAutocommit && !hasFailed) this.mayHaveSavepoint = false;
     else if (isOpaque) this.mayHaveSavepoint ||= !isWhole || maySetSavepoint.test(sql);
-    if (sql === '') return;
-    this.mayHaveSetTransaction ||= setsTransaction.test(sql);
-    this.hasSeededRandom ||= setsSeed.test(sql);
-    if (changesTracking.test(sql)) this.untrackedCalls ??= new Set();
-    if (this.untrackedCalls !== null) this.#recordCalls(sql, this.untrackedCalls);
+    this.mayHaveNamedObjects ||= kind === 'prepare' || (isOpaque && !isWhole);
+    if (sql !== '') this.#recordText(sql);
   }
 
   clear(): void {
     this.#endTransaction();
     this.hasSeededRandom = false;
+    this.mayHaveNamedObjects = false;
     this.untrackedCalls = null;
+  }
+
+  #recordText(sql: string): void {
+    this.mayHaveNamedObjects ||= mayNameObject.test(sql);
+    this.mayHaveSetTransaction ||= setsTransaction.test(sql);
+    this.hasSeededRandom ||= setsSeed.test(sql);
+    if (changesTracking.test(sql)) this.untrackedCalls ??= new Set();
+    if (this.untrackedCalls !== null) this.#recordCalls(sql, this.untrackedCalls);
   }
 
   #recordCalls(sql: string, calls: Set<string>): void {

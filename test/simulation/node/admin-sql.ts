@@ -98,7 +98,7 @@ const forms: readonly Form[] = [
   ],
   [/FROM performance_schema\.variables_info/, () => facts({ kind: 'semisync-status' }, logBinRows)],
   // The simulated server does not report what sessions hold, so none of them moves.
-  [/^(?:PREPARE probe|SET @probe|SELECT CONNECTION_ID\(\) AS id$)/, () => done({ kind: 'ping' })],
+  [/^SELECT CONNECTION_ID\(\) AS id$/, () => done({ kind: 'ping' })],
   // No instrument is ever off, and the sessions of root end before a node could list them.
   [
     /FROM performance_schema\.(?:setup_|threads\s+WHERE PROCESSLIST_USER = \?)/,

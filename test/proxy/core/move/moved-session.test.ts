@@ -103,12 +103,39 @@ test.each([
   ['SELECT row_count, warnings FROM t', undefined],
   ['show warnings', 'PROXY_NOT_EXECUTED'],
   ['SELECT 1', undefined],
+  ['DELETE FROM t; SELECT ROW_COUNT()', undefined],
+  ["INSERT t VALUES (';', ROW_COUNT()); DO 1", 'PROXY_NOT_EXECUTED'],
 ])('"%s" as the first statement after a move gets %s', (sql, code) => {
   const session = SessionUnderTest.loggedIn();
   move(session);
   exchange(session, command(CommandCode.ping));
   session.client(query(sql));
   expect(session.error?.code).toBe(code);
+});
+
+test.each([
+  ['SHOW WARNINGS', [false, false], undefined],
+  ['SHOW WARNINGS', [true, false], 'PROXY_NOT_EXECUTED'],
+  ['SELECT ROW_COUNT()', [false], 'PROXY_NOT_EXECUTED'],
+])('"%s" after moves that have lost warnings (%j) gets %s', (sql, losses, code) => {
+  const session = SessionUnderTest.loggedIn();
+  for (const hadWarnings of losses)
+    session.step({ kind: 'arrived', statementIds: [], hadWarnings });
+  session.client(query(sql));
+  expect(session.error?.code).toBe(code);
+});
+
+test.each([
+  ["SELECT 'prepare'", false],
+  ['SHOW TABLES', false],
+  ['PREPARE s FROM @sql', true],
+  ['/*!50000PREPARE s FROM @sql */', true],
+  ['CALL p()', true],
+  ['HANDLER t OPEN', true],
+])('after "%s", counts of allocations can keep a session from moving: %s', (sql, expected) => {
+  const session = SessionUnderTest.loggedIn();
+  exchange(session, query(sql));
+  expect(session.machine.record.mayHaveNamedObjects).toBe(expected);
 });
 
 test('SET TRANSACTION counts as pending until its transaction begins', () => {
