@@ -2,6 +2,7 @@ import { createServer as createHttpServer, type RequestListener, type Server } f
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer, type Server as Listener, type Socket } from 'node:net';
 import type { PendingLogins } from '../base/pending-logins.ts';
+import { silentHosts } from '../base/silent-hosts.ts';
 import { beginsTls } from '../base/tls-acceptor.ts';
 import { type AdminTls, nodesServerName } from './admin-tls.ts';
 
@@ -16,10 +17,14 @@ export class AdminListener {
   readonly #sockets = new Set<Socket>();
 
   constructor(handler: RequestListener, tls: AdminTls | null, pending: PendingLogins) {
-    this.#plain = createHttpServer(handler);
+    const watched: RequestListener = (request, response) => {
+      silentHosts.watch(request.socket, response);
+      handler(request, response);
+    };
+    this.#plain = createHttpServer(watched);
     this.#tls = tls;
     this.#shown = tls?.identity ?? null;
-    this.#secure = tls && createHttpsServer(httpsOptions(tls), handler);
+    this.#secure = tls && createHttpsServer(httpsOptions(tls), watched);
     this.#listener = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
       pending.add(socket);
       this.#connected(socket);

@@ -3,6 +3,7 @@ import { type RequestOptions, request as requestHttps } from 'node:https';
 import type { Readable } from 'node:stream';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { lookupHost } from '../../base/host-resolver.ts';
+import { silentHosts } from '../../base/silent-hosts.ts';
 
 /** One request to an admin port, from a node or from a tool. */
 export interface HttpRequest {
@@ -45,6 +46,11 @@ export function sendHttp(request: HttpRequest): Promise<IncomingMessage> {
   });
   // This timeout replaces the first one as soon as the socket is connected.
   outgoing.setTimeout(idleTimeoutMs, () => outgoing.destroy(new Error('no answer in time')));
+  outgoing.once('socket', (socket) => {
+    const watch = (): void => silentHosts.watch(socket, outgoing);
+    if (socket.connecting) socket.once('connect', watch);
+    else watch();
+  });
   outgoing.on('error', response.reject);
   outgoing.once('response', response.resolve);
   if (upload === undefined) {

@@ -4,6 +4,7 @@ import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { lookupHost } from '../../base/host-resolver.ts';
+import { silentHosts } from '../../base/silent-hosts.ts';
 import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { ownSessionSettings } from '../../mysql-bridge/replication/server/session-settings.ts';
 import { ChangesError } from '../errors.ts';
@@ -37,6 +38,7 @@ export class CopySession implements Disposable {
   private constructor({ host, port, tls }: NodeEndpoint, account: InternalAccount, clock: Clock) {
     this.#clock = clock;
     this.#socket = connect({ host, port, lookup: lookupHost, noDelay: true });
+    this.#socket.once('connect', () => silentHosts.watch(this.#socket));
     this.#connection = createConnection({
       stream: this.#socket,
       host,

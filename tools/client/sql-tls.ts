@@ -1,14 +1,27 @@
 import { type Connection, type ConnectionOptions, createConnection } from 'mysql2/promise';
+import { silentHosts } from '../../base/silent-hosts.ts';
 import { tlsRequired } from '../../mysql-bridge/formats/protocol/tls-request.ts';
+import { socketOf } from './driver-socket.ts';
 
 /**
  * Connects to a SQL port of the cluster with TLS. On loopback without a CA certificate, TLS is used
- * only if the cluster requires it. `authority` is PEM; null accepts any certificate.
+ * only if the cluster requires it. `authority` is PEM; null accepts any certificate. The
+ * connection fails if the node's host falls silent, also during a long statement.
  */
 export async function connectToSqlPort(
   options: ConnectionOptions & { readonly host: string },
   authority: string | null,
   isLoopback: boolean = /^(?:127(?:\.\d+){3}|::1)$/.test(options.host),
+): Promise<Connection> {
+  const connection = await logIn(options, authority, isLoopback);
+  silentHosts.watch(socketOf(connection));
+  return connection;
+}
+
+async function logIn(
+  options: ConnectionOptions,
+  authority: string | null,
+  isLoopback: boolean,
 ): Promise<Connection> {
   if (authority !== null) return await createConnection({ ssl: { ca: authority }, ...options });
   if (isLoopback) {

@@ -30,8 +30,6 @@ export interface ServerWarning {
 }
 
 const connectTimeoutMs = scaledDeadline(30_000);
-/** A node whose host is gone is noticed even while a long statement runs. */
-const keepAliveMs = 10_000;
 const unknownSchema = 1049;
 const serverShutdown = 1053;
 /** The warning that a BLOB in a dump is not valid text says nothing about the stored value. */
@@ -72,7 +70,6 @@ async function connectToNode(
       port,
       user,
       password,
-      keepAliveInitialDelay: keepAliveMs,
       connectTimeout: connectTimeoutMs,
       charset: statements === 'bytes' ? 'LATIN1_SWEDISH_CI' : 'UTF8MB4_GENERAL_CI',
       // Otherwise the driver searches each megabyte for placeholders.

@@ -7,6 +7,7 @@ import {
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
+import { SilentHosts } from '../../base/silent-hosts.ts';
 import {
   driverTlsOptions,
   isAtLeast,
@@ -14,6 +15,7 @@ import {
   type SslServer,
 } from '../../mysql-bridge/replication/client/ssl-mode.ts';
 import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { socketOf } from '../client/driver-socket.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';
@@ -35,6 +37,8 @@ export interface OldServerSizes {
 }
 
 const connectTimeoutMs = scaledDeadline(20_000);
+/** No other server can take the source's place, and its snapshot ends with the connection. */
+const silentSources = new SilentHosts(scaledDeadline(120_000));
 const systemSchemas = "'mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo'";
 
 /** `user@host`, `user@host:port`, `user@[::1]:port` or `user@/path/of/socket`; null: a file. */
@@ -190,6 +194,7 @@ export async function connectToSource(address: OldServerAddress): Promise<Connec
   try {
     const connection = await connect({ ...account, ...endpoint }, address);
     connection.on('error', () => undefined);
+    silentSources.watch(socketOf(connection));
     return connection;
   } catch (cause) {
     const message = `cannot connect to ${nameOf(address)}: ${messageOf(cause)}`;

@@ -7,6 +7,7 @@ import { addressText } from '../../../base/host.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { PendingLogins } from '../../../base/pending-logins.ts';
 import { sha256 } from '../../../base/sha256.ts';
+import { silentHosts } from '../../../base/silent-hosts.ts';
 import {
   clientPortOptions,
   type PortCertificate,
@@ -165,9 +166,10 @@ export class SourceServer implements AsyncDisposable {
     this.#limits = checkSourceLimits({ ...defaultSourceLimits, ...options.limits });
     this.#pending = new PendingLogins(options.clock, { deadlineMs: this.#limits.loginTimeoutMs });
     this.setAccounts(options.accounts);
-    this.#listener = createServer({ noDelay: true, keepAlive: true }, (socket) =>
-      this.#accept(socket),
-    );
+    this.#listener = createServer({ noDelay: true }, (socket) => {
+      silentHosts.watch(socket);
+      this.#accept(socket);
+    });
   }
 
   get dumps(): readonly SourceDumpStatus[] {
