@@ -62,7 +62,7 @@ export const logEvents = {
     'administrator-locked':
       'The account `user` is locked or dropped in MySQL, so the admin, binlog and gRPC ports refuse its password.',
     'abandoned-statement-killed':
-      'A client left while its statement ran, and MySQL already had too many such statements, so the node killed this one. Look for a lock that clients wait for.',
+      'The node killed a statement whose client was gone. Either the node that forwarded the session was lost, or too many clients had left during their statements: then look for a lock that they wait for.',
     'app-account-failed':
       'The primary could not create or update an account that `node.yaml` names. It retries.',
     'applier-retries':
@@ -125,6 +125,8 @@ export const logEvents = {
       'This primary has begun to slow its commits, because even the best replica, `replica`, cannot keep up.',
     'forward-refused':
       'The node refused a session that was forwarded to it, because the sender did not prove that it is a current member.',
+    'forwarded-session-silent':
+      'A forwarded session ended, because nothing arrived on its connection from the node `peer`. Check that host, and the network.',
     'hello-refused':
       'This node refused a Raft connection from `peer`. `reason` and `detail` say why.',
     isolated:

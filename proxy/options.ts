@@ -1,4 +1,5 @@
 import type { Clock } from '../base/clock.ts';
+import { scaledDeadline } from '../base/deadline.ts';
 import type { Logger } from '../base/logger.ts';
 import type { NodeCredentials } from '../base/node-tls.ts';
 import type { Signer } from '../base/x509.ts';
@@ -44,6 +45,8 @@ export interface ProxyLimits {
   readonly idleTimeoutMs: number;
   /** How long a new session waits for a server. */
   readonly failoverWaitMs: number;
+  /** A forwarded session ends when the node at its other end has been silent for this long. */
+  readonly linkSilenceMs: number;
   /** A larger table may not be rebuilt or indexed by one statement. Null: no limit. */
   readonly alterTableBytesMax: number | null;
 }
@@ -57,6 +60,7 @@ export const defaultProxyLimits: ProxyLimits = {
   loginDelayMs: 0,
   idleTimeoutMs: 0,
   failoverWaitMs: 10_000,
+  linkSilenceMs: scaledDeadline(15_000),
   alterTableBytesMax: null,
 };
 

@@ -4,6 +4,7 @@ import {
 } from '../../mysql-bridge/replication/server/login-policy.ts';
 import { chosenOptions } from '../../mysql-bridge/replication/server/option-names.ts';
 import { defaultProxyLimits, type ProxyOptions } from '../../proxy/index.ts';
+import { defaultRaftTimings } from '../../raft/core/config.ts';
 import type { NamedAccounts } from '../config/account-files.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { recordedOptions } from '../config/recorded-options.ts';
@@ -14,7 +15,7 @@ export const replicaUser = 'binraft-replica';
 
 /** The options of the proxy, from `node.yaml`. */
 export function proxyOptions(
-  { accounts, listen, mysql, proxy, proxyProtocol, reads }: NodeConfig,
+  { accounts, listen, mysql, proxy, proxyProtocol, reads, timings }: NodeConfig,
   self: MemberConfig,
 ): Pick<
   ProxyOptions,
@@ -33,6 +34,9 @@ export function proxyOptions(
 > {
   const { host } = listen;
   const chosen = chosenOptions(mysql.options);
+  // A forwarded session outlasts each disturbance that its leader outlasts.
+  const patienceMs =
+    defaultRaftTimings.patienceTimeouts * timings.electionTicksMax * timings.tickMs;
   return {
     addresses: {
       readWrite: { host, port: listen.readWritePort },
@@ -50,6 +54,7 @@ export function proxyOptions(
       ...defaultProxyLimits,
       sessionsMax: proxy.sessionsMax,
       failoverWaitMs: proxy.failoverWaitMs,
+      linkSilenceMs: Math.max(defaultProxyLimits.linkSilenceMs, patienceMs),
       loginTimeoutMs: proxy.loginTimeoutMs,
       loginDelayMs: loginDelayMsMax(chosen),
       idleTimeoutMs: proxy.idleTimeoutMs,

@@ -125,18 +125,28 @@ export class Backend {
     }
   }
 
+  /** MySQL would keep the session's locks until the running statement ends. */
+  killStatement(connectionId: number | null): void {
+    if (this.#isRunningLocally && connectionId !== null)
+      void this.#host.main.ask('killAbandoned', connectionId);
+  }
+
   /** `hasQuit`: a COM_QUIT is on its way, and should still arrive. */
   release(session: { readonly connectionId: number | null; readonly hasQuit: boolean }): void {
     const { connectionId, hasQuit } = session;
     this.#isReleased = true;
-    // Until a login has been routed, the server has nothing to work on.
-    const isRunning = this.#isBusy && this.socket.otherConnectionId !== 'undecided';
-    const isAbandoned = isRunning && this.isLocal && this.hasPermission && connectionId !== null;
+    const isAbandoned = this.#isRunningLocally && connectionId !== null;
     if (isAbandoned) this.#host.abandoned.add(this.socket, connectionId);
     if (this.isLocalReplica) this.#host.letReadOnlyServerGo(this.socket, connectionId);
     else if (hasQuit) this.socket.destroySoon();
     else if (isAbandoned) this.#closeWhenAnswered();
     else this.socket.destroy();
+  }
+
+  get #isRunningLocally(): boolean {
+    // Until a login has been routed, the server has nothing to work on.
+    const isRunning = this.#isBusy && this.socket.otherConnectionId !== 'undecided';
+    return isRunning && this.isLocal && this.hasPermission;
   }
 
   /** The server sees its client leave, and the open half shows when it has noticed. */

@@ -1,13 +1,18 @@
 import type { Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
+import { SystemClock } from '../../base/clock.ts';
+import { CoalescingClock } from '../../base/coalescing-clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
+import { SilentHosts } from '../../base/silent-hosts.ts';
 import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { framedLinkProtocol } from '../core/wire/link-frames.ts';
+import { heartbeatLinkProtocol } from '../core/wire/link-heartbeats.ts';
 import { readHeader } from './header-reader.ts';
 import { probeProtocol } from './probe-link.ts';
+import { SessionLink } from './session-link.ts';
 import type { ServerAddress, SessionSocket } from './session-socket.ts';
 
 /**
@@ -15,9 +20,9 @@ import type { ServerAddress, SessionSocket } from './session-socket.ts';
  * first. One that takes longer than this is mistaken for an old node, and connects again.
  */
 const silenceMs = 100;
-const protocols = { ALPNProtocols: [framedLinkProtocol] };
+const protocols = { ALPNProtocols: [heartbeatLinkProtocol, framedLinkProtocol] };
 /** Version 0.3.0 would log a failed handshake if it were offered no protocol that it knows. */
-const allProtocols = { ALPNProtocols: [probeProtocol, framedLinkProtocol] };
+const allProtocols = { ALPNProtocols: [probeProtocol, ...protocols.ALPNProtocols] };
 
 export interface Forwarded {
   readonly socket: SessionSocket;
@@ -31,6 +36,8 @@ export interface Forwarded {
 
 export interface NodeLinksOptions {
   readonly credentials: NodeCredentials;
+  /** See `ProxyLimits.linkSilenceMs`. */
+  readonly linkSilenceMs: number;
   readonly log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void;
 }
 
@@ -41,6 +48,9 @@ export interface NodeLinksOptions {
 export class NodeLinks {
   readonly #options: NodeLinksOptions;
   readonly #acceptor: TlsAcceptor;
+  readonly #clock = new CoalescingClock(new SystemClock());
+  /** Watches the links with nodes up to version 0.4.0, which have no heartbeats. */
+  readonly #silentHosts: SilentHosts;
   #credentials: NodeCredentials;
   #removedNodes: readonly string[] = [];
   /** The links from other nodes, by the name in their certificate. */
@@ -49,6 +59,7 @@ export class NodeLinks {
   constructor(options: NodeLinksOptions) {
     this.#options = options;
     this.#credentials = options.credentials;
+    this.#silentHosts = new SilentHosts(options.linkSilenceMs);
     const tls = { ...acceptOptions(() => this.#credentials), ...allProtocols };
     this.#acceptor = new TlsAcceptor(tls, (error, socket) => {
       socket.destroy();
@@ -73,7 +84,9 @@ export class NodeLinks {
     const socket = connect({ ...address, ...dialOptions(this.#credentials, nodeId), ...protocols });
     socket.setNoDelay(true);
     socket.write(writeProxyHeader(origin));
-    return socket;
+    const link = new SessionLink(socket);
+    socket.once('secureConnect', () => this.#watch(link, socket, nodeId));
+    return link;
   }
 
   /** Connects to a voter for term probes. The connection closes if that node knows none. */
@@ -115,13 +128,27 @@ export class NodeLinks {
       this.#acceptor.accept(socket, (secured) => {
         secured.on('error', () => secured.destroy());
         if (!this.#admit(secured)) return;
-        const readsFrames = secured.alpnProtocol === framedLinkProtocol;
         if (secured.alpnProtocol === probeProtocol)
           settle({ socket: secured, origin: null, isForProbes: true });
-        else readHeader(secured, (origin) => settle({ socket: secured, origin, readsFrames }));
+        else readHeader(secured, (origin) => settle(this.#sessionOn(secured, origin)));
       });
     };
     socket.on('data', onFirst).on('error', destroy).on('end', destroy).once('close', forget);
+  }
+
+  #sessionOn(secured: TLSSocket, origin: ClientOrigin | null): Forwarded {
+    const link = new SessionLink(secured);
+    this.#watch(link, secured, this.#accepted.get(secured) ?? '');
+    const readsFrames = protocols.ALPNProtocols.includes(secured.alpnProtocol || '');
+    return { socket: link, origin, readsFrames };
+  }
+
+  #watch(link: SessionLink, socket: TLSSocket, peer: string): void {
+    const { linkSilenceMs, log } = this.#options;
+    const onSilent = (): void => log('forwarded-session-silent', { peer });
+    if (socket.alpnProtocol === heartbeatLinkProtocol)
+      link.startHeartbeats({ clock: this.#clock, silenceMs: linkSilenceMs, onSilent });
+    else this.#silentHosts.watch(socket);
   }
 
   #admit(secured: TLSSocket): boolean {

@@ -14,6 +14,8 @@ export interface SessionSocket {
   /** The client's TLS identity, if the connection is encrypted. */
   readonly tls?: ClientTls | null;
   readonly destroyed: boolean;
+  /** Only between nodes: the connection has failed, and the other node did not end the session. */
+  readonly isBroken?: boolean;
   readonly writableNeedDrain: boolean;
   on(event: 'data', listener: (bytes: Uint8Array) => void): unknown;
   on(event: 'drain' | 'end' | 'close', listener: () => void): unknown;

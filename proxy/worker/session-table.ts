@@ -494,9 +494,9 @@ export class SessionTable implements SessionHost {
 }
 
 function nodeLinks(
-  { nodeCredentials }: WorkerSettings,
+  { nodeCredentials, limits: { linkSilenceMs } }: WorkerSettings,
   log: (event: LogEvent<'warn'>, fields: LogFields) => void,
 ): NodeLinks | null {
   if (nodeCredentials === null) return null;
-  return new NodeLinks({ credentials: nodeCredentials, log });
+  return new NodeLinks({ credentials: nodeCredentials, linkSilenceMs, log });
 }

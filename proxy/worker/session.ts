@@ -333,8 +333,7 @@ export class Session {
     const stage = this.#host.drainStageOf(this.port);
     if (stage === 'none' || this.#state !== 'open' || this.#machine.phase !== 'idle') return 'stay';
     const { inTransaction } = this.#machine;
-    const { idleMs } = this.#times;
-    const verdict = drainVerdict(stage, { inTransaction, idleMs, next });
+    const verdict = drainVerdict(stage, { inTransaction, idleMs: this.#times.idleMs, next });
     if (verdict === 'end') this.end('closing');
     if (verdict === 'refuse' && next !== null)
       this.#step({ kind: 'end', cause: 'closing', unread: next }, strictView);
@@ -488,6 +487,7 @@ export class Session {
   /** Destroys the session at once, without flushing. */
   #drop(): void {
     if (this.#state === 'closed') return;
+    if (this.#client.socket.isBroken) this.#server?.killStatement(this.#machine.login.connectionId);
     this.#detach();
     this.#state = 'closed';
     this.#client.socket.destroy();
