@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import type { LocalMember } from '../cluster/local-member.ts';
+import { faultTowardsLeader } from '../cluster/status/forwarding-faults.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { isOutOfService } from '../cluster/status/rank.ts';
 import { hasCaughtUp, isServing, isVoting } from '../cluster/status/readiness.ts';
@@ -17,9 +18,9 @@ const conditionsSchema = z.object({
 });
 
 /**
- * `GET /ready`: status 200 while a leader is known, this node's MySQL can serve, and the node is
- * neither drained nor stopping. The query may also ask for a role, for a lag of at most `staleMs`,
- * and for what a rollout waits for: that the node has caught up, and votes.
+ * `GET /ready`: status 200 while a leader is known and can be reached, this node's MySQL can serve,
+ * and the node is neither drained nor stopping. The query may also ask for a role, for a lag of at
+ * most `staleMs`, and for what a rollout waits for: that the node has caught up, and votes.
  */
 export function readyRoute(local: LocalMember): Handler {
   return (request, reply) => {
@@ -43,6 +44,8 @@ function meets(
   const { mysql } = status;
   const { lagSeconds = null } = mysql;
   if ((caughtUp && !hasCaughtUp(status)) || (voter && !isVoting(status))) return false;
+  // A check for a replica is about the read-only port, which does not lead to the primary.
+  if (role !== 'replica' && faultTowardsLeader(status) !== undefined) return false;
   if (role !== undefined && mysql.role !== role) return false;
   return staleMs === undefined || (lagSeconds !== null && lagSeconds <= staleMs / 1000);
 }

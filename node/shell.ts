@@ -13,7 +13,7 @@ import type { LocalMember } from '../cluster/local-member.ts';
 import { Operations } from '../cluster/operations.ts';
 import { type ClusterOptions, Peers } from '../cluster/peers.ts';
 import type { LatencyReport } from '../cluster/status/latency-report.ts';
-import type { NodeStatus } from '../cluster/status/node-status.ts';
+import type { ForwardingFault, NodeStatus } from '../cluster/status/node-status.ts';
 import { ranksIn } from '../cluster/status/rank.ts';
 import { SuccessorWait } from '../cluster/successor-wait.ts';
 import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
@@ -31,6 +31,7 @@ import type { Lifetime } from './lifetime.ts';
 import { MemberBook } from './member-book.ts';
 import { DiskSyncWatch } from './status/disk-sync-watch.ts';
 import { DnsWatch } from './status/dns-watch.ts';
+import { ForwardingWatch } from './status/forwarding-watch.ts';
 import { HalfOpenWatch } from './status/half-open-watch.ts';
 import { latencyReport } from './status/latency-report-view.ts';
 import { packageVersion } from './version.ts';
@@ -104,6 +105,7 @@ export class NodeShell {
   readonly #diskSync: DiskSyncWatch;
   readonly #halfOpen: HalfOpenWatch;
   readonly #dns: DnsWatch;
+  #forwarding: ForwardingWatch | undefined;
 
   /** Rejects with FatalError CONFIG_INVALID if the secret or a password file cannot be read. */
   static async create(options: ShellOptions, lifetime: Lifetime): Promise<NodeShell> {
@@ -266,7 +268,27 @@ export class NodeShell {
     watch.subscribe((cluster) => void this.#halfOpen.update(cluster));
     watch.subscribe((cluster) => this.#dns.check(cluster));
     watch.subscribe((cluster) => this.#monitor?.update(cluster));
+    if (raft !== null) this.#watchForwarding(watch, raft);
     void this.lifetime.own(watch).run();
+  }
+
+  get forwardingFaults(): readonly ForwardingFault[] {
+    return this.#forwarding?.faults ?? [];
+  }
+
+  #watchForwarding(watch: ClusterWatch, raft: Pick<Raft, 'status'>): void {
+    const dial = this.#options.world.dialPort;
+    if (dial === undefined) return;
+    const forwarding = new ForwardingWatch({
+      members: this.config.members,
+      peers: () => raft.status.peers,
+      dial,
+      // The routes of the client ports are updated after each poll.
+      onChange: () => watch.pollNow(),
+      clock: this.clock,
+    });
+    this.#forwarding = this.lifetime.own(forwarding);
+    watch.subscribe(() => forwarding.check());
   }
 
   status(proxy: NodeProxy, { isGateOpen }: { readonly isGateOpen: boolean }): ShellStatus {
@@ -301,6 +323,7 @@ export class NodeShell {
       diskSync: this.#diskSync.times,
       halfOpenFrom: this.#halfOpen.callers,
       dnsFaults: this.#dns.faults,
+      forwardingFaults: this.forwardingFaults,
       admin: addressText(self.host, self.adminPort),
       files: {
         config: this.#options.configFile,

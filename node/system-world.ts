@@ -4,6 +4,7 @@ import { stat, writeFile } from 'node:fs/promises';
 import { AdminServer } from '../admin/admin-server.ts';
 import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
+import { dialPort } from '../base/dial-port.ts';
 import { readAhead } from '../base/file-reader.ts';
 import { findHalfOpenCallers } from '../base/half-open-callers.ts';
 import { hostResolver } from '../base/host-resolver.ts';
@@ -54,6 +55,7 @@ export function systemWorld(clock: Clock): World {
     exists: existsSync,
     openSyncProbe: (directories) => new FileSyncProbe(directories, clock),
     findHalfOpenCallers,
+    dialPort,
     directoryFormat: { read: formatOf, raise: raiseFormat },
     diskUse: async (directory) => ({
       freeBytes: await leastFreeBytes(directory),

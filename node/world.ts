@@ -1,6 +1,7 @@
 import type { AdminServer, AdminServerOptions } from '../admin/admin-server.ts';
 import type { PeerAccess } from '../admin/client/peer-request.ts';
 import type { Clock } from '../base/clock.ts';
+import type { dialPort } from '../base/dial-port.ts';
 import type { ReadFile } from '../base/file-reader.ts';
 import type { HostResolver } from '../base/host-resolver.ts';
 import type { Random } from '../base/random.ts';
@@ -108,6 +109,8 @@ export interface World {
   /** Without it the speed of the disks under these directories is unknown. */
   openSyncProbe?(directories: readonly string[]): SyncProbe;
   readonly findHalfOpenCallers?: FindHalfOpenCallers;
+  /** Without it the forwarding ports of other nodes are not tested. */
+  readonly dialPort?: typeof dialPort;
   readonly hostResolver?: HostResolver;
   /** Rejects with CONFIG_INVALID when the log has other members than the settings. */
   openLogStore(options: LevelLogStoreOptions, config: NodeConfig): Promise<NodeLogStore>;
@@ -182,6 +185,7 @@ export type ShellWorld = Pick<
   | 'clock'
   | 'createAdmin'
   | 'createClusterLink'
+  | 'dialPort'
   | 'findHalfOpenCallers'
   | 'hostResolver'
   | 'isIdentityReplaced'

@@ -1,4 +1,5 @@
 import { commandContextOf } from './command-context.ts';
+import { forwardingFaultText } from './forwarding-faults.ts';
 import { type ClusterStatus, type NodeStatus, reachedOf } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
 
@@ -24,7 +25,8 @@ export function linkProblems(cluster: ClusterStatus): Problem[] {
   );
   const isReported = (pair: readonly string[]): boolean =>
     raftLinks.some(({ nodes }) => pair.every((id) => nodes.includes(id)));
-  return [...raftLinks, ...adminLinkProblems(cluster).filter(({ nodes }) => !isReported(nodes))];
+  const otherLinks = [...forwardingProblems(running), ...adminLinkProblems(cluster)];
+  return [...raftLinks, ...otherLinks.filter(({ nodes }) => !isReported(nodes))];
 }
 
 function raftLinkProblem(one: NodeStatus, other: NodeStatus): Problem[] {
@@ -44,6 +46,15 @@ function raftLinkProblem(one: NodeStatus, other: NodeStatus): Problem[] {
   const [from, to] = receivesFrom(one, other) ? [one, other] : [other, one];
   const text = `packets from ${from.node} do not reach ${to.node}; packets in the other direction arrive`;
   return [linkCut(from, to, text)];
+}
+
+function forwardingProblems(running: readonly NodeStatus[]): Problem[] {
+  return running.flatMap((from) =>
+    (from.forwardingFaults ?? []).flatMap((fault) => {
+      const to = running.find(({ node }) => node === fault.peer);
+      return to === undefined ? [] : [linkCut(from, to, forwardingFaultText(from.node, fault))];
+    }),
+  );
 }
 
 /** The members whose status the asked node could get only through a third node. */

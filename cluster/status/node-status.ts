@@ -125,6 +125,8 @@ export interface NodeStatus {
   readonly halfOpenFrom?: readonly string[];
   /** The members whose host names do not resolve on this node. */
   readonly dnsFaults?: readonly DnsFault[];
+  /** The forwarding ports that this node cannot connect to. Absent up to version 0.4.0. */
+  readonly forwardingFaults?: readonly ForwardingFault[];
 }
 
 /**
@@ -152,6 +154,14 @@ export interface DnsFault {
   readonly reason: string;
   /** The address in use meanwhile; null if the name has not resolved since the node started. */
   readonly lastAddress: string | null;
+}
+
+export interface ForwardingFault {
+  readonly peer: string;
+  readonly sessions: 'read-write' | 'read-only';
+  readonly port: number;
+  /** `no answer`, or the error of the connection. */
+  readonly reason: string;
 }
 
 export interface PendingStop {

@@ -11,7 +11,7 @@ import { IsolationWatch } from './isolation-watch.ts';
 import { proxyView } from './proxy-view.ts';
 
 export interface PortRoutesOptions {
-  readonly shell: Pick<NodeShell, 'clock' | 'config' | 'logger'>;
+  readonly shell: Pick<NodeShell, 'clock' | 'config' | 'forwardingFaults' | 'logger'>;
   readonly raft: Pick<Raft, 'abdicate' | 'status'>;
   readonly control: Pick<ControlPlane, 'peers' | 'watch'>;
   /** Null on a witness. */
@@ -61,6 +61,7 @@ export class PortRoutes {
       reason: control.watch.reason,
       isLocalFit: this.#isLocalFit,
       fitness: this.#fitness,
+      forwardingFaults: shell.forwardingFaults,
       leaderLoss: this.#isolation.loss,
       isPatient: this.#isolation.isPatient,
     });

@@ -1,3 +1,5 @@
+import { faultTowardsLeader, forwardingFaultText } from '../../cluster/status/forwarding-faults.ts';
+import type { ForwardingFault } from '../../cluster/status/node-status.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { LeaderLoss, ProxyTarget, ProxyView, ReplicaTarget } from '../../proxy/proxy-api.ts';
 import { isJoint } from '../../raft/core/membership.ts';
@@ -24,10 +26,13 @@ export function proxyView(facts: {
   readonly isLocalFit?: boolean;
   /** See `isFitForReads`. A node that has not been polled yet is absent. */
   readonly fitness?: ReadonlyMap<string, boolean>;
+  readonly forwardingFaults?: readonly ForwardingFault[];
   readonly leaderLoss?: LeaderLoss | null;
   readonly isPatient?: boolean;
 }): ProxyView {
-  const { leaderLoss = null, raft, reason = null } = facts;
+  const { leaderLoss = null, raft } = facts;
+  const fault = faultTowardsLeader(facts);
+  const reason = facts.reason ?? (fault ? forwardingFaultText(facts.self, fault) : null);
   const replicas = raft.isRemoved ? [] : replicasOf(facts);
   return {
     readWrite: readWriteTarget(facts),
@@ -94,11 +99,17 @@ function replicasOf(facts: Facts): readonly ReplicaTarget[] {
         continue;
       const { host, forwardReadOnlyPort: port } = member;
       // A learner that was just added has no server yet, or one that begins with an empty database.
-      const isFit = fitness?.get(nodeId) ?? kind === 'voter';
+      const isFit = (fitness?.get(nodeId) ?? kind === 'voter') && !isBlocked(nodeId, facts);
       replicas.push({ nodeId, isFit, target: { kind: 'remote', nodeId, host, port } });
     }
   }
   return replicas;
+}
+
+function isBlocked(replica: string, { forwardingFaults = [] }: Facts): boolean {
+  return forwardingFaults.some(
+    ({ peer, sessions }) => peer === replica && sessions === 'read-only',
+  );
 }
 
 /** Whether the status differs only in the progress of the log, which no view depends on. */

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { ForwardingFault } from '../../../cluster/status/node-status.ts';
 import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
 import { isOnlyProgress, proxyView } from '../../../node/status/proxy-view.ts';
 import type { ProxyView } from '../../../proxy/proxy-api.ts';
@@ -19,7 +20,11 @@ const members = [1, 2, 3].map((number) => ({
 }));
 
 /** The routes of n2. */
-function view(role: RoleState, raft: Partial<RaftStatus> = {}): ProxyView {
+function view(
+  role: RoleState,
+  raft: Partial<RaftStatus> = {},
+  forwardingFaults: readonly ForwardingFault[] = [],
+): ProxyView {
   const peers = [peer('n1', true), peer('n3', true)];
   return proxyView({
     self: 'n2',
@@ -27,6 +32,7 @@ function view(role: RoleState, raft: Partial<RaftStatus> = {}): ProxyView {
     mysqlPort,
     raft: raftStatus({ peers, ...raft }),
     role,
+    forwardingFaults,
   });
 }
 
@@ -175,4 +181,15 @@ test('nobody is probed while the members change, or the leader is cut off or rem
   expect(probed({ membershipIndex: logIndex(9), commitIndex: logIndex(8) })).toBeUndefined();
   expect(probed({ leaderId: null })).toBeUndefined();
   expect(probed({ memberKind: null })).toBeUndefined();
+});
+
+test.each([
+  ['read-only', false],
+  ['read-write', true],
+] as const)('a replica whose %s forwarding port is blocked is fit: %s', (sessions, isFit) => {
+  const fault = { peer: 'n3', sessions, port: 1, reason: 'no answer' };
+  expect(view({ kind: 'replica' }, {}, [fault]).replicas?.at(-1)).toMatchObject({
+    nodeId: 'n3',
+    isFit,
+  });
 });

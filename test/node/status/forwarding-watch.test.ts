@@ -1,0 +1,51 @@
+import { setImmediate as turn } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { ForwardingWatch } from '../../../node/status/forwarding-watch.ts';
+import type { RaftStatus } from '../../../raft/raft-api.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
+
+const member = {
+  id: 'n2',
+  host: 'db2',
+  raftPort: 4,
+  adminPort: 5,
+  forwardReadWritePort: 8,
+  forwardReadOnlyPort: 9,
+};
+
+/** The number of faults after each attempt. Only the read-write port is ever blocked. */
+async function faultsAfter(states: readonly ('open' | 'blocked' | 'down')[]): Promise<number[]> {
+  const clock = new FakeClock();
+  const counts: number[] = [];
+  const watch = new ForwardingWatch({
+    members: [member],
+    peers: () => [
+      {
+        id: 'n2',
+        kind: 'voter',
+        isConnected: states[counts.length] !== 'down',
+      } as RaftStatus['peers'][number],
+    ],
+    dial: ({ port }) => {
+      const isOpen = port === 9 || states[counts.length] === 'open';
+      return Promise.resolve({ port, kind: isOpen ? 'open' : 'silent', reason: '' });
+    },
+    onChange: () => undefined,
+    clock,
+  });
+  while (counts.length < states.length) {
+    clock.advance(500);
+    watch.check();
+    await turn();
+    counts.push(watch.faults.length);
+  }
+  return counts;
+}
+
+test('failures that do not follow each other are no fault', async () => {
+  expect(await faultsAfter(['blocked', 'blocked', 'open', 'blocked'])).toEqual([0, 0, 0, 0]);
+});
+
+test.each(['open', 'down'] as const)('a fault ends as soon as the peer is %s', async (last) => {
+  expect(await faultsAfter(['blocked', 'blocked', 'blocked', last])).toEqual([0, 0, 1, 0]);
+});
