@@ -102,7 +102,6 @@ await onPrimary('CREATE TABLE rolling.t (id VARCHAR(80) PRIMARY KEY)');
 using _balancer = startBalancer(
   { directory: nodes.directory, port: basePort },
   ids.map((id) => ({
-    id,
     readWritePort: nodes.ports(id).readWrite,
     adminPort: nodes.ports(id).admin,
   })),

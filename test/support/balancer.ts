@@ -1,28 +1,36 @@
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { deadlineScale } from './deadline-scale.ts';
 
 /** HAProxy checks each second, and needs this long to see that a node is back. */
 export const balancerMs = 2500;
 
-/** Starts HAProxy in front of the read-write ports, with the defaults that the manual gives. */
+export interface BalancerPlace {
+  readonly directory: string;
+  /** The read-write port. The next one is the read-only port. */
+  readonly port: number;
+  /** The cluster's elections take longer, so more checks may fail. */
+  readonly isPatient?: boolean;
+}
+
+/** Starts HAProxy in front of three nodes, with the first example of the manual. */
 export function startBalancer(
-  place: { readonly directory: string; readonly port: number },
-  nodes: readonly {
-    readonly id: string;
-    readonly readWritePort: number;
-    readonly adminPort: number;
-  }[],
+  { directory, port, isPatient }: BalancerPlace,
+  nodes: readonly { readonly readWritePort: number; readonly adminPort: number }[],
 ): Disposable {
   const manual = new URL('../../docs/operating/load-balancer.md', import.meta.url);
-  const [defaults = ''] = /^defaults\n(?: .*\n)+/m.exec(readFileSync(manual, 'utf8')) ?? [];
-  const servers = nodes.map(
-    ({ id, readWritePort, adminPort }) =>
-      `  server ${id} 127.0.0.1:${readWritePort} port ${adminPort}\n`,
-  );
-  const path = join(place.directory, 'haproxy.cfg');
-  const listener = `listen read-write\n  bind 127.0.0.1:${place.port}\n`;
-  writeFileSync(path, `${defaults}${listener}${servers.join('')}`);
+  const [example = ''] = /^defaults\n[^`]+/m.exec(readFileSync(manual, 'utf8')) ?? [];
+  const config = example
+    .replace('bind :3306', `bind 127.0.0.1:${port}`)
+    .replace('bind :3307', `bind 127.0.0.1:${port + 1}`)
+    .replaceAll('fall 3', `fall ${isPatient ? 3 * deadlineScale : 3}`)
+    .replaceAll(/10\.0\.0\.(\d):(\d+)/g, (_, number: string, usualPort: string) => {
+      const { readWritePort = 0, adminPort = 0 } = nodes[Number(number) - 1] ?? {};
+      return `127.0.0.1:${readWritePort + Number(usualPort) - 7101} port ${adminPort}`;
+    });
+  const path = join(directory, 'haproxy.cfg');
+  writeFileSync(path, config);
   const child = spawn('haproxy', ['-db', '-n', '500', '-f', path], { stdio: 'ignore' });
   return { [Symbol.dispose]: () => void child.kill('SIGKILL') };
 }
