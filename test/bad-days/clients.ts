@@ -1,28 +1,31 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
+import { unlessAborted } from '../../base/unless-aborted.ts';
 import { eventually } from '../support/eventually.ts';
 import { recoveryMsMax, type Scene } from './scene.ts';
 import { logIn } from './sql.ts';
 import type { Host } from './systems/system.ts';
-import { byKind, type ClientKind, type Outcome, totalOf } from './verdict.ts';
+import { byKind, type ClientKind, type Outcome, readWriteClients, totalOf } from './verdict.ts';
 
 // The innocent clients, which have nothing to do with the trouble of a day.
 
 const restMs = 100;
 const read = 'SELECT n FROM shop.numbers WHERE n = 7';
+export const updateSharedRow = 'UPDATE shop.stock SET sold = sold + 1 WHERE id = 1';
+/** How long a rival holds the shared row. Three of them keep it locked for half of the time. */
+const holdMs = 20;
 let lastOrder = 0;
 
-/** Two clients of each kind, which connect to different nodes. */
+/** A read-write client of each kind at every node, and read-only clients at two replicas. */
 export class Clients implements Disposable {
   readonly #all: readonly Client[];
 
   constructor({ hosts, primary, nearReplica, farReplica }: Scene) {
-    const kinds = ['writers', 'transactions', 'readers', 'logins', 'idle sessions'] as const;
+    // The plain server gets as many clients as three nodes.
+    const entries = [primary, nearReplica, farReplica, ...hosts.slice(3)];
     this.#all = [
-      ...kinds.flatMap((kind) =>
-        [primary, nearReplica].map((host) => new Client(kind, host, hosts)),
-      ),
+      ...readWriteClients.flatMap((kind) => entries.map((host) => new Client(kind, host, hosts))),
       ...[nearReplica, farReplica].map((host) => new Client('replica readers', host, hosts)),
     ];
   }
@@ -98,8 +101,9 @@ class Client {
     const wasAwaited = this.isAwaited;
     this.#tryingSinceMs ??= performance.now();
     try {
-      this.#session ??= await this.#logIn();
-      await this.#work(this.#session);
+      const { givenUp } = this.#host;
+      givenUp?.throwIfAborted();
+      await (givenUp === undefined ? this.#work() : unlessAborted(givenUp, this.#work()));
       // The first round is before the trouble, when all clients log in at once.
       if (this.#wasServed) this.#longestMs = this.pauseMs;
       this.#wasServed = true;
@@ -119,9 +123,12 @@ class Client {
     return logIn(this.#host, port, { user: 'shop', ssl: { rejectUnauthorized: false } });
   }
 
-  async #work(session: Connection): Promise<void> {
+  async #work(): Promise<void> {
+    this.#session ??= await this.#logIn();
+    const session = this.#session;
     if (this.kind === 'writers') this.orders.push(await insertOrder(session));
     else if (this.kind === 'transactions') await this.#transact(session);
+    else if (this.kind === 'rivals') await this.#compete(session);
     else await session.query(read);
     if (this.kind === 'logins') {
       this.#session = null;
@@ -135,6 +142,16 @@ class Client {
     const order = await insertOrder(session);
     await delay(restMs);
     if (this.#tryingSinceMs !== null) this.#tryingSinceMs += restMs;
+    await session.query('COMMIT');
+    this.orders.push(order);
+  }
+
+  /** All rivals want the same row, so one that is stuck at any node holds up the others. */
+  async #compete(session: Connection): Promise<void> {
+    await session.query('BEGIN');
+    await session.query(updateSharedRow);
+    const order = await insertOrder(session);
+    await delay(holdMs);
     await session.query('COMMIT');
     this.orders.push(order);
   }

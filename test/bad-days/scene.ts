@@ -24,9 +24,9 @@ export class Scene extends AsyncDisposableStack {
   readonly hosts: readonly Host[];
   readonly primary: Host;
   readonly replicas: readonly Host[];
-  /** The replica whose node forwards half of the read-write clients. */
+  /** The target of switchovers. */
   readonly nearReplica: Host;
-  /** A replica that has only read-only clients. */
+  /** The replica that trouble strikes. Both have the same clients. */
   readonly farReplica: Host;
 
   private constructor(system: System, [primary, ...others]: readonly [Host, ...Host[]]) {

@@ -26,8 +26,8 @@ test('a result replaces its own row, and leaves the other rows and the text alon
   expect(second.split('\n').toSpliced(2, 2)).toEqual([
     'Before.',
     '',
-    '| `rain` | Much rain | 0 | 0.1 s | 6 | 2.3 s | **worse** by design: wet |',
-    '| `snow` | Much snow | 0 | 0.1 s | 6 | 2.3 s | **worse, and fails the test**: a b $& |',
+    '| `rain` | Much rain | 0 | 0.1 s | 7 | 2.3 s | **worse** by design: wet |',
+    '| `snow` | Much snow | 0 | 0.1 s | 7 | 2.3 s | **worse, and fails the test**: a b $& |',
     '| `hail` | Much hail | - | - | - | - | not measured |',
     '',
     'After.',

@@ -3,12 +3,16 @@
 export const clientKinds = [
   'writers',
   'transactions',
+  'rivals',
   'readers',
   'replica readers',
   'logins',
   'idle sessions',
 ] as const;
 export type ClientKind = (typeof clientKinds)[number];
+export const readWriteClients: readonly ClientKind[] = clientKinds.filter(
+  (kind) => kind !== 'replica readers',
+);
 
 /** What the clients of one kind went through. */
 export interface Harm {

@@ -3,6 +3,7 @@ import { accountDays } from './accounts.ts';
 import { diskDays } from './disks.ts';
 import { hostDays } from './hosts.ts';
 import { loadDays } from './load.ts';
+import { lostHostDays } from './lost-hosts.ts';
 import { maintenanceDays } from './maintenance.ts';
 import { networkDays } from './network.ts';
 import { statementDays } from './statements.ts';
@@ -14,5 +15,6 @@ export const allDays: readonly Day[] = [
   ...statementDays,
   ...networkDays,
   ...hostDays,
+  ...lostHostDays,
   ...diskDays,
 ];

@@ -14,21 +14,13 @@ import type { Scene } from '../scene.ts';
 import { failureOf } from '../sql.ts';
 import type { Cluster } from '../systems/cluster.ts';
 import type { Host } from '../systems/system.ts';
-import type { Allowance, ClientKind } from '../verdict.ts';
+import { type Allowance, readWriteClients } from '../verdict.ts';
 
 // What days of several subjects share.
 
-export const readWriteClients: readonly ClientKind[] = [
-  'writers',
-  'transactions',
-  'readers',
-  'logins',
-  'idle sessions',
-];
-
-/** Each of the two clients of a kind loses its session, and may try every other node once. */
+/** Each of the three clients of a kind loses its session, and may try every other node once. */
 export const failover: Allowance = {
-  errors: 6,
+  errors: 9,
   reason: 'a failover ends the sessions on the old and the new primary',
 };
 

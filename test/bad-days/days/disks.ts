@@ -23,8 +23,8 @@ const outOfSpace = /full|space|temporary file/i;
 /** A plain server whose binlog meets a full disk sleeps for a minute, which is no excuse. */
 const pauseMsMax = 15_000;
 const refusedWrites: Allowance = {
-  clients: ['writers', 'transactions'],
-  errors: 200,
+  clients: ['writers', 'transactions', 'rivals'],
+  errors: 300,
   reason: 'writes are refused on a full disk, where a plain server lets them wait',
 };
 

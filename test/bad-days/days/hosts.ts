@@ -82,7 +82,7 @@ export const hostDays: readonly Day[] = [
     isHeavy: true,
     allowances: [
       {
-        errors: 150,
+        errors: 225,
         pauseMs: 20_000,
         reason:
           'the nodes must start and elect a primary, and here three servers recover on one machine',
@@ -117,8 +117,8 @@ export const hostDays: readonly Day[] = [
     allowances: [
       noMajority(10),
       {
-        clients: ['replica readers', 'logins'],
-        errors: 6,
+        // Three clients of a kind lose their nodes, and may try each of these.
+        errors: 9,
         pauseMs: 3000,
         reason: 'sessions end with their node',
       },
@@ -142,8 +142,8 @@ export const hostDays: readonly Day[] = [
 ];
 
 function stalledReplica(seconds: number): Allowance {
-  const reason = 'read-only sessions wait for their replica';
-  return { clients: ['replica readers'], pauseMs: seconds * 1000, reason };
+  const reason = 'sessions wait for their node, and others for the rows that they have locked';
+  return { pauseMs: seconds * 1000, reason };
 }
 
 async function stall(hosts: readonly Host[], ms: number): Promise<string> {

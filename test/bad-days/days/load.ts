@@ -75,6 +75,23 @@ export const loadDays: readonly Day[] = [
     },
   },
   {
+    name: 'huge-commit',
+    story: 'The same transaction, of 100 MB, is committed',
+    isHeavy: true,
+    prepare: (scene) => createBigTable(scene, 0),
+    async trouble(scene) {
+      const app = await scene.connect('app');
+      await app.query('BEGIN');
+      await insertBigRows(app, 500);
+      const startMs = performance.now();
+      await app.query('COMMIT');
+      const tookMs = performance.now() - startMs;
+      const rows = await numberOf(app, 'SELECT COUNT(*) FROM day.big');
+      assert(rows === 500_000, 'the rows were committed');
+      return `the commit took ${seconds(tookMs)}`;
+    },
+  },
+  {
     name: 'abandoned-statements',
     story:
       'With at most 60 sessions, clients wait for a row lock, give up and reconnect 240 times. The administrator must still get in',

@@ -12,6 +12,12 @@ import { failover, noMajority, onCluster, processesOf, successorOf } from './com
 
 // Trouble between the nodes. Clients reach every host throughout.
 
+const refusedLogins: Allowance = {
+  clients: ['logins'],
+  errors: 9,
+  reason: 'a node without a majority refuses new sessions',
+};
+
 export const networkDays: readonly Day[] = [
   {
     name: 'network-hiccup',
@@ -22,16 +28,14 @@ export const networkDays: readonly Day[] = [
   {
     name: 'network-outage',
     story: 'The same for 6 s',
-    allowances: [
-      noMajority(9),
-      { clients: ['logins'], errors: 6, reason: 'a node without a majority refuses new sessions' },
-    ],
+    allowances: [noMajority(9), refusedLogins],
     trouble: onCluster(({ hosts }, cluster) => drop(cluster, links(hosts, hosts), 6000)),
   },
   {
     name: 'broken-link',
     story:
       'For 6 s, one replica reaches the other one but not the primary ([Cloudflare, 2020][cloudflare])',
+    allowances: [behindBadLink(9)],
     trouble: onCluster(({ primary, farReplica }, cluster) =>
       drop(cluster, bothWays(primary, [farReplica]), 6000),
     ),
@@ -41,6 +45,7 @@ export const networkDays: readonly Day[] = [
     story: 'The links of one replica lose 55% of their packets for 8 s ([Galera][galera-loss])',
     // After an outage, a reader can remain on any replica, and so behind one of these links.
     setup: {},
+    allowances: [behindBadLink(17)],
     trouble: onCluster(({ hosts, farReplica }, cluster) => {
       const lossy = bothWays(farReplica, hosts).map((link) => ({ ...link, lostPermille: 550 }));
       return drop(cluster, lossy, 8000);
@@ -69,6 +74,13 @@ export const networkDays: readonly Day[] = [
     },
   },
 ];
+
+/** That replica may also refuse a login, or give up its one session of a kind. */
+function behindBadLink(seconds: number): Allowance {
+  const reason =
+    'sessions that this replica forwards wait or end, and others wait for the rows that they have locked';
+  return { ...noMajority(seconds), errors: 1, reason };
+}
 
 function cutOffSessions(seconds: number): Allowance {
   return { ...noMajority(seconds), reason: 'clients of the node that is cut off wait for it' };

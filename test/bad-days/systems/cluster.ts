@@ -1,6 +1,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { assert } from '../../../base/assert.ts';
 import { summarize } from '../../../cluster/status/cluster-summary.ts';
 import { fetchCluster } from '../../../tools/client/admin-client.ts';
 import { ScratchCluster } from '../../../tools/scratch/scratch-cluster.ts';
@@ -13,10 +14,12 @@ import { Clocks } from '../../faults/site/clocks.ts';
 import type { SiteNode } from '../../faults/site/cluster-files.ts';
 import { NamespaceNetwork, Namespaces } from '../../faults/site/namespaces.ts';
 import { ownIdentity } from '../../faults/site/run-identity.ts';
+import { needTool } from '../../faults/site/run-tool.ts';
 import { mysqldOfSeries } from '../../run/other-mysql.ts';
 import { defaultDeadlines } from '../../support/deadline-scale.ts';
 import { chosenMysqld } from '../../support/mysql-server.ts';
 import { prepareServers } from '../../support/prepare-servers.ts';
+import { descendantsOf, kill } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import { mustSucceed } from '../../support/run-command.ts';
 import { Volume } from '../../support/volume.ts';
@@ -27,7 +30,11 @@ import type { Host, Setup, System } from './system.ts';
 interface Machine extends SiteNode {
   readonly volume: Volume;
   readonly logPipe: LogPipe;
+  readonly clientsGiveUp: AbortController;
 }
+
+/** Only a timeout of its own tells a client that its host has vanished. */
+const clientTimeoutMs = 3000;
 
 /** Starts nodes with default settings, each with a network namespace and a volume of its own. */
 export async function startCluster(
@@ -53,6 +60,7 @@ export async function startCluster(
       volume,
       logPath,
       logPipe,
+      clientsGiveUp: new AbortController(),
     });
   }
   if (setup.mysqlSeries === undefined) await prepareServers(directory, ids);
@@ -86,6 +94,7 @@ export class Cluster extends ScratchCluster<Machine> implements System {
   readonly network: NamespaceNetwork;
   readonly clocks: Clocks | null;
   readonly #namespaces: Namespaces;
+  readonly #vanished = new Set<string>();
 
   constructor(
     files: ScratchFiles<Machine>,
@@ -101,21 +110,23 @@ export class Cluster extends ScratchCluster<Machine> implements System {
   }
 
   async healthyHosts(): Promise<readonly [Host, ...Host[]]> {
-    const { host, adminPort: port } = this.node('n1');
+    const { host, adminPort: port } = this.#remaining[0] ?? this.node('n1');
     const { primary, problems, reason } = summarize(await fetchCluster({ host, port }), Date.now());
-    const problem = problems.find(({ level }) => level !== 'info');
+    const problem = problems.find(
+      ({ level, nodes }) => level !== 'info' && !nodes.some((id) => this.#vanished.has(id)),
+    );
     if (problem !== undefined) throw new Error(`${problem.code}: ${problem.text}`);
     if (primary === null) throw new Error(`there is no primary: ${reason}`);
     const unready = await this.unreadyNodes();
     if (unready.length > 0) throw new Error(`not ready: ${unready.join(', ')}`);
-    const replicas = this.nodes.filter(({ id }) => id !== primary);
+    const replicas = this.#remaining.filter(({ id }) => id !== primary);
     return [this.#hostOf(this.node(primary)), ...replicas.map((node) => this.#hostOf(node))];
   }
 
   /** The nodes that a load balancer would leave out, or that do not vote. */
   async unreadyNodes(): Promise<readonly string[]> {
     const unready: string[] = [];
-    for (const { id, host, adminPort } of this.nodes) {
+    for (const { id, host, adminPort } of this.#remaining) {
       const signal = AbortSignal.timeout(5000);
       const response = await fetch(`http://${host}:${adminPort}/ready?voter=true`, { signal });
       await response.body?.cancel();
@@ -134,6 +145,22 @@ export class Cluster extends ScratchCluster<Machine> implements System {
     ];
   }
 
+  /** Unplugs a host before its processes die, so that nobody sees a connection close. */
+  async vanish(id: string): Promise<void> {
+    const pid = this.nodePid(id);
+    assert(pid !== null, `${id} runs`);
+    await needTool('ip', ['-n', this.#namespaces.name(id), 'link', 'set', 'eth0', 'down']);
+    this.#vanished.add(id);
+    const timeout = new Error('the client has timed out');
+    setTimeout(() => this.node(id).clientsGiveUp.abort(timeout), clientTimeoutMs);
+    for (const child of descendantsOf(pid)) kill(child, 'SIGKILL');
+    await this.kill(id);
+  }
+
+  get #remaining(): readonly Machine[] {
+    return this.nodes.filter(({ id }) => !this.#vanished.has(id));
+  }
+
   #hostOf(node: Machine): Host {
     return {
       id: node.id,
@@ -141,6 +168,7 @@ export class Cluster extends ScratchCluster<Machine> implements System {
       ports: node.ports,
       volume: node.volume,
       mountPoint: node.directory,
+      givenUp: node.clientsGiveUp.signal,
       servicePid: () => this.nodePid(node.id),
       connectRoot: () => connectRoot(node),
     };

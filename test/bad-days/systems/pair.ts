@@ -22,10 +22,12 @@ const commonSchema = [
   'CREATE TABLE shop.orders (id INT PRIMARY KEY)',
   'CREATE TABLE shop.numbers (n INT PRIMARY KEY)',
   `INSERT INTO shop.numbers VALUES ${Array.from({ length: 1000 }, (_, n) => `(${n})`).join()}`,
+  'CREATE TABLE shop.stock (id INT PRIMARY KEY, sold INT)',
+  'INSERT INTO shop.stock VALUES (1, 0)',
   ...['shop', 'analyst', 'nobody'].map(
     (user) => `CREATE USER ${user} IDENTIFIED BY '${testPassword}'`,
   ),
-  'GRANT SELECT, INSERT ON shop.* TO shop',
+  'GRANT SELECT, INSERT, UPDATE ON shop.* TO shop',
   'GRANT SELECT ON shop.* TO analyst',
 ];
 

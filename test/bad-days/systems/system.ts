@@ -22,6 +22,8 @@ export interface Host {
   readonly ports: { readonly readWrite: number; readonly readOnly: number };
   readonly volume: Volume;
   readonly mountPoint: string;
+  /** Aborts when the host has vanished, and its clients' timeouts have passed. */
+  readonly givenUp?: AbortSignal;
   /** The process that a service manager starts and signals; null while it is not running. */
   servicePid(): number | null;
   connectRoot(): Promise<Connection>;
@@ -32,6 +34,6 @@ export interface System {
   readonly name: 'plain' | 'binraft';
   /** Holds `app.password`, `administrator.password` and the logs. It is on no host's volume. */
   readonly directory: string;
-  /** The hosts, with the primary first. Rejects with what is wrong unless all is healthy. */
+  /** The remaining hosts, the primary first. Rejects with what is wrong unless all is healthy. */
   healthyHosts(): Promise<readonly [Host, ...Host[]]>;
 }
