@@ -3,6 +3,7 @@ import { createServer as createHttpsServer } from 'node:https';
 import { createServer, type Socket } from 'node:net';
 import type { PendingLogins } from '../base/pending-logins.ts';
 import { type ListenAddress, PortListener } from '../base/port-listener.ts';
+import { silentHosts } from '../base/silent-hosts.ts';
 import { beginsTls } from '../base/tls-acceptor.ts';
 import { type AdminTls, nodesServerName } from './admin-tls.ts';
 
@@ -17,10 +18,14 @@ export class AdminListener {
   readonly #sockets = new Set<Socket>();
 
   constructor(handler: RequestListener, tls: AdminTls | null, pending: PendingLogins) {
-    this.#plain = createHttpServer(handler);
+    const watched: RequestListener = (request, response) => {
+      silentHosts.watch(request.socket, response);
+      handler(request, response);
+    };
+    this.#plain = createHttpServer(watched);
     this.#tls = tls;
     this.#shown = tls?.identity ?? null;
-    this.#secure = tls && createHttpsServer(httpsOptions(tls), handler);
+    this.#secure = tls && createHttpsServer(httpsOptions(tls), watched);
     this.#listener = new PortListener(() =>
       createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
         pending.add(socket);

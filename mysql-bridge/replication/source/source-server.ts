@@ -8,6 +8,7 @@ import type { Logger } from '../../../base/logger.ts';
 import { PendingLogins } from '../../../base/pending-logins.ts';
 import { type ListenAddress, PortListener } from '../../../base/port-listener.ts';
 import { sha256 } from '../../../base/sha256.ts';
+import { silentHosts } from '../../../base/silent-hosts.ts';
 import {
   clientPortOptions,
   type PortCertificate,
@@ -167,7 +168,10 @@ export class SourceServer implements AsyncDisposable {
     this.#pending = new PendingLogins(options.clock, { deadlineMs: this.#limits.loginTimeoutMs });
     this.setAccounts(options.accounts);
     this.#listener = new PortListener(() =>
-      createServer({ noDelay: true, keepAlive: true }, (socket) => this.#accept(socket)),
+      createServer({ noDelay: true }, (socket) => {
+        silentHosts.watch(socket);
+        this.#accept(socket);
+      }),
     );
   }
 
