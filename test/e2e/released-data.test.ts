@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
+import { testInstallation } from '../support/mysql-server.ts';
 import { figuresOf, provideData, releases } from '../support/released-data.ts';
 import { runCommand } from '../support/run-command.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -9,8 +10,13 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 // This version starts on the data directories that each release wrote.
 
 const basePort = basePortOf('released-data');
+const { version } = await testInstallation();
+// Version 0.1.0a cannot log in to MySQL 8.4, and so cannot write data with it.
+const writers = Object.values(releases).filter(
+  (release) => !(release === releases['0.1.0a'] && version.startsWith('8.4.')),
+);
 
-describe.each(Object.values(releases))('release $version', (release) => {
+describe.each(writers)('release $version', (release) => {
   test.each(['stopped', 'killed'] as const)(
     'every node serves all the data of a cluster that was %s',
     async (kind) => {
