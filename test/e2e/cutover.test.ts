@@ -195,6 +195,8 @@ const eventsSql = 'SELECT definer AS account, status AS state FROM information_s
 
 test('the check says whether the fence and the way back will work', async () => {
   const { output } = await runCommand(withLogins([...importArgs(), '--check']));
+  expect(output).toContain('every client uses TLS');
+  expect(output).not.toContain('require_secure_transport: OFF');
   expect(output).toMatch(/Fence: +super_read_only.*\nWay back: the source will replicate/);
   const managed = await runCommand(
     withLogins(['import', `managed@127.0.0.1:${source.port}`, '--follow', '--check']),

@@ -52,7 +52,7 @@ export async function printSettingDifferences(
   const differences = settingDifferences({ source, cluster, chosen: await readChosen(server) });
   const lines = differences.map(describe);
   const settings = nodeSettings(
-    differences.filter((one) => one.name !== timeZone && isSettable(one)),
+    differences.filter((one) => one.name !== timeZone && isSettable(one) && !isTlsNew(one)),
   );
   if (settings !== null)
     lines.push(
@@ -71,6 +71,8 @@ export async function printSettingDifferences(
     lines.push(
       `A restart cannot change ${name}: set up a new cluster, with these lines before its first start`,
     );
+  if (differences.some(isTlsNew))
+    lines.push('Make sure that every client uses TLS before it moves');
   if (differences.some(({ name }) => name === timeZone)) {
     const { usual } = await findZones(server, { run });
     lines.push(
@@ -87,6 +89,11 @@ function describe(difference: SettingDifference): string {
   const ours = cluster === undefined ? 'unknown' : `"${cluster}"`;
   const limit = isSettable(difference) ? '' : ', where it cannot be set';
   return `${name} is "${source}" at the source, and ${ours} in the cluster${limit}`;
+}
+
+/** The advice never turns off a requirement for TLS that the cluster was given. */
+function isTlsNew({ name, cluster }: SettingDifference): boolean {
+  return name === secureTransport && cluster === 'ON';
 }
 
 function isSettable({ name, source, cluster }: SettingDifference): boolean {
