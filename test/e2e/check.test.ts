@@ -9,7 +9,6 @@ import { requestTransfer } from '../../tools/client/request-transfer.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { enumEmoji } from '../support/enum-emoji.ts';
 import { eventually } from '../support/eventually.ts';
 import { writeHidden } from '../support/hidden-write.ts';
 import { kill, pause, whilePaused } from '../support/processes.ts';
@@ -35,7 +34,7 @@ beforeAll(async () => {
     launcher,
   });
   await using app = await connectApp(cluster, cluster.nodes[0]?.readWritePort ?? 0);
-  await app.query('CREATE DATABASE shop');
+  await app.query('CREATE DATABASE shop CHARSET utf8mb4');
   await app.query('CREATE TABLE shop.orders (id INT PRIMARY KEY, note VARCHAR(40))');
   await app.query(
     `INSERT INTO shop.orders WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900)
@@ -48,7 +47,6 @@ afterAll(async () => {
 });
 
 test('statements are verified automatically, and another spelling is not a difference', async () => {
-  const [up, down] = await enumEmoji();
   const before = await cluster.settled();
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
 
@@ -56,10 +54,10 @@ test('statements are verified automatically, and another spelling is not a diffe
   await app.query(
     'CREATE TABLE shop.coll_copy (w CHAR(9)) COLLATE utf8mb4_bin SELECT v FROM shop.coll',
   );
-  await app.query(`CREATE TABLE shop.r (id INT PRIMARY KEY, v ENUM('${up}', '${down}'))`);
-  await app.query(`CREATE TABLE shop.likes (vote ENUM('${up}', 'no'))`);
-  await app.query(`INSERT INTO shop.likes VALUES ('${up}')`);
-  await app.query(`INSERT INTO shop.r VALUES (1, '${down}')`);
+  await app.query("CREATE TABLE shop.r (id INT PRIMARY KEY, v ENUM('👍', '👎'))");
+  await app.query("CREATE TABLE shop.likes (vote ENUM('👍', 'no'))");
+  await app.query("INSERT INTO shop.likes VALUES ('👍')");
+  await app.query("INSERT INTO shop.r VALUES (1, '👎')");
   await app.query('ALTER TABLE shop.r ADD at TIMESTAMP(6) DEFAULT NOW(6)');
 
   expect(serverPids(await verified())).toEqual(serverPids(before));

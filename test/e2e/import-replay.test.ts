@@ -105,8 +105,7 @@ describe.each([
   {
     name: 'MySQL 8.0',
     start: () => startSource({ series: '8.0', options }),
-    // MySQL 8 itself refuses this ENUM.
-    cases: [...replayed.filter(([name]) => !name.endsWith('two emojis in an ENUM')), ...followed],
+    cases: [...replayed, ...followed],
   },
   { name: "the cluster's version", start: startSameVersion, cases: [...replayed, inHostZone] },
 ])('a source with $name', ({ start, cases }) => {

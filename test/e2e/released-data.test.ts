@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const basePort = basePortOf('released-data');
 const { version } = await testInstallation();
-// Version 0.1.0a cannot log in to MySQL 8.4, and so cannot write data with it.
+// On MySQL 8.4, the first start of 0.1.0a fails at random, with error 1524 for the account `app`.
 const writers = Object.values(releases).filter(
   (release) => !(release === releases['0.1.0a'] && version.startsWith('8.4.')),
 );

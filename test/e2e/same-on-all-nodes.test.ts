@@ -3,7 +3,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { enumEmoji } from '../support/enum-emoji.ts';
 import { until } from '../support/eventually.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { triedSessionVariables } from '../support/session-variables.ts';
@@ -24,7 +23,6 @@ interface Row {
   readonly refused?: RegExp;
 }
 
-const [up, down] = await enumEmoji();
 const wideTable = Array.from({ length: 190 }, (_, at) => `c${at} VARCHAR(60) NOT NULL`).join(', ');
 const days = [
   'CREATE TABLE days (id INT PRIMARY KEY, d DATETIME, n INT)',
@@ -231,11 +229,11 @@ const rows: readonly Row[] = [
   {
     name: 'emoji in an ENUM',
     sql: [
-      `CREATE TABLE t (post INT, vote ENUM('${up}', '${down}'))`,
-      `INSERT INTO t VALUES (1, '${down}')`,
+      "CREATE TABLE t (post INT, vote ENUM('👍', '👎'))",
+      "INSERT INTO t VALUES (1, '👎')",
       'SELECT vote FROM t',
     ],
-    gives: [[down]],
+    gives: [['👎']],
   },
   {
     name: 'a default in latin1',
@@ -493,7 +491,7 @@ test('a prepared statement that numbers rows is executed as prepared, without wa
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
   await app.query(`CREATE DATABASE warned; USE warned; ${keyless}`);
 
-  const [result] = await app.execute(`${addId}, COMMENT '${up}'`);
+  const [result] = await app.execute(`${addId}, COMMENT '👍'`);
 
   expect(result).toMatchObject({ warningStatus: 0 });
 });
@@ -569,7 +567,7 @@ async function run(row: Row, schema: string, port: number): Promise<void> {
     ...row.login,
   });
   try {
-    await session.query(`CREATE DATABASE ${schema}`);
+    await session.query(`CREATE DATABASE ${schema} CHARSET utf8mb4`);
     await session.changeUser({ database: schema });
     for (const sql of row.sql) {
       if (sql.startsWith('!')) await expect(session.query(sql.slice(1))).rejects.toThrow();

@@ -9,12 +9,13 @@ import { TablespaceAges } from '../../mysql-bridge/consistency/compare/tablespac
 import type { Key } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { eventually } from '../support/eventually.ts';
-import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
+import { startTestMySql, type TestMySql, testInstallation } from '../support/mysql-server.ts';
 
 // Equal rows must have equal hashes, and any change of a stored value must change the hash. The
 // tests compare a table with its copy on one real server.
 
 const clock = new SystemClock();
+const hasVectors = !(await testInstallation()).version.startsWith('8.');
 const whole = { after: null, upTo: null };
 let mysql: TestMySql;
 let root: Connection;
@@ -27,8 +28,8 @@ beforeAll(async () => {
   for (const sql of [
     'SET GLOBAL rpl_semi_sync_source_enabled = OFF',
     'SET GLOBAL read_only = OFF',
-    'CREATE DATABASE one',
-    'CREATE DATABASE two',
+    'CREATE DATABASE one CHARSET utf8mb4',
+    'CREATE DATABASE two CHARSET utf8mb4',
     'CREATE TABLESPACE shared',
   ])
     await root.query(sql);
@@ -75,7 +76,9 @@ test.for([
   ['TIMESTAMP NULL', "'2026-01-02 03:04:05'", "'2026-01-02 03:04:06'"],
   ['TIME(3)', "'-01:02:03.001'", "'-01:02:03.002'"],
   ['YEAR', '2026', '2027'],
-  ['VECTOR(2)', "STRING_TO_VECTOR('[1, 2]')", "STRING_TO_VECTOR('[1, 3]')"],
+  ...(hasVectors
+    ? [['VECTOR(2)', "STRING_TO_VECTOR('[1, 2]')", "STRING_TO_VECTOR('[1, 3]')"]]
+    : []),
   ['FLOAT', '1234567.875', '1234570'],
   ['LONGBLOB', "REPEAT('x', 2000000)", "CONCAT(v, 'x')"],
   ['LONGTEXT', "'a'", "'A'"],

@@ -130,6 +130,6 @@ export async function startFedPair() {
 /** The first statements of a session that needs an empty schema. */
 export const inEmptySchema = [
   `DROP DATABASE IF EXISTS ${database}`,
-  `CREATE DATABASE ${database}`,
+  `CREATE DATABASE ${database} CHARSET utf8mb4`,
   `USE ${database}`,
 ];

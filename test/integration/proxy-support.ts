@@ -79,7 +79,11 @@ export async function startAppServer(
   serverId: number,
   extraOptions: Readonly<Record<string, string>> = {},
 ): Promise<TestMySql> {
-  const server = await startPrimary(serverId, extraOptions);
+  // Without the plugin, MySQL 8.4 refuses an unknown account with error 1045 or 1524, at random.
+  const server = await startPrimary(serverId, {
+    loose_mysql_native_password: 'ON',
+    ...extraOptions,
+  });
   const connection = await server.connect();
   await connection.query(
     `CREATE USER app IDENTIFIED BY 'secret'; GRANT ALL ON *.* TO app;
