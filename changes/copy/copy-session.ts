@@ -25,7 +25,7 @@ const settings = `${ownSessionSettings}, SESSION net_write_timeout = ${stallSeco
  * These errors are transient: the primary changed, or a table was just dropped, rebuilt or locked.
  */
 const transientErrors: readonly number[] = [1040, 1049, 1053, 1146, 1205, 1213, 1290, 1317, 1412];
-const accessErrors: readonly number[] = [1044, 1045, 1142, 1227, 1235];
+const accessErrors: readonly number[] = [1044, 1045, 1142, 1227, 1235, 1524];
 
 /** A session that returns raw bytes. Its methods reject with a ChangesError. */
 export class CopySession implements Disposable {

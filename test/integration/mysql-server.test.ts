@@ -56,6 +56,12 @@ function isAlive(pid: number): boolean {
 test.each([
   ['dropped', (name: string) => `DROP USER ${name}`],
   ['locked', (name: string) => `ALTER USER ${name} ACCOUNT LOCK`],
+  // MySQL 8.4 gives the error of this case for some dropped accounts too.
+  [
+    'given a missing plugin',
+    () =>
+      "UPDATE mysql.user SET plugin = 'auth_socket' WHERE User = 'binraft' AND Host = 'localhost'",
+  ],
   ['left without privileges', (name: string) => `REVOKE ALL ON *.* FROM ${name}`],
 ])(
   'an internal account that was %s is restored at the next start, without a transaction',

@@ -167,6 +167,8 @@ export const ErrorNumber = {
   notSupportedYet: 1235,
   optionPreventsStatement: 1290,
   queryInterrupted: 1317,
+  /** MySQL 8.4 also gives it, at random, for a login to an account that does not exist. */
+  pluginNotLoaded: 1524,
   accessDeniedNoPassword: 1698,
   malformedPacket: 1835,
   serverOfflineMode: 3032,

@@ -106,6 +106,7 @@ const transientRefusals: ReadonlySet<number> = new Set<number>([
 const refusalsOfAccount: ReadonlySet<number> = new Set<number>([
   ErrorNumber.dbAccessDenied,
   ErrorNumber.accessDenied,
+  ErrorNumber.pluginNotLoaded,
   ErrorNumber.hostNotPrivileged,
   ErrorNumber.accessDeniedNoPassword,
   ErrorNumber.accountLocked,

@@ -11,8 +11,8 @@ import type { SqlConnection } from './sql-connection.ts';
 import { identifiedByHash } from './stored-password.ts';
 
 const stallMs = 5 * 60 * 1000;
-/** Access denied; host not allowed; wrong plugin; locked; password expired (`mysqld_error.h`). */
-const refusals = [1045, 1130, 1698, 1820, 1862, 3118];
+/** Access denied; host not allowed; missing or wrong plugin; locked; password expired. */
+const refusals = [1045, 1130, 1524, 1698, 1820, 1862, 3118];
 /** The errors for a missing privilege, such as SELECT on `mysql.user`. */
 const denials = [1142, 1143, 1227];
 

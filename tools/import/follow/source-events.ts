@@ -35,7 +35,7 @@ const silenceMs = scaledDeadline(30_000);
 const sizeAt = 9;
 const zstd = 0;
 /** The server cannot read its binlog, or the account may not replicate. */
-const lastingErrors: readonly (number | null)[] = [1045, 1227, 1236];
+const lastingErrors: readonly (number | null)[] = [1045, 1227, 1236, 1524];
 const positionTypes: readonly number[] = [
   EventType.rotate,
   EventType.heartbeat,

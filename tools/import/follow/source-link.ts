@@ -19,7 +19,7 @@ const answerTimeoutMs = scaledDeadline(20_000);
 const heartbeatPeriodMs = 100;
 /** The dump is not read while the cluster runs a long statement, and the source must wait. */
 const writeTimeoutSeconds = 3600;
-const accessErrors: readonly number[] = [1045, 1227];
+const accessErrors: readonly number[] = [1045, 1227, 1524];
 
 /**
  * Asks the server that is at this address now, on a connection of its own. Rejects with
