@@ -7,7 +7,7 @@ import { SlowedProcesses } from '../../support/slowed-processes.ts';
 import type { Day } from '../day.ts';
 import { numberOf } from '../sql.ts';
 import type { Host } from '../systems/system.ts';
-import type { Allowance } from '../verdict.ts';
+import { type Allowance, readWriteClients } from '../verdict.ts';
 import {
   failover,
   noMajority,
@@ -38,7 +38,11 @@ export const hostDays: readonly Day[] = [
   {
     name: 'sluggish-replica',
     story: "For 8 s, one replica's host runs for only 0.1 s of each 1.3 s ([Galera][galera-load])",
-    allowances: [stalledReplica(3)],
+    // A transaction or a login takes several round trips, and each may meet a stall.
+    allowances: [
+      { ...stalledReplica(3), clients: ['replica readers'] },
+      { ...stalledReplica(7), clients: readWriteClients },
+    ],
     trouble: onCluster(({ farReplica }) => throttle([farReplica], { runMs: 100, pauseMs: 1200 })),
   },
   {

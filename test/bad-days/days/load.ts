@@ -77,6 +77,13 @@ export const loadDays: readonly Day[] = [
   {
     name: 'huge-commit',
     story: 'The same transaction, of 100 MB, is committed',
+    allowances: [
+      {
+        clients: ['writers', 'transactions', 'rivals'],
+        pauseMs: 8000,
+        reason: 'other commits wait until it is replicated',
+      },
+    ],
     isHeavy: true,
     prepare: (scene) => createBigTable(scene, 0),
     async trouble(scene) {
