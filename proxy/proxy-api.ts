@@ -67,6 +67,8 @@ export interface ProxyView {
   readonly plainNodes?: readonly NodeId[];
   /** Nodes that were removed from the cluster: they forward no sessions any more. */
   readonly removedNodes?: readonly NodeId[];
+  /** The members to which Raft has no connection. */
+  readonly disconnectedNodes?: readonly NodeId[];
   /** Why no node accepts writes, for the error of refused clients; null or absent if unknown. */
   readonly reason?: string | null;
 }
@@ -77,6 +79,7 @@ export function isSameView(left: ProxyView, right: ProxyView): boolean {
     (left.reason ?? null) === (right.reason ?? null) &&
     String(left.plainNodes ?? []) === String(right.plainNodes ?? []) &&
     String(left.removedNodes ?? []) === String(right.removedNodes ?? []) &&
+    String(left.disconnectedNodes ?? []) === String(right.disconnectedNodes ?? []) &&
     left.leaderLoss === right.leaderLoss &&
     left.isPatient === right.isPatient &&
     isDeepStrictEqual(left.probeQuorum, right.probeQuorum) &&

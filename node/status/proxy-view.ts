@@ -34,11 +34,13 @@ export function proxyView(facts: {
   const fault = faultTowardsLeader(facts);
   const reason = facts.reason ?? (fault ? forwardingFaultText(facts.self, fault) : null);
   const replicas = raft.isRemoved ? [] : replicasOf(facts);
+  const disconnectedNodes = raft.peers.filter((peer) => !peer.isConnected).map(({ id }) => id);
   return {
     readWrite: readWriteTarget(facts),
     readOnly: raft.isRemoved ? { kind: 'removed' } : (replicas[0]?.target ?? null),
     replicas,
     ...probeQuorumOf(facts),
+    ...(disconnectedNodes.length > 0 && { disconnectedNodes }),
     ...(reason !== null && { reason }),
     ...(leaderLoss !== null && { leaderLoss }),
     ...(facts.isPatient === true && !raft.isRemoved && { isPatient: true }),

@@ -10,6 +10,7 @@ import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { framedLinkProtocol } from '../core/wire/link-frames.ts';
 import { heartbeatLinkProtocol } from '../core/wire/link-heartbeats.ts';
+import type { ProxyView } from '../proxy-api.ts';
 import { readHeader } from './header-reader.ts';
 import { probeProtocol } from './probe-link.ts';
 import { SessionLink } from './session-link.ts';
@@ -53,6 +54,8 @@ export class NodeLinks {
   readonly #silentHosts: SilentHosts;
   #credentials: NodeCredentials;
   #removedNodes: readonly string[] = [];
+  #disconnectedNodes = new Set<string>();
+  readonly #returnedAtMs = new Map<string, number>();
   /** The links from other nodes, by the name in their certificate. */
   readonly #accepted = new Map<TLSSocket, string>();
 
@@ -73,8 +76,15 @@ export class NodeLinks {
     this.#credentials = credentials;
   }
 
+  follow({ disconnectedNodes = [], removedNodes = [] }: ProxyView): void {
+    for (const node of this.#disconnectedNodes.difference(new Set(disconnectedNodes)))
+      this.#returnedAtMs.set(node, this.#clock.monotonicMs());
+    this.#disconnectedNodes = new Set(disconnectedNodes);
+    this.#shutOut(removedNodes);
+  }
+
   /** Refuses and closes the links of removed nodes, whose certificates are still valid. */
-  shutOut(removedNodes: readonly string[]): void {
+  #shutOut(removedNodes: readonly string[]): void {
     this.#removedNodes = removedNodes;
     for (const [socket, node] of this.#accepted) if (removedNodes.includes(node)) socket.destroy();
   }
@@ -145,9 +155,16 @@ export class NodeLinks {
 
   #watch(link: SessionLink, socket: TLSSocket, peer: string): void {
     const { linkSilenceMs, log } = this.#options;
+    const hasOutageEnded = (): boolean =>
+      this.#clock.monotonicMs() - (this.#returnedAtMs.get(peer) ?? -Infinity) < linkSilenceMs;
     const onSilent = (): void => log('forwarded-session-silent', { peer });
     if (socket.alpnProtocol === heartbeatLinkProtocol)
-      link.startHeartbeats({ clock: this.#clock, silenceMs: linkSilenceMs, onSilent });
+      link.startHeartbeats({
+        clock: this.#clock,
+        silenceMs: linkSilenceMs,
+        hasOutageEnded,
+        onSilent,
+      });
     else this.#silentHosts.watch(socket);
   }
 

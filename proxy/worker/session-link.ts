@@ -7,6 +7,8 @@ import type { SessionSocket } from './session-socket.ts';
 export interface HeartbeatOptions {
   readonly clock: Clock;
   readonly silenceMs: number;
+  /** See `LinkHeartbeats.tick`. */
+  hasOutageEnded(): boolean;
   onSilent(): void;
 }
 
@@ -37,11 +39,11 @@ export class SessionLink extends Duplex implements SessionSocket {
   }
 
   /** Call this before the first bytes of the session. */
-  startHeartbeats({ clock, silenceMs, onSilent }: HeartbeatOptions): void {
+  startHeartbeats({ clock, silenceMs, hasOutageEnded, onSilent }: HeartbeatOptions): void {
     const heartbeats = new LinkHeartbeats(silenceMs);
     this.#heartbeats = heartbeats;
     const stop = clock.every(heartbeatMs, () => {
-      const heartbeat = heartbeats.tick();
+      const heartbeat = heartbeats.tick(hasOutageEnded());
       if (heartbeat !== 'silent') return this.#send(heartbeat);
       onSilent();
       this.#socket.destroy();

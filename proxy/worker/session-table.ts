@@ -229,7 +229,7 @@ export class SessionTable implements SessionHost {
       case 'view':
         this.#view = message.view;
         this.#probeWith(message.view.probeQuorum);
-        this.links?.shutOut(message.view.removedNodes ?? []);
+        this.links?.follow(message.view);
         this.#forEach((session) => session.reconsider());
         break;
       case 'gate-changed':

@@ -14,6 +14,9 @@ export const heartbeatMs = 1000;
 /** A node stops writing while the other one's session has this much to read. */
 export const windowBytes: number = 2 * 1024 * 1024;
 
+/** TCP can double an outage, and one of two thirds of the limit must be only a pause. */
+const outageFactor = 1.5;
+
 const Kind = { data: 1, credit: 2, goodbye: 3 } as const;
 const headerBytes = 4;
 const numberMax = 0xff_ffff;
@@ -86,11 +89,13 @@ export class LinkHeartbeats {
 
   /**
    * Call this every `heartbeatMs`. Returns the heartbeat to send. Silence is counted in ticks, so a
-   * process that was paused does not blame its peers.
+   * process that was paused does not blame its peers. `hasOutageEnded`: the other node was
+   * unreachable and is back, so TCP may only be waiting for its next retransmission.
    */
-  tick(): Uint8Array | 'silent' {
+  tick(hasOutageEnded: boolean = false): Uint8Array | 'silent' {
     this.#silentTicks += 1;
-    return this.#silentTicks > this.#silentTicksMax ? 'silent' : headerOf(Kind.credit, 0);
+    const ticksMax = this.#silentTicksMax * (hasOutageEnded ? outageFactor : 1);
+    return this.#silentTicks > ticksMax ? 'silent' : headerOf(Kind.credit, 0);
   }
 
   #readHeaderByte(byte: number): void {

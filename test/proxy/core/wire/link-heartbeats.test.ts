@@ -51,3 +51,9 @@ test('a link is silent only after the whole time without a byte', () => {
   expect([link.tick(), link.tick(), link.tick()]).not.toContain('silent');
   expect(link.tick()).toBe('silent');
 });
+
+test('after an outage of ten seconds, a link waits for a retransmission that takes as long again', () => {
+  const link = new LinkHeartbeats(15_000);
+  const ticks = Array.from({ length: 30 }, (_, second) => link.tick(second >= 10));
+  expect(ticks.indexOf('silent')).toBe(22);
+});
