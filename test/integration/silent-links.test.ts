@@ -35,8 +35,13 @@ beforeAll(async () => {
   const [leader, host, port] = [nodeId('n1'), '127.0.0.1', await lowPort()];
   const leading = await startNode(leader);
   serve(leading, server);
-  const relay = createServer({ noDelay: true }, (near) => {
-    const far = connect({ host, port: leading.proxy.ports.forwardReadWrite, noDelay: true });
+  const relay = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
+    const far = connect({
+      host,
+      port: leading.proxy.ports.forwardReadWrite,
+      allowHalfOpen: true,
+      noDelay: true,
+    });
     relayed = [near, far];
     for (const socket of relayed)
       stack.adopt(socket, (one) => void one.destroy()).on('error', () => undefined);
