@@ -15,7 +15,7 @@ import { startTestMySql, type TestMySql, testInstallation } from '../support/mys
 // tests compare a table with its copy on one real server.
 
 const clock = new SystemClock();
-const hasVectors = !(await testInstallation()).version.startsWith('8.');
+const isMysql8 = (await testInstallation()).version.startsWith('8.');
 const whole = { after: null, upTo: null };
 let mysql: TestMySql;
 let root: Connection;
@@ -76,9 +76,7 @@ test.for([
   ['TIMESTAMP NULL', "'2026-01-02 03:04:05'", "'2026-01-02 03:04:06'"],
   ['TIME(3)', "'-01:02:03.001'", "'-01:02:03.002'"],
   ['YEAR', '2026', '2027'],
-  ...(hasVectors
-    ? [['VECTOR(2)', "STRING_TO_VECTOR('[1, 2]')", "STRING_TO_VECTOR('[1, 3]')"]]
-    : []),
+  ...(!isMysql8 ? [['VECTOR(2)', "STRING_TO_VECTOR('[1, 2]')", "STRING_TO_VECTOR('[1, 3]')"]] : []),
   ['FLOAT', '1234567.875', '1234570'],
   ['LONGBLOB', "REPEAT('x', 2000000)", "CONCAT(v, 'x')"],
   ['LONGTEXT', "'a'", "'A'"],
@@ -133,20 +131,26 @@ test.for(['ENUM', 'SET'])('a value of an %s counts by its text', async (type) =>
   expect(await hashOf('two')).not.toBe(await hashOf('one'));
 });
 
-test.for([
+// MySQL 8 does not tell these members, which docs/operating/check.md names as a limit.
+(isMysql8 ? test.fails : test).for([
   "(v ENUM('it''s', 'a,b', '#'))",
   "(v SET('no', '#'))",
   `(v ENUM(${Array.from({ length: 1200 }, (_, position) => `'${position}'`).join()}, '#'))`,
+])('an emoji in a member counts, although MySQL shows a question mark: %#', expectEmojiToCount);
+
+test.for([
   "(v VARCHAR(9) DEFAULT '#')",
   "(v VARCHAR(9) DEFAULT ('#'))",
   "(v VARCHAR(9), w TEXT AS (CONCAT(v, '#')))",
   "(v VARCHAR(9), CHECK (v <> '#'))",
-])('an emoji in a definition counts, although MySQL shows a question mark: %#', async (text) => {
+])('an emoji in a definition counts, although MySQL shows a question mark: %#', expectEmojiToCount);
+
+async function expectEmojiToCount(text: string) {
   const [one, same] = await digestsOf(text.replace('#', '👍'), text.replace('#', '👍'));
   const [, other] = await digestsOf('(v INT)', text.replace('#', '👎'));
   expect(same).toBe(one);
   expect(other).not.toBe(one);
-});
+}
 
 test('a default that CREATE TABLE … SELECT has copied equals one that was written out', async () => {
   const columns = "(v TEXT DEFAULT ('x'), w INT COMMENT 'why?')";

@@ -427,7 +427,14 @@ test.each(['--binlog-do-db=logged', '--binlog-ignore-db=quiet'])(
 );
 
 test('the settings that give statements another meaning in the cluster are listed', async () => {
-  await using old = await startSource({ series: '5.7', options: ['--default-time-zone=-03:30'] });
+  await using old = await startSource({
+    series: '5.7',
+    options: [
+      '--default-time-zone=-03:30',
+      '--character-set-server=latin1',
+      '--collation-server=latin1_swedish_ci',
+    ],
+  });
   using server = await OldServer.open(addressOf(old, 'managed'));
   const lines: string[] = [];
   const report = { field: (_: string, ...values: readonly string[]) => void lines.push(...values) };

@@ -60,7 +60,7 @@ test.each([
   [
     'given a missing plugin',
     () =>
-      "UPDATE mysql.user SET plugin = 'auth_socket' WHERE User = 'binraft' AND Host = 'localhost'",
+      "UPDATE mysql.user SET plugin = 'auth_socket' WHERE User = 'binraft' AND Host = '127.0.0.1'",
   ],
   ['left without privileges', (name: string) => `REVOKE ALL ON *.* FROM ${name}`],
 ])(

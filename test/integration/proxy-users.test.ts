@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { startTestMySql } from '../support/mysql-server.ts';
+import { startTestMySql, testInstallation } from '../support/mysql-server.ts';
 import { accountBy } from './proxy-support.ts';
 import { makeWritable } from './source-support.ts';
 
@@ -11,7 +11,14 @@ import { makeWritable } from './source-support.ts';
 // does not match binraft's connections.
 
 test('a proxy user becomes another account only if its host fits the connection', async () => {
-  const extraOptions = { check_proxy_users: 'ON', caching_sha2_password_proxy_users: 'ON' };
+  // MySQL 8 has no proxy users for its default plugin.
+  const isOld = (await testInstallation()).version.startsWith('8.');
+  const plugin = isOld ? 'mysql_native_password' : 'caching_sha2_password';
+  const extraOptions = {
+    check_proxy_users: 'ON',
+    loose_mysql_native_password: 'ON',
+    [`${plugin}_proxy_users`]: 'ON',
+  };
   await using server = await startTestMySql({ tuning: { extraOptions } });
   await makeWritable(server);
   const root = await createConnection({
@@ -24,7 +31,7 @@ test('a proxy user becomes another account only if its host fits the connection'
     const names = [`target${index}`, host];
     const user = `proxy${index}`;
     await root.query("CREATE USER ?@? IDENTIFIED BY 'p'", names);
-    await root.query("CREATE USER ? IDENTIFIED BY 'p'", [user]);
+    await root.query(`CREATE USER ? IDENTIFIED WITH ${plugin} BY 'p'`, [user]);
     await root.query('GRANT PROXY ON ?@? TO ?', [...names, user]);
     accounts.push(
       await accountBy(() => {
