@@ -525,7 +525,7 @@ test('a grant on an escaped database name gives access, and one on a pattern is 
 test('every session variable of this MySQL has been examined', async () => {
   await using root = await connectRoot(cluster.node('n1'));
   const [found] = await root.query<RowDataPacket[]>(
-    "SELECT variable_name AS name FROM performance_schema.variables_metadata WHERE variable_scope <> 'GLOBAL'",
+    'SELECT variable_name AS name FROM performance_schema.variables_by_thread WHERE thread_id = PS_CURRENT_THREAD_ID()',
   );
 
   expect(found.length).toBeGreaterThan(100);
