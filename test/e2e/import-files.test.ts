@@ -34,10 +34,18 @@ let plain: Connection;
 let administrator: Connection;
 
 beforeAll(async () => {
+  // These are MySQL's defaults, which some builds change.
+  const options = { character_set_server: 'utf8mb4', collation_server: 'utf8mb4_0900_ai_ci' };
   [stock, cluster] = await Promise.all([
-    StockMySql.start(),
+    StockMySql.start({
+      options: Object.entries(options).map(([name, value]) => `--${name}=${value}`),
+    }),
     // The three nodes of import.test.ts leave these ports of their share free.
-    BinraftCluster.start({ basePort: basePortOf('import') + 300, nodeCount: 1 }),
+    BinraftCluster.start({
+      basePort: basePortOf('import') + 300,
+      nodeCount: 1,
+      settings: JSON.stringify({ mysql: { options } }),
+    }),
   ]);
   const login = {
     host: '127.0.0.1',
