@@ -346,7 +346,7 @@ test('the way back carries only the moved schemas, also after a restart of the s
   await source.restart();
   await ask(
     'cluster',
-    'CREATE USER newcomer',
+    "CREATE USER newcomer IDENTIFIED BY 'A newcomer, no. 1'",
     'GRANT SELECT ON shop.orders TO newcomer',
     'USE shop',
     'CREATE TABLE other.selected SELECT id FROM parent',
