@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtempDisposable, readFile, rm } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
@@ -106,11 +106,8 @@ async function unknownOptions(
     .filter((name) => log.includes(`unknown variable 'loose_${spelledName(name)}=`));
 }
 
-async function trialDirectory({
-  parent = tmpdir(),
-}: TrialContext): Promise<AsyncDisposable & { readonly path: string }> {
-  const path = await mkdtemp(join(parent, 'binraft-trial-'));
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
+function trialDirectory({ parent = tmpdir() }: TrialContext): ReturnType<typeof mkdtempDisposable> {
+  return mkdtempDisposable(join(parent, 'binraft-trial-'));
 }
 
 /** Starts and kills a server, whose data the first call initializes. */
