@@ -30,6 +30,13 @@ export const promotedReplica: Allowance = {
   reason: 'read-only sessions end on the replica that becomes primary',
 };
 
+/** Open transactions end first, and each moved session logs in again. A plain server does nothing. */
+export const switchoverPause: Allowance = {
+  clients: readWriteClients,
+  pauseMs: 2000,
+  reason: 'the read-write port waits during a switchover',
+};
+
 export function noMajority(seconds: number): Allowance {
   const reason = 'the read-write port waits while no majority answers';
   return { clients: readWriteClients, pauseMs: seconds * 1000, reason };
