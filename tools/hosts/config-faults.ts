@@ -26,6 +26,12 @@ const versions: readonly MySqlVersion[] = [
   { major: 99, minor: 0, patch: 0 },
 ];
 
+interface Trial {
+  readonly faults: readonly string[];
+  /** False if a server could still refuse an option. */
+  readonly isTried: boolean;
+}
+
 /**
  * Finds what a start would refuse, and changes nothing. Ports, and members as the log has them, are
  * only known at a start. With `startsServer`, the options are tried on a temporary server.
@@ -33,15 +39,16 @@ const versions: readonly MySqlVersion[] = [
 export async function findConfigFaults(
   configFile: string,
   { terminal, startsServer }: { readonly terminal: Terminal; readonly startsServer: boolean },
-): Promise<{ readonly config: NodeConfig | null; readonly faults: readonly string[] }> {
+): Promise<Trial & { readonly config: NodeConfig | null }> {
   const { input, config, faults } = validateNodeConfig(configFile);
   const all = [
     ...faults,
     ...fileFaults(input, { directory: dirname(configFile), hasData: isClaimed }).refused,
     ...(config === null ? [] : await startFaults(config, terminal)),
   ];
-  if (config !== null && startsServer) all.push(...(await serverFaults(config, terminal)));
-  return { config, faults: all };
+  if (config === null || !startsServer) return { config, faults: all, isTried: false };
+  const trial = await serverFaults(config, terminal);
+  return { config, faults: [...all, ...trial.faults], isTried: trial.isTried };
 }
 
 async function startFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
@@ -67,7 +74,7 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
 }
 
 /** The faults of the allowed options that only the data directory and mysqld can reveal. */
-async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
+async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<Trial> {
   const confinement = await confinementOf(config.mysql.mysqld);
   if (confinement !== null) terminal.line(`warning: mysqld: ${confinement}. ${confinementAdvice}`);
   const all = Object.entries(extraOptions(config));
@@ -76,13 +83,14 @@ async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<rea
   const known = await initialOptionFaults(serverData, options);
   const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
   // No trial is needed if the data directory has refused every option.
-  if (Object.keys(options).length <= known.length && addressKey === undefined) return known;
+  if (Object.keys(options).length <= known.length && addressKey === undefined)
+    return { faults: known, isTried: true };
   const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
   if (installation === null) {
     terminal.line(
       'warning: mysql.options were not tried, because no MySQL server is installed yet',
     );
-    return known;
+    return { faults: known, isTried: false };
   }
   terminal.line(`trying mysql.options on a temporary MySQL ${installation.version} server`);
   const context = { installation, addressKey, clock: new SystemClock() };
@@ -93,7 +101,7 @@ async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<rea
     terminal.line(`refused: ${fault}`);
     faults.push(fault);
   }
-  return faults;
+  return { faults, isTried: true };
 }
 
 function isAllowed([name, value]: readonly [string, string]): boolean {

@@ -71,8 +71,8 @@ async function examineAll(configFile: string, clock: Clock): Promise<readonly Fi
 async function examineSettings(configFile: string, startsServer: boolean): Promise<Finding> {
   const check = 'node.yaml';
   const terminal = { hasColours: false, line: () => undefined, progress: () => undefined };
-  const { faults } = await findConfigFaults(configFile, { terminal, startsServer });
-  if (faults.length === 0) return ok(check, startsServer ? 'valid' : 'valid, not tried on MySQL');
+  const { faults, isTried } = await findConfigFaults(configFile, { terminal, startsServer });
+  if (faults.length === 0) return ok(check, isTried ? 'valid' : 'valid, not tried on MySQL');
   return { check, verdict: 'failed', found: 'a start would fail', advice: faults.join('; ') };
 }
 
