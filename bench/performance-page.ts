@@ -14,6 +14,7 @@ const pageAt = (path: string): string => fileURLToPath(new URL(path, import.meta
 export const resultPages: readonly string[] = [
   pageAt('../docs/performance.md'),
   pageAt('../README.md'),
+  pageAt('results/README.md'),
 ];
 
 /** The fields of a result file that the pages use. */
@@ -53,12 +54,14 @@ export async function pageWithResults(path: string, directory: string): Promise<
     if (stored !== null) results.set(name, stored);
   }
   let page = await readFile(path, 'utf8');
-  for (const { name, comparison, make } of pageTables) {
+  const shown = pageTables.filter(({ name }) => page.includes(`<!-- ${name} -->`));
+  for (const { name, comparison, make } of shown) {
     const table = make(results.get(comparison)?.samples ?? []);
     const text = table.rows.length === 0 ? 'Not measured.' : markdownTable(table);
     page = replaceSection(page, name, text);
   }
-  return replaceSection(page, 'runs', markdownTable(runTable(results)));
+  const runs = [...results].filter(([name]) => shown.some(({ comparison }) => comparison === name));
+  return replaceSection(page, 'runs', markdownTable(runTable(new Map(runs))));
 }
 
 async function readStored(path: string): Promise<Stored | null> {

@@ -3,7 +3,7 @@ import { dataActions, dataSizes } from './data-growth-plan.ts';
 import type { Table } from './report.ts';
 import type { Metric, TurnSample } from './sample.ts';
 
-// The tables of docs/performance.md on the cost of routine actions.
+// The tables of bench/results/README.md on the cost of routine actions.
 
 const terabyteMiB = 1e12 / 1024 ** 2;
 

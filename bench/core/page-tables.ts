@@ -29,7 +29,7 @@ import {
 } from './sample.ts';
 import { spreadOf } from './statistics.ts';
 
-// The tables of the manual and the README. They use the manual's words, and show no targets.
+// The tables of the pages with results. They use the manual's words, and show no targets.
 
 type Samples = readonly TurnSample[];
 /** The rows of a table: what the page calls each contender, or each measure. */
@@ -55,11 +55,14 @@ const writers: Labels = {
   single: 'one MySQL, no replication',
 };
 /** The loads that the README shows. */
-const headlineLoads: readonly (readonly [test: string, profile: Profile, sessions: number])[] = [
-  [insert, loopback, 1],
-  [insert, loopback, 16],
-  [insert, near, 16],
-  [readWrite, loopback, 16],
+const headlineLoads: readonly (readonly [label: string, ours: Series])[] = [
+  ['inserts', { contender: 'binraft', measure: insert, x: 1 }],
+  ['inserts', { contender: 'binraft', measure: insert, x: 16 }],
+  ['transactions', { contender: 'binraft', measure: readWrite, x: 16 }],
+  [
+    "transactions, at a follower's port of binraft",
+    { contender: 'binraft-forwarded', measure: readWrite, x: 16 },
+  ],
 ];
 const mainRatios: readonly (readonly [test: string, profile: Profile, peer: string])[] = [
   [insert, loopback, group],
@@ -154,12 +157,11 @@ function slowedSpeeds(test: string): (samples: Samples) => Table {
 function headline(samples: Samples): Table {
   return {
     headers: ['load', 'sessions', 'binraft', 'Group Replication', 'the same behind MySQL Router'],
-    rows: headlineLoads.map(([test, profile, x]) => {
-      const measure = measureUnder(test, profile);
-      const rates = ['binraft', group, routed]
-        .map((contender) => medianText(samples, { contender, measure, x }, 'throughput'))
+    rows: headlineLoads.map(([label, ours]) => {
+      const rates = [ours.contender, group, routed]
+        .map((contender) => medianText(samples, { ...ours, contender }, 'throughput'))
         .map((text) => (text === '-' ? text : `${text}/s`));
-      return [measureUnder(loads[test] ?? test, profile), String(x), ...rates];
+      return [label, String(ours.x), ...rates];
     }),
   };
 }

@@ -18,3 +18,9 @@ test('the manual and the README show the results that are stored', async () => {
   for (const path of resultPages)
     expect(await pageWithResults(path, defaultOut)).toBe(readFileSync(path, 'utf8'));
 });
+
+test('the comparisons of the manual were measured on one kind of machine', () => {
+  const page = readFileSync(new URL('../../docs/performance.md', import.meta.url), 'utf8');
+
+  expect([...new Set(page.match(/[^|]+ cores, [\d.]+ GiB/g))]).toHaveLength(1);
+});
