@@ -5,8 +5,8 @@ import type { Answer } from './sessions.ts';
 import { renderStatement, type Statement } from './statement.ts';
 
 // Everything in which the cluster may differ from the plain server, or may need a repair. Each
-// entry stands in docs/developing/sql.md or docs/concepts/replica-consistency.md. What is not
-// documented there is a fault, and never belongs here.
+// entry stands in docs/developing/sql.md or docs/known-issues.md. What is not documented there
+// is a fault, and never belongs here.
 
 export interface Refusal {
   readonly code: string;
@@ -106,7 +106,7 @@ export function documentedRepairs(
 
 /**
  * MySQL damages an index on a computed value if rows are written under two settings that give
- * different values, and may then crash. The manual advises one setting, so a case keeps to one.
+ * different values, and may then crash. That is a known issue, so a case keeps to one setting.
  */
 export function endangersIndex({ sql }: Statement, catalog: Catalog): boolean {
   return catalog.flatMap(settingsOfIndexes).some((setting) => sql.includes(setting));
