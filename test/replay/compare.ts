@@ -5,13 +5,12 @@ import { StockReplica } from '../oracle/stock-replica.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { testInstallation } from '../support/mysql-server.ts';
 import { replayCases } from './cases.ts';
-import { renderComparison, resultOf, type SystemResults } from './comparison-tables.ts';
+import { renderSessions, renderTotals, resultOf, type SystemResults } from './comparison-tables.ts';
 import { groupReplication } from './group-replication.ts';
 import type { ReplayCase } from './replay-case.ts';
 
-// `npm run compare:replay` runs all cases on three systems, and rewrites the results in the manual.
+// `npm run compare:replay` runs all cases on three systems, and rewrites the pages of results.
 
-const page = new URL('../../docs/concepts/replay-comparison.md', import.meta.url);
 const heading = '## Results\n\n';
 
 async function runCases(system: string, runner: CaseRunner): Promise<SystemResults> {
@@ -24,6 +23,13 @@ async function runCases(system: string, runner: CaseRunner): Promise<SystemResul
   return { system, results };
 }
 
+function writeResults(path: string, results: string): void {
+  const page = new URL(path, import.meta.url);
+  const [introduction] = readFileSync(page, 'utf8').split(heading);
+  writeFileSync(page, `${introduction}${heading}${results}\n`);
+  process.stdout.write(`Wrote ${page.pathname}\n`);
+}
+
 await using stock = await StockReplica.start();
 await using group = await StockReplica.start(await groupReplication());
 await using cluster = await Oracle.start({ basePort: basePortOf('oracle') });
@@ -33,7 +39,6 @@ const systems = await Promise.all([
   runCases('Group Replication', group),
   runCases('binraft', cluster),
 ]);
-const [introduction] = readFileSync(page, 'utf8').split(heading);
 const { version } = await testInstallation();
-writeFileSync(page, `${introduction}${heading}${renderComparison(systems, version)}\n`);
-process.stdout.write(`The results are in ${page.pathname}\n`);
+writeResults('../../docs/concepts/replay-comparison.md', renderTotals(systems, version));
+writeResults('RESULTS.md', renderSessions(systems));

@@ -30,8 +30,8 @@ export function resultOf({ answers, finds, documented }: Verdict): string {
   return all.length === 0 ? 'equal' : 'equal after a retry';
 }
 
-/** Markdown: the totals, and then a table for each subject. */
-export function renderComparison(systems: readonly SystemResults[], version: string): string {
+/** Markdown: how many sessions had each result. */
+export function renderTotals(systems: readonly SystemResults[], version: string): string {
   const names = systems.map(({ system }) => system);
   const seen = systems.map(({ results }) =>
     [...results.values()].map((result) => result.replace(/ with error.*/, '')),
@@ -40,18 +40,22 @@ export function renderComparison(systems: readonly SystemResults[], version: str
     category,
     ...seen.map((results) => String(results.filter((one) => one === category).length)),
   ]);
+  return [
+    `These are the results of ${replayCases.length} sessions on MySQL ${version}.`,
+    table(['result', ...names], totals),
+  ].join('\n\n');
+}
+
+/** Markdown: a table of sessions for each subject. */
+export function renderSessions(systems: readonly SystemResults[]): string {
+  const names = systems.map(({ system }) => system);
   const rowOf = (one: ReplayCase): readonly string[] => [
     one.report === undefined ? one.name : `${one.name} ([report](${one.report}))`,
     ...systems.map(({ results }) => results.get(one) ?? ''),
   ];
-  return [
-    `These are the results of ${replayCases.length} sessions on MySQL ${version}.`,
-    table(['result', ...names], totals),
-    ...Object.entries(casesBySubject).flatMap(([subject, cases]) => [
-      `### ${subject}`,
-      table(['session', ...names], cases.map(rowOf)),
-    ]),
-  ].join('\n\n');
+  return Object.entries(casesBySubject)
+    .flatMap(([subject, cases]) => [`### ${subject}`, table(['session', ...names], cases.map(rowOf))])
+    .join('\n\n');
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
