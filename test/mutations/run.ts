@@ -6,7 +6,7 @@ import type { Mutation } from './mutation.ts';
 import { mutationOf, mutations } from './mutations.ts';
 import { tableText } from './table.ts';
 
-// npm run test:mutations -- --help; docs/internals/testing.md says what the table means.
+// npm run test:mutations -- --help; test/mutations/DESIGN.md says what the table means.
 
 const usage = `npm run test:mutations -- [options]
   --only ID,…         these mutations only (default: all)
