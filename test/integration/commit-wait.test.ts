@@ -1,7 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Connection, ResultSetHeader } from 'mysql2/promise';
-import { expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { ServerStatus } from '../../mysql-bridge/formats/protocol/constants.ts';
@@ -169,4 +170,43 @@ test('an ordinary commit needs no look at the log, and only a client that asks g
   await node.app.query('SET session_track_gtids = OWN_GTID');
   expect(await hasReport()).toBe(true);
   expect(node.doubts).toEqual([]);
+});
+
+// These are in docs/known-issues.md. The hook keeps any other error from passing for that failure.
+describe.for([
+  // The proxy still holds a commit that directly follows this SET, so the set-up makes that one.
+  [
+    'a session without GTID tracking',
+    insert,
+    `SET session_track_gtids = OFF; ${insert}; TRUNCATE app.t`,
+  ],
+  ['a procedure that then fails', 'CALL app.failing()'],
+  ['a SELECT that writes, without CLIENT_DEPRECATE_EOF', 'SELECT app.writing()'],
+] as const)('with semisync off, the commit of %s', ([, sql, setUp = 'DO 0']) => {
+  let answerBeforeCommit: string | null = null;
+  beforeAll(async () => {
+    await using node = await startNode();
+    await node.committing(
+      node.root.query(`CREATE PROCEDURE app.failing() BEGIN ${insert}; SIGNAL SQLSTATE '45000'; END;
+        CREATE FUNCTION app.writing() RETURNS INT BEGIN ${insert}; RETURN 1; END`),
+    );
+    await node.committing(node.app.query(setUp));
+    await node.root.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
+
+    let answer: string | null = null;
+    const answered = node.app
+      .query(sql)
+      .then(() => 'OK', messageOf)
+      .then((text) => {
+        answer = text;
+      });
+    await until(() => answer !== null || node.doubts.length >= 2);
+    answerBeforeCommit = answer;
+    await node.committing(answered);
+    expect(await scalar(node.root, 'SELECT id FROM app.t')).toBe('1');
+  });
+
+  test.fails('is not answered before the log has it', () => {
+    expect(answerBeforeCommit).toBeNull();
+  });
 });

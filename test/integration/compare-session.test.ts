@@ -131,7 +131,7 @@ test.for(['ENUM', 'SET'])('a value of an %s counts by its text', async (type) =>
   expect(await hashOf('two')).not.toBe(await hashOf('one'));
 });
 
-// MySQL 8 does not tell these members, which docs/operating/check.md names as a limit.
+// MySQL 8 does not tell these members, which is in docs/known-issues.md.
 (isMysql8 ? test.fails : test).for([
   "(v ENUM('it''s', 'a,b', '#'))",
   "(v SET('no', '#'))",

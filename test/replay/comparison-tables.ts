@@ -54,7 +54,10 @@ export function renderSessions(systems: readonly SystemResults[]): string {
     ...systems.map(({ results }) => results.get(one) ?? ''),
   ];
   return Object.entries(casesBySubject)
-    .flatMap(([subject, cases]) => [`### ${subject}`, table(['session', ...names], cases.map(rowOf))])
+    .flatMap(([subject, cases]) => [
+      `### ${subject}`,
+      table(['session', ...names], cases.map(rowOf)),
+    ])
     .join('\n\n');
 }
 

@@ -6,7 +6,7 @@ import { clusterReport, forgetStoppedCluster } from './cluster-report.ts';
 
 beforeEach(({ task, onTestFailed }) => {
   forgetStoppedCluster();
-  onTestFailed(() => printFailure(task));
+  if (!task.fails) onTestFailed(() => printFailure(task));
 });
 
 // The errors of a file itself are those of its hooks, such as a cluster that did not start.
