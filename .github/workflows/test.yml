@@ -72,6 +72,8 @@ jobs:
           # Every other night, test:full runs on MySQL 8.4.
           if [ "$TIER" = test:full ] && (($(date +%-j) % 2 == 1)); then options+=(--mysql 8.4); fi
           npm run "$TIER" -- "${options[@]}"
+      - if: ${{ !cancelled() && env.TIER == 'test:full' }}
+        run: npm run test:long -- seeds
       - if: failure()
         uses: actions/upload-artifact@v5
         with:

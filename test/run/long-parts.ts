@@ -14,16 +14,7 @@ function load(program: string): readonly string[] {
 
 /** The parts of `npm run test:long`. Each command exits with a status other than 0 on a finding. */
 export const longParts: Readonly<Record<string, readonly string[]>> = {
-  'raft-seeds': script('simulate --scenario raft --seeds 5000 --jobs 2'),
-  'cluster-seeds': script('simulate --scenario cluster --seeds 3000 --jobs 2'),
-  'repair-seeds': script('simulate --scenario repair --seeds 1000 --jobs 2'),
-  'damage-seeds': script('simulate --scenario damage --seeds 100 --jobs 2'),
-  'last-copy-seeds': script('simulate --scenario last-copy --seeds 100 --jobs 2'),
-  'flow-seeds': script('simulate --scenario flow --seeds 100 --jobs 2'),
-  'reactions-seeds': script('simulate --scenario reactions --seeds 100 --jobs 2'),
-  'declared-seeds': script('simulate --scenario declared --seeds 100 --jobs 2'),
-  'log-damage-seeds': script('simulate --scenario log-damage --seeds 100 --jobs 2'),
-  'sites-seeds': script('simulate --scenario sites --seeds 100 --jobs 2'),
+  seeds: script('simulate --minutes 20 --jobs 2 --no-shrink'),
   mutations: script('test:mutations'),
   'mutations-replay': script('test:mutations:replay'),
   // One step deeper, the states exceed their maximum, and the run has no verdict.

@@ -4,14 +4,15 @@ import { readRegression, writeRegression } from './regression.ts';
 import { replayCommand } from './replay-command.ts';
 import { runPlan } from './run-plan.ts';
 import { scenarioNames, scenarioOf } from './scenarios.ts';
+import { gapsOf, search } from './search.ts';
 import { shrink } from './shrink.ts';
-import type { Task } from './worker.ts';
 import { type TaskResult, WorkerPool } from './worker-pool.ts';
 
-// npm run simulate -- --help; docs/internals/testing.md says how to read what it prints.
+// npm run simulate -- --help; test/simulation/DESIGN.md says how to read what it prints.
 
 const usage = `npm run simulate -- [options]
   --seeds N         how many seeds (default 100; 1 with --seed)
+  --minutes M       start seeds for that long instead: of all scenarios, unless one is named
   --seed S          the first seed; without it the clock chooses, and the choice is printed
   --jobs J          processes (default 1)
   --nodes 3|5|7     size of the cluster (default: the seed draws it)
@@ -29,9 +30,11 @@ const shrunkMax = 3;
 const progressMs = 5000;
 
 interface Settings {
-  readonly scenario: string;
+  readonly scenarios: readonly string[];
   readonly firstSeed: number;
   readonly seeds: number;
+  /** A budget of time, which replaces the number of seeds. */
+  readonly minutes: number | null;
   readonly jobs: number;
   readonly overrides: PlanOverrides;
   readonly log: 'short' | 'full' | null;
@@ -54,20 +57,21 @@ async function main(): Promise<number> {
     print(usage);
     return 0;
   }
-  return settings.plan !== null || settings.seeds === 1
-    ? await runOne(settings)
-    : await runMany(settings);
+  // Only a search shrinks and saves its failures.
+  const isOneSeed = settings.minutes === null && settings.seeds === 1 && !settings.isSaving;
+  return settings.plan !== null || isOneSeed ? await runOne(settings) : await runMany(settings);
 }
 
 function readSettings(): Settings | null {
   const { values } = parseArgs({
     options: {
       seeds: { type: 'string' },
+      minutes: { type: 'string' },
       seed: { type: 'string' },
       jobs: { type: 'string', default: '1' },
       nodes: { type: 'string' },
       seconds: { type: 'string' },
-      scenario: { type: 'string', default: scenarioNames.at(-1) ?? '' },
+      scenario: { type: 'string' },
       log: { type: 'string' },
       plan: { type: 'string' },
       save: { type: 'boolean', default: false },
@@ -76,9 +80,6 @@ function readSettings(): Settings | null {
     },
   });
   if (values.help) return null;
-  if (!scenarioNames.includes(values.scenario)) {
-    throw new RangeError(`no scenario is called ${values.scenario}`);
-  }
   if (values.log !== undefined && values.log !== 'short' && values.log !== 'full') {
     throw new RangeError(`--log is short or full, not ${values.log}`);
   }
@@ -88,8 +89,13 @@ function readSettings(): Settings | null {
   }
   const seconds = wholeNumber('seconds', values.seconds);
   const firstSeed = wholeNumber('seed', values.seed);
+  const minutes = wholeNumber('minutes', values.minutes);
+  if (minutes !== null && (values.seeds ?? values.plan ?? values.log) !== undefined) {
+    throw new RangeError('--minutes cannot be combined with --seeds, --plan or --log');
+  }
   return {
-    scenario: values.scenario,
+    scenarios: chooseScenarios(values.scenario, minutes),
+    minutes,
     firstSeed: firstSeed ?? Date.now() % 1_000_000_000,
     seeds: wholeNumber('seeds', values.seeds) ?? (firstSeed === null ? 100 : 1),
     jobs: wholeNumber('jobs', values.jobs) ?? 1,
@@ -99,6 +105,12 @@ function readSettings(): Settings | null {
     isShrinking: !values['no-shrink'],
     isSaving: values.save,
   };
+}
+
+function chooseScenarios(name: string | undefined, minutes: number | null): readonly string[] {
+  if (name === undefined) return minutes === null ? scenarioNames.slice(-1) : scenarioNames;
+  if (!scenarioNames.includes(name)) throw new RangeError(`no scenario is called ${name}`);
+  return [name];
 }
 
 function wholeNumber(name: string, text: string | undefined): number | null {
@@ -112,7 +124,8 @@ function wholeNumber(name: string, text: string | undefined): number | null {
 
 /** Runs in this process, with the trace as it comes. */
 async function runOne(settings: Settings): Promise<number> {
-  const { scenario, firstSeed, overrides, log } = settings;
+  const { firstSeed, overrides, log } = settings;
+  const [scenario = ''] = settings.scenarios;
   const plan = settings.plan ?? scenarioOf(scenario).draw(firstSeed, overrides);
   const { report, lines } = await runPlan(plan, {
     linesMax: log === null ? 60 : 0,
@@ -130,38 +143,41 @@ async function runOne(settings: Settings): Promise<number> {
 }
 
 async function runMany(settings: Settings): Promise<number> {
-  const { scenario, firstSeed, seeds, jobs } = settings;
-  print(`${seeds} seeds from ${firstSeed}, scenario ${scenario}, ${jobs} jobs`);
+  const { scenarios, firstSeed, seeds, minutes, jobs, overrides } = settings;
+  const budget = minutes === null ? `${seeds} seeds` : `${minutes} min of seeds`;
+  print(`${budget} from ${firstSeed}, scenario ${scenarios.join(', ')}, ${jobs} jobs`);
   await using pool = new WorkerPool(jobs);
-  const startedMs = Date.now();
-  const totals: Record<string, number> = {};
+  const startedMs = performance.now();
+  const elapsedSeconds = (): number => Math.floor((performance.now() - startedMs) / 1000);
+  const again = ({ plan }: TaskResult): string => replayCommand({ ...plan, overrides });
   const failures: TaskResult[] = [];
   let done = 0;
-  let simulatedMs = 0;
-  const speed = (): string => `${((done * 1000) / (Date.now() - startedMs)).toFixed(1)} seeds/s`;
   const timer = setInterval(() => {
-    process.stderr.write(`${done}/${seeds} seeds, ${failures.length} failed, ${speed()}\n`);
+    process.stderr.write(`${done} seeds in ${elapsedSeconds()} s, ${failures.length} failed\n`);
   }, progressMs);
-  await pool.runAll(tasksOf(settings), (result) => {
-    done += 1;
-    simulatedMs += result.report.simulatedMs;
-    for (const [name, count] of Object.entries(result.report.counts)) {
-      totals[name] = (totals[name] ?? 0) + count;
-    }
-    if (result.report.violation === null) return;
-    failures.push(result);
-    print(`seed ${result.plan.seed} BROKEN ${result.report.violation.message}`);
-    print(`  again: ${replayCommand({ ...settings, seed: result.plan.seed })}`);
+  const tallies = await search(pool, {
+    ...settings,
+    hasBudget: (started) => (minutes === null ? started < seeds : elapsedSeconds() < minutes * 60),
+    onResult(result) {
+      done += 1;
+      if (result.report.violation === null) return;
+      failures.push(result);
+      print(`seed ${result.plan.seed} BROKEN ${result.report.violation.message}`);
+      print(`  again: ${again(result)}`);
+    },
   });
   clearInterval(timer);
-  print(`${done} seeds, ${Math.round(simulatedMs / 1000)} simulated seconds, ${speed()}`);
-  print(totalsText(totals));
+  for (const tally of tallies) {
+    const simulated = Math.round(tally.simulatedMs / 1000);
+    print(`${tally.scenario}: ${tally.seeds} seeds, ${simulated} simulated seconds`);
+    if (tallies.length === 1) print(totalsText(tally.counts));
+  }
   if (settings.isShrinking) await shrinkAll(settings, pool, failures.slice(0, shrunkMax));
-  const missing = scenarioOf(scenario).missingIn?.(totals, done) ?? [];
-  for (const sentence of missing) print(`TOO LITTLE ${sentence}`);
+  const gaps = tallies.flatMap(gapsOf);
+  for (const gap of gaps) print(`TOO LITTLE ${gap}`);
   print(`${failures.length} of ${done} seeds broke a rule`);
-  for (const { plan } of failures) print(`  ${replayCommand({ ...settings, seed: plan.seed })}`);
-  return failures.length + missing.length === 0 ? 0 : 1;
+  for (const failure of failures) print(`  ${again(failure)}`);
+  return failures.length + gaps.length === 0 ? 0 : 1;
 }
 
 async function shrinkAll(
@@ -186,12 +202,6 @@ async function shrinkAll(
     } else {
       print(JSON.stringify(regression));
     }
-  }
-}
-
-function* tasksOf({ scenario, firstSeed, seeds, overrides }: Settings): Generator<Task> {
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed += 1) {
-    yield { kind: 'seed', scenario, seed, overrides };
   }
 }
 
