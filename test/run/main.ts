@@ -1,8 +1,9 @@
 import { mkdirSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { type RunOptions, tierCommand } from './options.ts';
 import { chooseMysql } from './other-mysql.ts';
+import { PassedParts } from './passed-parts.ts';
 import { runTestPlan } from './run-plan.ts';
 import { summaryText } from './summary.ts';
 import { nameOf, type Part, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
@@ -12,17 +13,25 @@ import { nameOf, type Part, partsAbout, partsOfShard, stagesOf, tiers } from './
 const [script = '', ...args] = process.argv.slice(2);
 const command = tierCommand(`npm run ${script} --`).parse(args, { from: 'user' });
 const options = command.opts<RunOptions>();
-const parts = selectParts(tiers[script] ?? command.error(`error: there is no tier '${script}'`));
+const chosen = selectParts(tiers[script] ?? command.error(`error: there is no tier '${script}'`));
+const directory = resolve('test-results');
+const mysql = options.mysql ?? (process.env['BINRAFT_MYSQLD'] || 'default');
+const passed = new PassedParts(join(directory, 'passed', encodeURIComponent(`${script}-${mysql}`)));
+const parts = chosen.filter(
+  (part) => !options.continue || passed.passedAtMs(nameOf(part)) === null,
+);
 
 if (options.list) {
   for (const part of parts) process.stdout.write(`${nameOf(part)}\n`);
 } else {
   if (options.deadlineScale) process.env['BINRAFT_TEST_DEADLINE_SCALE'] = options.deadlineScale;
   if (options.mysql !== undefined) await useMysql(options.mysql);
-  const directory = resolve('test-results');
+  for (const part of parts) passed.delete(nameOf(part));
+  reportEarlierPasses();
   mkdirSync(directory, { recursive: true });
   const result = await runTestPlan(stagesOf(parts), {
     directory,
+    passed,
     isCi: process.env['CI'] === 'true',
   });
   process.stdout.write(summaryText(result));
@@ -41,6 +50,16 @@ function selectParts(all: readonly Part[]): readonly Part[] {
   const selected = options.shard === undefined ? wanted : partsOfShard(wanted, options.shard);
   if (selected.length === 0) command.error('error: this shard is empty; use fewer shards');
   return selected;
+}
+
+/** A pass outlives changes of the code, so the reader must see how old it is. */
+function reportEarlierPasses(): void {
+  const timesMs = chosen.flatMap((part) => passed.passedAtMs(nameOf(part)) ?? []);
+  if (timesMs.length === 0) return;
+  const since = new Date(Math.min(...timesMs)).toISOString();
+  process.stdout.write(
+    `${timesMs.length} of ${chosen.length} parts have passed since ${since}, and are left out.\n`,
+  );
 }
 
 async function useMysql(which: string): Promise<void> {

@@ -12,6 +12,7 @@ export interface RunOptions {
   readonly shard?: Shard;
   readonly mysql?: string;
   readonly deadlineScale?: string;
+  readonly continue?: boolean;
   readonly list?: boolean;
 }
 
@@ -27,6 +28,7 @@ export function tierCommand(name: string): Command {
       'multiply the deadlines of test clusters (default: 4)',
       parseScale,
     )
+    .option('--continue', 'leave out the parts whose last run with this MySQL has passed')
     .option('--list', 'print the names of the parts, and run nothing')
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2));
 }

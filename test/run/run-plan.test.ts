@@ -1,20 +1,29 @@
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { PassedParts } from './passed-parts.ts';
 import { runTestPlan } from './run-plan.ts';
 import type { Stage } from './stage.ts';
 import { summaryText } from './summary.ts';
+import { stagesOf } from './tiers.ts';
 
 function shell(name: string, script: string): Stage {
   return { name, command: { program: ['sh', '-c', script] } };
 }
 
-async function summaryOf(plan: readonly Stage[], isCi = false): Promise<string> {
+async function summaryOf(
+  plan: readonly Stage[],
+  isCi = false,
+  record?: PassedParts,
+): Promise<string> {
   using directory = temporaryDirectory();
   // What these stages print would pass for output of the real run.
   using _silenced = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  return summaryText(await runTestPlan(plan, { directory: directory.path, isCi, stdio: 'ignore' }));
+  const passed = record ?? new PassedParts(directory.path);
+  return summaryText(
+    await runTestPlan(plan, { directory: directory.path, passed, isCi, stdio: 'ignore' }),
+  );
 }
 
 test('a failed prerequisite ends the run, and the summary names what was left out', async () => {
@@ -60,4 +69,45 @@ test('the processor time of a file includes the programs that it starts, and no 
   const seconds = (name: string): number =>
     Number(new RegExp(` 0:(\\d+) +\\S*${name}`).exec(summary)?.[1]);
   expect(seconds('busy.test'), summary).toBeGreaterThan(seconds('idle.test') + 1);
+});
+
+/** Runs the test files in one stage, and returns the names of those that are recorded as passed. */
+async function recordedOf(files: Readonly<Record<string, string>>): Promise<readonly string[]> {
+  using root = temporaryDirectory();
+  const pathOf = (name: string): string => join(root.path, `${name}.test.js`);
+  for (const [name, text] of Object.entries(files)) writeFileSync(pathOf(name), text);
+  const passed = new PassedParts(join(root.path, 'passed'));
+
+  await summaryOf(stagesOf(['--globals', '--maxWorkers=2', `--root=${root.path}`]), false, passed);
+
+  return Object.keys(files).filter(
+    (name) => passed.passedAtMs(relative(process.cwd(), pathOf(name))) !== null,
+  );
+}
+
+const good = "test('passes', () => {});";
+
+test('a file is recorded as passed only if nothing in it has failed or was skipped', async () => {
+  const recorded = await recordedOf({
+    good,
+    knownIssue: "test.fails('is known', () => expect(1).toBe(2));",
+    failing: `${good} test('fails', () => expect(1).toBe(2));`,
+    skipping: `${good} test('needs a tool', ({ skip }) => skip());`,
+    failingHook: `${good} afterAll(() => expect(1).toBe(2));`,
+    unloadable: "import './missing.js';",
+    rejecting:
+      "test('leaks', () => new Promise((end) => { Promise.reject(new Error()); setTimeout(end, 50); }));",
+  });
+
+  expect(recorded).toEqual(['good', 'knownIssue']);
+});
+
+test('a file stays recorded when the run is killed after it', async () => {
+  const killing = `import { readdirSync } from 'node:fs';
+    test('kills its vitest', async () => {
+      await vi.waitFor(() => expect(readdirSync(process.env.BINRAFT_TEST_PASSED)).toHaveLength(1), 60_000);
+      for (const pid of [process.ppid, process.pid]) process.kill(pid, 'SIGKILL');
+    }, 0);`;
+
+  expect(await recordedOf({ good, killing })).toEqual(['good']);
 });

@@ -1,3 +1,4 @@
+import { isExpectedSkip } from './expected-skips.ts';
 import { runStage, type StageOptions } from './run-stage.ts';
 import type { Stage } from './stage.ts';
 import type { RunResult, StageResult } from './summary.ts';
@@ -7,12 +8,6 @@ export interface PlanOptions extends StageOptions {
   readonly isCi: boolean;
 }
 
-/** No run can be both root and an ordinary user, so these titles may be skipped in CI. */
-const expectedSkips: readonly string[] =
-  process.getuid?.() === 0
-    ? ['directory without write access is refused']
-    : ['files that root writes belong to the owner of the directory'];
-
 export async function runTestPlan(
   plan: readonly Stage[],
   options: PlanOptions,
@@ -21,7 +16,9 @@ export async function runTestPlan(
   const stages: StageResult[] = [];
   for (const stage of plan) {
     const result = await runStage(stage, options);
-    stages.push(options.isCi ? withSkipsFailed(result) : result);
+    const strict = withSkipsFailed(result);
+    if (!stage.hasFileParts && strict.failed.length === 0) options.passed.add(stage.name);
+    stages.push(options.isCi ? strict : result);
     if (stage.isPrerequisite && result.failed.length > 0) break;
   }
   const notRun = plan.slice(stages.length).map(({ name }) => name);
@@ -29,11 +26,10 @@ export async function runTestPlan(
 }
 
 function withSkipsFailed(result: StageResult): StageResult {
-  const isExpected = (name: string): boolean => expectedSkips.some((title) => name.endsWith(title));
-  const unexpected = result.skipped.filter((name) => !isExpected(name));
+  const unexpected = result.skipped.filter((name) => !isExpectedSkip(name));
   return {
     ...result,
     failed: [...result.failed, ...unexpected.map((name) => `skipped in CI: ${name}`)],
-    skipped: result.skipped.filter(isExpected),
+    skipped: result.skipped.filter(isExpectedSkip),
   };
 }

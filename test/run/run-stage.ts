@@ -5,12 +5,14 @@ import { cpus } from 'node:os';
 import { join, relative } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { mysqldOfSeries } from './other-mysql.ts';
+import type { PassedParts } from './passed-parts.ts';
 import type { Stage } from './stage.ts';
 import type { StageOutcome, StageResult } from './summary.ts';
 
 export interface StageOptions {
   /** Where the reports of vitest are kept. */
   readonly directory: string;
+  readonly passed: PassedParts;
   /** Whether the output of a stage goes to the terminal, as it does by default. */
   readonly stdio?: 'inherit' | 'ignore';
 }
@@ -42,8 +44,8 @@ export async function runStage(stage: Stage, options: StageOptions): Promise<Sta
 }
 
 async function runCommandOf(
-  { name, command, mysqlSeries, environment }: Stage,
-  { directory, stdio = 'inherit' }: StageOptions,
+  { name, command, mysqlSeries, environment, hasFileParts }: Stage,
+  { directory, passed, stdio = 'inherit' }: StageOptions,
 ): Promise<StageOutcome> {
   const env = { ...process.env, ...environment };
   try {
@@ -54,10 +56,12 @@ async function runCommandOf(
   const reportPath = join(directory, `${name}.json`);
   const timesPath = join(directory, `${name}-times.json`);
   env['BINRAFT_TEST_TIMES'] = timesPath;
+  env['BINRAFT_TEST_PASSED'] = passed.directory;
   for (const path of [reportPath, timesPath]) rmSync(path, { force: true });
   const reporters = [
     '--reporter=default',
     `--reporter=${join(import.meta.dirname, 'file-times.ts')}`,
+    ...(hasFileParts ? [`--reporter=${join(import.meta.dirname, 'passed-files.ts')}`] : []),
     '--reporter=json',
     `--outputFile.json=${reportPath}`,
   ];

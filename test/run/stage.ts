@@ -5,6 +5,8 @@ export interface Stage {
   readonly command:
     | { readonly program: readonly string[] }
     | { readonly vitest: readonly string[] };
+  /** Each test file is a part of its own. Otherwise the whole stage is one part. */
+  readonly hasFileParts?: boolean;
   /** The run ends if this stage fails, because later stages would report the same fault. */
   readonly isPrerequisite?: boolean;
   /** The MySQL series for this stage, if not the MySQL of the run. */

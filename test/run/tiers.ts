@@ -66,5 +66,6 @@ export function partsOfShard(parts: readonly Part[], { number, count }: Shard): 
 export function stagesOf(parts: readonly Part[]): readonly Stage[] {
   const files = parts.filter((part) => typeof part === 'string');
   const stages = parts.filter((part) => typeof part !== 'string');
-  return files.length === 0 ? stages : [{ name: 'servers', command: { vitest: files } }, ...stages];
+  const servers = { name: 'servers', command: { vitest: files }, hasFileParts: true };
+  return files.length === 0 ? stages : [servers, ...stages];
 }
