@@ -30,7 +30,9 @@ export const promotedReplica: Allowance = {
   reason: 'read-only sessions end on the replica that becomes primary',
 };
 
-/** Open transactions end first, and each moved session logs in again. A plain server does nothing. */
+/**
+ * Open transactions end first, and each moved session logs in again. A plain server does nothing.
+ */
 export const switchoverPause: Allowance = {
   clients: readWriteClients,
   pauseMs: 2000,
