@@ -294,8 +294,8 @@ export const nodeSchema = z
         /** If this or `kept` is set, the node keeps standing snapshots, at most this old. */
         everyHours: z.number().min(0.001).max(100_000).nullable().default(null),
         kept: z.int().min(1).max(100).nullable().default(null),
-        /** The most log that is kept for a member, a backup or a replica that is down. */
-        heldLogMiB: z.int().min(0).max(1_073_741_824).default(10_240),
+        /** The most log that is kept for an absent member or reader; null: it follows the disk. */
+        heldLogMiB: z.int().min(0).max(1_073_741_824).nullable().default(null),
         /** Where snapshots are written; null: in the data directory. */
         directory: z.string().regex(/^\//, 'an absolute path').nullable().default(null),
         mebibytesPerSecond: z.int().min(1).max(100_000).default(50),

@@ -38,6 +38,7 @@ import type { NodeLogStore, NodeSource, NodeTransport } from '../world.ts';
 const mebibyte = 1024 * 1024;
 const pollMs = 5000;
 const logBytesMin = 32 * mebibyte;
+const heldLogMiBMin = 10_240;
 /** For a node with standing snapshots whose `node.yaml` does not set them. */
 const standingDefaults = { everyHours: 24, kept: 2 } as const;
 
@@ -206,7 +207,8 @@ export function snapshotLimits({ snapshots }: NodeConfig): SnapshotLimits {
     kept: snapshots.kept ?? standingDefaults.kept,
     isStandingAskedFor: snapshots.everyHours !== null || snapshots.kept !== null,
     logBytesMin,
-    heldLogBytes: snapshots.heldLogMiB * mebibyte,
+    heldLogBytes: (snapshots.heldLogMiB ?? heldLogMiBMin) * mebibyte,
+    isHeldLogFixed: snapshots.heldLogMiB !== null,
     bytesPerSecond: snapshots.mebibytesPerSecond * mebibyte,
     pollMs,
   };

@@ -3,9 +3,15 @@ import type { CommittedMark } from '../ledger/committed-marks.ts';
 import { encodeCheckpoint } from '../ledger/ledger-checkpoint.ts';
 import { markOf } from '../ledger/ledger-start.ts';
 import { isServerReady } from '../role/core/role-servers.ts';
-import { logBudget, retainedLogBytes } from './core/disk-space.ts';
-import type { HoldClaim } from './core/log-holds.ts';
-import { claimsOf, isWithinLimits, MemberHolds, oldestHold } from './core/log-holds.ts';
+import { heldBytesMax, logBudget, retainedLogBytes } from './core/disk-space.ts';
+import {
+  claimsOf,
+  type HoldClaim,
+  isWithinLimits,
+  MemberHolds,
+  oldestHold,
+  snapshotClaim,
+} from './core/log-holds.ts';
 import { keptSnapshots, keptTemporarily } from './core/snapshot-policy.ts';
 import type { LogHold, SnapshotLabel, SnapshotPeer } from './core/snapshot-status.ts';
 import type { LogStart } from './log-start.ts';
@@ -27,6 +33,7 @@ interface Retention {
 
 interface LogSize {
   readonly logBytes: number;
+  readonly freeBytes: number;
   readonly budgetBytes: number;
 }
 
@@ -36,6 +43,8 @@ export class LogCompactor {
   readonly #memory: SnapshotMemory;
   readonly #members = new MemberHolds();
   #hold: LogHold | null = null;
+  /** The size of the tables, while a member is far behind; otherwise 0. */
+  #tableBytes = 0;
   /** The ledger is ahead of MySQL, so its record waits here until MySQL has applied as much. */
   #nextStart: Omit<LogStart, 'membership'> | null = null;
   /** Likewise, the point up to which a damaged log will be compacted. */
@@ -55,8 +64,13 @@ export class LogCompactor {
     const { bridge, limits, logBytesAfter, storage } = this.#parts;
     const logBytes = await logBytesAfter(0);
     const freeBytes = (await storage.freeBytes()).log;
-    const size = { logBytes, budgetBytes: logBudget({ ...limits, logBytes, freeBytes }) };
-    const granted = await this.#granted(this.#claims(peers, pendingIndex), size);
+    const budgetBytes = logBudget({ ...limits, logBytes, freeBytes });
+    const size = { logBytes, freeBytes, budgetBytes };
+    const members = this.#members.observe(peers, this.#parts.raft.status);
+    const granted = [
+      ...(await this.#granted(members, { ...size, cloneBytes: await this.#cloneBytes(members) })),
+      ...(await this.#granted(this.#otherClaims(pendingIndex), { ...size, cloneBytes: Infinity })),
+    ];
     // Rather than fill its disk, a node does without a standing snapshot.
     const isOverBudget = this.#memory.mayGoWithout && logBytes > size.budgetBytes;
     const own =
@@ -208,24 +222,40 @@ export class LogCompactor {
     return keptTemporarily({ trusted, backedUp, nowMs: clock.wallMs(), ageMsMax: limits.everyMs });
   }
 
-  #claims(peers: readonly SnapshotPeer[], pendingIndex: number | null): readonly HoldClaim[] {
-    const { clock, raft } = this.#parts;
+  /** Measuring reads every directory, so it is done only when a hold would otherwise end. */
+  async #cloneBytes(members: readonly HoldClaim[]): Promise<number> {
+    const { limits, logBytesAfter, raft, storage } = this.#parts;
+    if (limits.isHeldLogFixed) return 0;
+    const { firstIndex, lastIndex } = raft.status;
+    const limited = members.filter((one) => !one.isUnlimited && one.index >= firstIndex - 1);
+    const bytes = await logBytesAfter(Math.min(lastIndex, ...limited.map(({ index }) => index)));
+    if (bytes <= limits.heldLogBytes) this.#tableBytes = 0;
+    else if (bytes > this.#tableBytes) this.#tableBytes = await storage.server.tableBytes();
+    return this.#tableBytes;
+  }
+
+  #otherClaims(pendingIndex: number | null): readonly HoldClaim[] {
+    const { clock } = this.#parts;
     const pending = pendingIndex === null ? [] : [pendingIndex];
+    const temporary = this.#memory.trusted.filter(({ index }) => this.#temporary.includes(index));
     return [
-      ...this.#members.observe(peers, raft.status),
       ...this.#memory.known.readers.flatMap((position) => claimsOf(position, clock.wallMs())),
-      ...this.#temporary.map((index) => ({ by: 'the newest snapshot', index, isUnlimited: false })),
+      ...temporary.map((snapshot) => snapshotClaim(snapshot, clock.wallMs())),
       ...pending.map((index) => ({ by: 'a copy that is under way', index, isUnlimited: true })),
     ];
   }
 
   /** Returns the claims that are within the limits, and whose entries are still in the log. */
-  async #granted(claims: readonly HoldClaim[], size: LogSize): Promise<readonly LogHold[]> {
+  async #granted(
+    claims: readonly HoldClaim[],
+    size: LogSize & { readonly cloneBytes: number },
+  ): Promise<readonly LogHold[]> {
     const { limits, logBytesAfter, raft } = this.#parts;
+    const bytesMax = heldBytesMax({ ...limits, ...size });
     const granted: LogHold[] = [];
     for (const claim of claims.filter(({ index }) => index >= raft.status.firstIndex - 1)) {
       const { by, index } = claim;
-      const sizes = { ...size, bytesMax: limits.heldLogBytes, bytes: await logBytesAfter(index) };
+      const sizes = { ...size, bytesMax, bytes: await logBytesAfter(index) };
       if (isWithinLimits(claim, sizes)) granted.push({ by, index });
     }
     return granted;

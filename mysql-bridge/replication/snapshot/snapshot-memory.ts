@@ -111,10 +111,10 @@ export class SnapshotMemory {
     return this.#known.readers.flatMap((reader) => copiedBy(reader, nowMs) ?? []);
   }
 
-  /** The indexes of the snapshots that a backup has copied, or has given up. */
+  /** The indexes of the snapshots that a backup has copied or given up. Silence is neither. */
   get backedUp(): readonly number[] {
-    const { readSnapshots } = this;
-    return this.#everRead.filter((index) => !readSnapshots.includes(index));
+    const named = this.#known.readers.map(({ snapshotIndex }) => snapshotIndex);
+    return this.#everRead.filter((index) => !named.includes(index));
   }
 
   /** Whether a server can begin from this copy, and go on with this node's log. */

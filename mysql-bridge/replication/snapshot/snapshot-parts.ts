@@ -22,8 +22,10 @@ export interface SnapshotLimits {
   readonly isStandingAskedFor: boolean;
   /** See `logBudget`. */
   readonly logBytesMin: number;
-  /** The most log that is retained for an absent member or reader. */
+  /** The log that is retained for an absent member or reader. See `heldBytesMax`. */
   readonly heldLogBytes: number;
+  /** The operator has set `heldLogBytes`, so no more is retained on a large disk. */
+  readonly isHeldLogFixed: boolean;
   readonly bytesPerSecond: number;
   /** The poll interval. */
   readonly pollMs: number;

@@ -43,6 +43,7 @@ export async function writeCopy(
   { serverDirectory, mebibytesPerSecond, clock }: CopyOptions,
 ): Promise<SnapshotManifest> {
   const { head, source, confirm } = task;
+  const begunMs = clock.monotonicMs();
   const failed = new AbortController();
   const signal = AbortSignal.any([task.signal, failed.signal]);
   const destination = join(directory, 'data');
@@ -67,7 +68,8 @@ export async function writeCopy(
   });
   const rootPassword =
     source.kind === 'own' ? await readRootPassword(serverDirectory) : source.offer.rootPassword;
-  const manifest = { ...head, reachesAtMost, rootPassword, files };
+  const tookMs = Math.round(clock.monotonicMs() - begunMs);
+  const manifest = { ...head, tookMs, reachesAtMost, rootPassword, files };
   await replaceFile(join(directory, manifestName), encodeManifest(manifest));
   return manifest;
 }

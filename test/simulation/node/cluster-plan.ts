@@ -139,7 +139,7 @@ function withSnapshots(plan: RunPlan, random: SeededRandom): RunPlan {
     ...plan.knobs,
     snapshotEveryBytes: pickFrom(random, [1, 5_000, 20_000]),
     snapshotsKept: random.below(1, 3),
-    heldLogBytes: pickFrom(random, [0, 1, 1, 20_000]),
+    heldLogBytes: pickFrom(random, [0, 1, 1, growingHoldBytes]),
     snapshotPieceMs: pickFrom(random, [5, 50, 300]),
   };
   return withSometimes({ ...plan, knobs }, random, snapshotFaultKinds, {
@@ -275,12 +275,16 @@ function hasSmallDisks(plan: RunPlan): boolean {
   return needed.every((knob) => knobOf(plan, knob) === 1) && knobOf(plan, 'hasWitness') === 0;
 }
 
+/** With this value of `heldLogBytes`, the limit grows with the disk and the tables. */
+const growingHoldBytes = 19_000;
+
 function snapshotsOf(plan: RunPlan): NodeSettings['snapshots'] {
   return {
     // With 0, nodes take no snapshots by themselves.
     everyLogBytes: knobOf(plan, 'snapshotEveryBytes'),
     kept: knobOf(plan, 'snapshotsKept') || 2,
     heldLogBytes: knobOf(plan, 'heldLogBytes') || Infinity,
+    isHeldLogFixed: knobOf(plan, 'heldLogBytes') !== growingHoldBytes,
     isStandingAskedFor: knobOf(plan, 'isCloning') === 0,
     logBytesMin: 0,
     pieceMs: knobOf(plan, 'snapshotPieceMs') || 5,

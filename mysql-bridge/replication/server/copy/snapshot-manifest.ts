@@ -40,6 +40,8 @@ export const manifestSchema = z.object({
   mysqlVersion: z.string(),
   takenBy: z.string(),
   takenAt: z.iso.datetime(),
+  /** The duration of the copy and its verification. Version 0.4.0 and earlier ignore it. */
+  tookMs: count.optional(),
   /** The root password of the copied server, whose accounts the copy contains. */
   rootPassword: z.string(),
   /**

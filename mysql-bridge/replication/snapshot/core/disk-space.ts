@@ -1,8 +1,8 @@
 // How a node divides its free disk space between the log, snapshots and clones.
 
 const mebibyte = 1024 * 1024;
-/** On a large disk, the log leaves this much free. */
-const reserveBytes = 1024 * mebibyte;
+/** On a large disk, the log leaves a tenth of its space free, and at least this much. */
+const reserveBytesMin = 1024 * mebibyte;
 /** A copy leaves this much free for the log and for MySQL. */
 const spareBytes = 256 * mebibyte;
 /** The temporary server that receives a clone. */
@@ -21,7 +21,25 @@ export function logBudget(sizes: {
   readonly logBytesMin: number;
 }): number {
   const available = sizes.freeBytes + sizes.logBytes;
+  const reserveBytes = Math.max(reserveBytesMin, available / 10);
   return Math.max(available - reserveBytes, available / 2, sizes.logBytesMin);
+}
+
+/**
+ * The most log that is retained for somebody who is absent, and may never return. All nodes retain
+ * it at once, so it leaves half of the space to the tables.
+ */
+export function heldBytesMax(sizes: {
+  readonly heldLogBytes: number;
+  readonly isHeldLogFixed: boolean;
+  readonly logBytes: number;
+  readonly freeBytes: number;
+  /** The size of the clone that would replace the log. Infinite if no clone can. */
+  readonly cloneBytes: number;
+}): number {
+  const { heldLogBytes, isHeldLogFixed, logBytes, freeBytes, cloneBytes } = sizes;
+  if (isHeldLogFixed) return heldLogBytes;
+  return Math.max(heldLogBytes, Math.min(cloneBytes, (freeBytes + logBytes) / 2));
 }
 
 /**

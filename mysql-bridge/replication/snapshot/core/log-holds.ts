@@ -1,4 +1,4 @@
-import type { LogHold, ReaderPosition, SnapshotPeer } from './snapshot-status.ts';
+import type { LogHold, ReaderPosition, SnapshotPeer, TimedSnapshot } from './snapshot-status.ts';
 
 // Decides how much of the log this node retains for other members, backups and external replicas. A
 // hold prevents compaction beyond its index.
@@ -12,6 +12,8 @@ const readerAwayMsMax = 3 * 24 * 3_600_000;
 const readersMax = 100;
 const backupSilenceMsMax = 15 * 60_000;
 const trailPolls = 60;
+/** A new snapshot waits for its reader this many times as long as it took. */
+const claimFactor = 3;
 
 export interface HoldClaim extends LogHold {
   /**
@@ -144,6 +146,13 @@ export function claimsOf(position: ReaderPosition, nowMs: number): HoldClaim[] {
     { by, index, isUnlimited: false },
     ...(copied === null ? [] : [{ by, index: copied, isUnlimited: true }]),
   ];
+}
+
+/** The log that was written during a snapshot may be over the byte limit already. */
+export function snapshotClaim(snapshot: TimedSnapshot, nowMs: number): HoldClaim {
+  const { index, takenAt, tookMs = 0 } = snapshot;
+  const waitedMs = nowMs - Date.parse(takenAt) - tookMs;
+  return { by: 'the newest snapshot', index, isUnlimited: waitedMs < claimFactor * tookMs };
 }
 
 /** The index of the snapshot that a backup is copying; null if there is none. */

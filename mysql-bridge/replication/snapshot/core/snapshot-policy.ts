@@ -1,4 +1,4 @@
-import type { LogHold, SnapshotLabel, SnapshotPeer } from './snapshot-status.ts';
+import type { LogHold, SnapshotPeer, TimedSnapshot } from './snapshot-status.ts';
 
 // Pure rules for when this node takes a snapshot, and which snapshots it keeps.
 
@@ -109,7 +109,7 @@ export function keptSnapshots(facts: {
 
 /** Without standing snapshots, only the newest one stays, until a backup has it or it is old. */
 export function keptTemporarily(facts: {
-  readonly trusted: readonly SnapshotLabel[];
+  readonly trusted: readonly TimedSnapshot[];
   readonly backedUp: readonly number[];
   readonly nowMs: number;
   readonly ageMsMax: number;
@@ -117,7 +117,7 @@ export function keptTemporarily(facts: {
   const { trusted, backedUp, nowMs, ageMsMax } = facts;
   return trusted
     .slice(-1)
-    .filter(({ takenAt }) => nowMs - Date.parse(takenAt) < ageMsMax)
+    .filter(({ takenAt, tookMs = 0 }) => nowMs - Date.parse(takenAt) - tookMs < ageMsMax)
     .map(({ index }) => index)
     .filter((index) => !backedUp.includes(index));
 }

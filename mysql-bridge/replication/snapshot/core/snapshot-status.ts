@@ -11,6 +11,11 @@ export interface SnapshotLabel {
   readonly mysqlVersion: string;
 }
 
+/** `takenAt` is when the copy began. Version 0.4.0 and earlier do not record its duration. */
+export interface TimedSnapshot extends SnapshotLabel {
+  readonly tookMs?: number | undefined;
+}
+
 /** A damaged copy of a snapshot, and the node that stores it. */
 export interface DamagedCopy extends SnapshotLabel {
   readonly donor: string;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../base/logger.ts';
 import { emptyRecord } from '../../../../mysql-bridge/replication/ledger/ledger-state.ts';
+import type { TimedSnapshot } from '../../../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import { LogCompactor } from '../../../../mysql-bridge/replication/snapshot/log-compactor.ts';
 import {
   type LogStart,
@@ -8,16 +9,24 @@ import {
 } from '../../../../mysql-bridge/replication/snapshot/log-start.ts';
 import { SnapshotMemory } from '../../../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
 import type { SnapshotParts } from '../../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import { label } from './core/reporting-peer.ts';
+
+const hourMs = 3_600_000;
 
 /** A node with entries of one byte, whose MySQL is always `lag` entries behind its log. */
-function laggingNode(lag: number) {
+function laggingNode(lag: number, { isHeldLogFixed = true, space = 1e12, tables = 0 } = {}) {
+  const time = { hours: 0 };
   const log = { firstIndex: 1, lastIndex: 0, membersKnownFrom: 0 };
   const applied = (): number => log.lastIndex - lag;
   const storage = {
     memory: null,
-    held: [],
+    held: [] as TimedSnapshot[],
+    keep: (kept: readonly number[]) => {
+      storage.held = storage.held.filter(({ index }) => kept.includes(index));
+    },
+    server: { tableBytes: async () => tables },
     starts: [] as readonly LogStart[],
-    freeBytes: async () => ({ log: 1e12 }),
+    freeBytes: async () => ({ log: space - (log.lastIndex - log.firstIndex + 1) }),
     addStart: (start: LogStart, reachedIndex: number) => {
       storage.starts = withLogStart(storage.starts, start, reachedIndex);
       return Promise.resolve();
@@ -25,7 +34,14 @@ function laggingNode(lag: number) {
   };
   const parts = {
     storage,
-    limits: { everyLogBytes: 10, logBytesMin: 0, heldLogBytes: 0 },
+    limits: {
+      everyLogBytes: 10,
+      logBytesMin: 0,
+      heldLogBytes: 100,
+      isHeldLogFixed,
+      everyMs: 24 * hourMs,
+    },
+    installation: { version: '9.7.4' },
     formats: { areOn: true },
     raft: {
       get status() {
@@ -59,10 +75,15 @@ function laggingNode(lag: number) {
     lostIndex: () => null,
     logBytesAfter: async (index: number) => log.lastIndex - Math.max(index, log.firstIndex - 1),
     isFirstReleaseLetIn: () => false,
-    clock: { monotonicMs: () => 0, wallMs: () => 0, delay: async () => undefined },
+    clock: {
+      monotonicMs: () => 0,
+      wallMs: () => time.hours * hourMs,
+      delay: async () => undefined,
+    },
     logger: silentLogger,
   } as unknown as SnapshotParts;
-  return { log, storage, compactor: new LogCompactor(parts, new SnapshotMemory(parts)) };
+  const memory = new SnapshotMemory(parts);
+  return { log, storage, time, memory, compactor: new LogCompactor(parts, memory) };
 }
 
 test.for([0, 1, 250])('a log is compacted while MySQL stays %i entries behind it', async (lag) => {
@@ -87,4 +108,58 @@ test('compaction goes on after Raft has forgotten the members of a waiting recor
     await compactor.poll([], null);
 
   expect(log.firstIndex).toBeGreaterThan(500);
+});
+
+const epoch = new Date(0).toISOString();
+
+test.for([
+  { away: 'member', tables: 1000, space: 1e12, held: 1000 },
+  { away: 'member', tables: 1000, space: 1400, held: 700 },
+  { away: 'member', tables: 10, space: 1400, held: 100 },
+  { away: 'backup', tables: 10, space: 1400, held: 700 },
+  { away: 'backup', tables: 1000, space: 1400, isHeldLogFixed: true, held: 100 },
+])('the log that is held follows the disk and the cost of a clone: %o', async (given) => {
+  const { log, memory, compactor } = laggingNode(0, { isHeldLogFixed: false, ...given });
+  const peers = given.away === 'member' ? [{ id: 'n2', reported: null }] : [];
+  if (given.away === 'backup') memory.merge({ readers: [{ name: 'b', index: 0, seenAt: epoch }] });
+
+  while (log.firstIndex === 1) {
+    log.lastIndex += 50;
+    await compactor.poll(peers, null);
+  }
+
+  expect(log.lastIndex - 50).toBe(given.held);
+});
+
+test.for([
+  { took: 30, waited: 23, isKept: true },
+  { took: 30, waited: 25, isKept: false },
+  { took: 1, waited: 2, isKept: true },
+  { took: 1, waited: 4, isKept: false },
+  { took: 30, waited: 0, space: 1100, isKept: false },
+])('a snapshot waits for its reader, with a log over the limit (hours): %o', async (given) => {
+  const { log, storage, time, compactor } = laggingNode(0, given);
+  storage.held = [{ ...label(5), takenAt: epoch, tookMs: given.took * hourMs }];
+  time.hours = given.took + given.waited;
+
+  for (log.lastIndex = 1000; log.lastIndex < 1003; log.lastIndex += 1)
+    await compactor.poll([], null);
+
+  expect([storage.held.length === 1, log.firstIndex === 6]).toEqual([given.isKept, given.isKept]);
+});
+
+test('a snapshot stays while its backup is silent, and goes when the backup has it', async () => {
+  const { log, storage, time, memory, compactor } = laggingNode(0);
+  const backup = { name: 'b', index: 9, seenAt: epoch };
+  log.lastIndex = 9;
+  storage.held = [{ ...label(5), takenAt: epoch }];
+  memory.merge({ readers: [{ ...backup, snapshotIndex: 5 }] });
+  time.hours = 3;
+
+  await compactor.poll([], null);
+  expect(storage.held).toHaveLength(1);
+
+  memory.merge({ readers: [backup] });
+  await compactor.poll([], null);
+  expect(storage.held).toEqual([]);
 });

@@ -8,7 +8,8 @@ import {
 const mebibyte = 1024 * 1024;
 
 test.for([
-  { free: 100_000, log: 24, budget: 99_000 },
+  { free: 99_976, log: 24, budget: 90_000 },
+  { free: 10_000, log: 24, budget: 9000 },
   { free: 1500, log: 548, budget: 1024 },
   { free: 33, log: 277, budget: 155 },
   { free: 0, log: 10, budget: 32 },
