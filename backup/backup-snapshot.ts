@@ -52,9 +52,26 @@ export async function backUpSnapshot(
   }
   await writes.finish();
   // Neither attempt has verified the file in which the copy was resumed.
-  if (names.has(`${name}.0.zst`)) await readWhole(storedCopy(store, manifest));
+  let verifiedBytes = 0;
+  if (names.has(`${name}.0.zst`))
+    await readWhole(storedCopy(store, manifest), (bytes) => {
+      verifiedBytes += bytes;
+      onProgress(verifiedBytes);
+    });
   await putManifest(store, manifest);
   return summaryOf(manifest);
+}
+
+/** The log index of the newest snapshot among these objects whose copy was not finished. */
+export function unfinishedSnapshotOf(
+  names: readonly string[],
+  finished: readonly SnapshotLabel[],
+): number | undefined {
+  return names
+    .flatMap((name) => /^snapshot\.(\d+)\.\d+\.0\.zst$/.exec(name)?.[1] ?? [])
+    .toSorted()
+    .map(Number)
+    .findLast((index) => finished.every((one) => one.index < index));
 }
 
 /** The snapshots that have an intact manifest among these objects, oldest first. */

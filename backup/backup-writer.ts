@@ -9,7 +9,7 @@ import { backupLayoutOf } from './backup-layout.ts';
 import { ledgerAt } from './backup-log.ts';
 import type { BackupClaim, ClaimedBackup } from './backup-owner.ts';
 import { checkOwner, claimBackup, putIdentity } from './backup-owner.ts';
-import { repairManifest, snapshotName } from './backup-snapshot.ts';
+import { repairManifest, snapshotName, unfinishedSnapshotOf } from './backup-snapshot.ts';
 import { BackupError } from './errors.ts';
 import { encodeFrames } from './log-frames.ts';
 import type { BackupIdentity, SegmentManifest } from './manifests.ts';
@@ -59,6 +59,8 @@ interface OpenSegment extends Pick<SegmentManifest, 'before' | 'first' | 'previo
 export class BackupWriter {
   /** The damage that was found when the backup was opened, and is being repaired. */
   readonly repairs: string[] = [];
+  /** The log index of the snapshot that the former writer was copying. */
+  unfinishedSnapshot: number | undefined;
   readonly #store: ObjectStore;
   readonly #segmentBytes: number;
   #identity: BackupIdentity;
@@ -212,6 +214,7 @@ export class BackupWriter {
    */
   async #resume(found: StoredBackup): Promise<void> {
     const names = await this.#store.list();
+    this.unfinishedSnapshot = unfinishedSnapshotOf(names, found.identity.snapshots);
     await this.#checkOwner();
     for (const segment of found.segments)
       if (found.rebuilt.includes(`${segmentName(segment.first)}.json`))

@@ -15,6 +15,7 @@ export interface HttpRequest {
   /** Makes the request a `POST` whose body flows while the response arrives. */
   readonly upload?: Readable | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
+  /** The caller's own deadline. With it, the request may be silent for any time. */
   readonly signal?: AbortSignal | undefined;
   /** How to verify the server, and an agent if connections are reused. Null: plain HTTP. */
   readonly tls: RequestOptions | null;
@@ -45,7 +46,8 @@ export function sendHttp(request: HttpRequest): Promise<IncomingMessage> {
     headers: { ...headers, ...(type !== undefined && { 'content-type': type }) },
   });
   // This timeout replaces the first one as soon as the socket is connected.
-  outgoing.setTimeout(idleTimeoutMs, () => outgoing.destroy(new Error('no answer in time')));
+  const idleMs = signal === undefined ? idleTimeoutMs : 0;
+  outgoing.setTimeout(idleMs, () => outgoing.destroy(new Error('no answer in time')));
   outgoing.once('socket', (socket) => {
     const watch = (): void => silentHosts.watch(socket, outgoing);
     if (socket.connecting) socket.once('connect', watch);

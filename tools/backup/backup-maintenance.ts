@@ -10,6 +10,7 @@ import { BackupError } from '../../backup/errors.ts';
 import { isWorthCopying, isWorthRequesting, retained } from '../../backup/retention.ts';
 import { optionsText, withSettings } from '../../backup/server-settings.ts';
 import type { StoredBackup } from '../../backup/stored-backup.ts';
+import { absenceMsMax } from '../../base/absence.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
@@ -33,7 +34,7 @@ import type { LogNode } from './cluster-log.ts';
 import { openNodeCopy, reportBackupPosition } from './cluster-log.ts';
 
 const dayMs = 24 * 3_600_000;
-/** The delay before a failed proof is repeated. */
+/** The least pause between two proofs. */
 const retryMs = 3_600_000;
 
 interface MaintenanceShell {
@@ -49,6 +50,7 @@ export interface ProofSubject {
 }
 
 export interface MaintenanceOptions {
+  readonly isFollowed: boolean;
   /** The retention period for point-in-time recovery. If absent, nothing is removed. */
   readonly keepDays?: number | undefined;
   /** Restores the backup, and rejects unless it equals the cluster. If absent, no proof runs. */
@@ -75,6 +77,8 @@ export class BackupMaintenance {
   readonly #damaged = new Set<string>();
   /** The index of the snapshot whose copy is under way, or was interrupted. */
   #copying: number | undefined;
+  /** The node that has the former writer's snapshot may have restarted together with it. */
+  readonly #awaitedUntilMs: number;
   /** The index of the snapshot from which the backup continues, until its log has caught up. */
   #resumedAt: number | undefined;
   /** The cluster was asked for a snapshot, which is then copied however recent the last one is. */
@@ -85,6 +89,13 @@ export class BackupMaintenance {
     this.#writer = writer;
     this.#options = options;
     this.#shell = shell;
+    this.#copying = writer.unfinishedSnapshot;
+    const isAwaited = options.isFollowed && this.#copying !== undefined;
+    this.#awaitedUntilMs = shell.clock.monotonicMs() + (isAwaited ? absenceMsMax : 0);
+  }
+
+  get #awaitsSnapshot(): boolean {
+    return this.#copying !== undefined && this.#shell.clock.monotonicMs() < this.#awaitedUntilMs;
   }
 
   /** The log position and snapshot that the cluster must retain for this backup. */
@@ -129,7 +140,7 @@ export class BackupMaintenance {
         `${store.location} has transactions that this cluster has not: give another place`,
       );
     this.#resumedAt = snapshot.index;
-    await this.#copy(node, copy);
+    await this.#copy(node, copy, signal);
     await writer.skipToSnapshot(copy.manifest);
     if (segments.length > 0)
       this.#shell.terminal.line(
@@ -144,6 +155,7 @@ export class BackupMaintenance {
 
   /** Whether the backup needs a snapshot that no node has, or will take by itself. */
   async wantsSnapshot(nodes: readonly LogNode[]): Promise<boolean> {
+    if (this.#awaitsSnapshot) return false;
     const [node] = nodes;
     if (node === undefined || nodes.some(({ snapshots }) => snapshots?.isStanding !== false))
       return false;
@@ -165,8 +177,13 @@ export class BackupMaintenance {
   async copySnapshot(node: LogNode, signal: AbortSignal): Promise<void> {
     await this.#recordUntrusted(node.snapshots?.suspicions ?? {});
     const snapshot = await this.#choose(node, (held) => this.#isWanted(held));
-    if (snapshot === undefined) this.#copying = undefined;
-    else await this.#copy(node, await openNodeCopy(node, snapshot, { ...this.#shell, signal }));
+    if (snapshot !== undefined)
+      await this.#copy(
+        node,
+        await openNodeCopy(node, snapshot, { ...this.#shell, signal }),
+        signal,
+      );
+    else if (!this.#awaitsSnapshot) this.#copying = undefined;
   }
 
   /** Runs the tasks that are due. Nothing is removed while the newest proof has failed. */
@@ -197,7 +214,6 @@ export class BackupMaintenance {
     if (prove === undefined || nowMs - Date.parse(backup.identity.provenAt ?? '') < dayMs)
       return true;
     if (nowMs - this.#provedMs < retryMs || !backup.segments.at(-1)?.completeUntil) return false;
-    this.#provedMs = nowMs;
     try {
       await prove(subject, signal);
     } catch (thrown) {
@@ -205,6 +221,8 @@ export class BackupMaintenance {
       if (!signal.aborted)
         await this.#writer.updateIdentity(() => ({ proofFailure: messageOf(thrown) }));
       throw thrown;
+    } finally {
+      this.#provedMs = this.#shell.clock.wallMs();
     }
     await this.#writer.updateIdentity(() => ({
       provenAt: new Date(nowMs).toISOString(),
@@ -237,20 +255,18 @@ export class BackupMaintenance {
     );
   }
 
-  async #copy(node: LogNode, copy: SnapshotCopy): Promise<void> {
+  async #copy(node: LogNode, copy: SnapshotCopy, signal: AbortSignal): Promise<void> {
     const writer = this.#writer;
     const { manifest } = copy;
     this.#copying = manifest.index;
     try {
       await reportBackupPosition(node, this.retainedPosition);
       const total = bytesOf(manifest);
-      const stored = await backUpSnapshot(writer.backup.store, copy, (bytes) =>
-        this.#shell.terminal.progress(
-          `copying a snapshot of ${node.id}`,
-          bytes / total,
-          ` of ${sizeText(total)}`,
-        ),
-      );
+      const stored = await backUpSnapshot(writer.backup.store, copy, (bytes) => {
+        signal.throwIfAborted();
+        const label = `copying a snapshot of ${node.id}`;
+        this.#shell.terminal.progress(label, bytes / total, ` of ${sizeText(total)}`);
+      });
       await writer.updateIdentity(({ snapshots }) => ({
         snapshots: [...snapshots.filter((one) => !isSameSnapshot(one, stored)), stored].toSorted(
           (left, right) => left.index - right.index,

@@ -14,8 +14,10 @@ import type {
   SnapshotLabel,
   SnapshotStatus,
 } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import { SnapshotGoneError } from '../../raft/errors.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { answerOf, askNode, fetchCluster, localNodeAt, refusalOf } from '../client/admin-client.ts';
+import { resumingCopy } from './resuming-copy.ts';
 
 /** The read timeout. A node that is in contact with a leader sends a heartbeat every second. */
 const silenceMs = scaledDeadline(5000);
@@ -147,17 +149,18 @@ export function newestSnapshotNode(nodes: readonly LogNode[]): LogNode | undefin
 }
 
 /** Opens a snapshot that the node holds. */
-export function openNodeCopy(
+export async function openNodeCopy(
   { address }: LogNode,
   snapshot: SnapshotLabel,
   context: Parameters<typeof openRemoteCopy>[2],
 ): Promise<SnapshotCopy> {
   const get = async (path: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> => {
     const response = await askNode(address, path, { signal });
-    if (!response.ok || response.body === null) throw await refusalOf(response);
-    return response.body;
+    if (response.ok && response.body !== null) return response.body;
+    const refusal = await refusalOf(response);
+    throw response.status === 410 ? new SnapshotGoneError(snapshot.index) : refusal;
   };
-  return openRemoteCopy(snapshot, get, context);
+  return resumingCopy(await openRemoteCopy(snapshot, get, context), context);
 }
 
 /** Asks the cluster to retain what the backup needs next. Never rejects, because it is repeated. */

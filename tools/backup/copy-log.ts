@@ -4,12 +4,14 @@ import type { LogFrame } from '../../backup/log-frames.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { aborted } from '../../base/aborted.ts';
+import { absenceMsAfter } from '../../base/absence.ts';
 import { AssertionFailure } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
+import { spanText } from '../../base/span-text.ts';
 import type { BackupReport } from '../../cluster/status/backup-report.ts';
 import type { Entry } from '../../raft/core/entry.ts';
 import { SnapshotDamagedError } from '../../raft/errors.ts';
@@ -28,7 +30,7 @@ import {
 import { isUrl } from './open-store.ts';
 import { SnapshotRequester } from './snapshot-requester.ts';
 
-/** Without `--follow`, the backup fails after this long without progress. */
+/** Without `--follow`, the backup fails after at least this long without progress. */
 const stallTimeoutMs = scaledDeadline(60_000);
 const retryMs = 500;
 /** The interval at which the copied log is saved to the store. */
@@ -41,7 +43,6 @@ const maintenanceMs = 60_000;
 export interface LogCopyOptions extends MaintenanceOptions {
   readonly store: ObjectStore;
   readonly admin: AdminAddress;
-  readonly isFollowed: boolean;
 }
 
 export interface LogCopyShell {
@@ -68,6 +69,7 @@ export class LogCopy {
   #savedMs = 0;
   /** The log index that the lease's holder had reached when this process last asked. */
   #holderIndex = -1;
+  readonly #begunMs: number;
   #progressedAtMs: number;
   #wasAuthorized = false;
   #completeUntil: string | null = null;
@@ -82,7 +84,8 @@ export class LogCopy {
     this.#lease = new BackupLease(options);
     this.#snapshotRequests = new SnapshotRequester(shell);
     this.#known = new Map([['', options.admin]]);
-    this.#progressedAtMs = shell.clock.monotonicMs();
+    this.#begunMs = shell.clock.monotonicMs();
+    this.#progressedAtMs = this.#begunMs;
   }
 
   /** Returns the backup's writer; null if it was stopped early, or another process did the work. */
@@ -313,11 +316,11 @@ export class LogCopy {
     this.#failure = messageOf(failure ?? 'no node sends its log');
     this.#print(`waiting: ${this.#failure}`);
     const { clock } = this.#shell;
-    const isOver = clock.monotonicMs() - this.#progressedAtMs > stallTimeoutMs;
-    if (isOver && !this.#options.isFollowed)
+    const waitMs = Math.max(stallTimeoutMs, absenceMsAfter(this.#progressedAtMs - this.#begunMs));
+    if (clock.monotonicMs() - this.#progressedAtMs > waitMs && !this.#options.isFollowed)
       throw new BackupError(
         'BACKUP_INTERRUPTED',
-        `nothing was copied for a minute: ${this.#failure}`,
+        `nothing was copied for ${spanText(waitMs)}: ${this.#failure}`,
       );
   }
 
@@ -370,6 +373,7 @@ export class LogCopy {
     if (!goesOn(node)) {
       await this.#stopMaintenance();
       await maintenance.continueFromSnapshot(node, signal);
+      this.#progressedAtMs = clock.monotonicMs();
     }
     await this.#reportPosition();
     if (!isFollowed) this.#copySnapshotBeside(maintenance, signal);

@@ -4,6 +4,7 @@ import { runSnapshot, type SnapshotShell } from '../client/request-snapshot.ts';
 import type { LogNode } from './cluster-log.ts';
 
 const pauseMsMin = 5000;
+const pauseMsMax = 3_600_000;
 /** A failure may have cost a whole copy, so the next request waits this many times as long. */
 const pauseFactor = 4;
 
@@ -28,7 +29,8 @@ export class SnapshotRequester {
     } catch (thrown) {
       endOnAssertion(thrown);
       const nowMs = clock.monotonicMs();
-      const untilMs = nowMs + Math.max(pauseMsMin, pauseFactor * (nowMs - begunMs));
+      const pauseMs = Math.max(pauseMsMin, pauseFactor * (nowMs - begunMs));
+      const untilMs = nowMs + Math.min(pauseMsMax, pauseMs);
       this.#failure = { reason: messageOf(thrown), untilMs };
       return this.#failure.reason;
     }

@@ -1,10 +1,11 @@
+import { AbsenceWait } from '../../base/absence.ts';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { sizeText } from '../../base/size-text.ts';
 import type { SnapshotReport } from '../../cluster/local-member.ts';
-import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { transferText } from '../../cluster/status/transfer-text.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from './admin-client.ts';
 
@@ -32,32 +33,39 @@ export async function runSnapshot(
   const { outcome, reason, node } = (await answerOf(response)) as SnapshotReport;
   if (outcome !== 'begun') throw failed(`${node} takes no snapshot: ${reason}`);
   const begunMs = clock.monotonicMs();
-  for (;;) {
+  const absence = new AbsenceWait(clock);
+  let index = 0;
+  for (; ; await clock.delay(pollMs)) {
     signal?.throwIfAborted();
-    const snapshots = statusOf(await fetchCluster(address), node)?.snapshots;
-    if (snapshots === undefined) throw failed(`${node} does not say what became of the snapshot`);
+    const snapshots = await snapshotsOf(address, node).catch((thrown: unknown) => {
+      if (index > 0 && absence.mayRetry()) return null;
+      throw thrown;
+    });
+    if (snapshots === null) continue;
+    absence.answered();
     const { isTaking, taking, held, fault } = snapshots;
     if (!isTaking) {
       const newest = held.at(-1);
       if (fault !== null || newest === undefined)
         throw failed(`${node} took no snapshot: ${fault ?? 'its disk has none'}`);
+      if (newest.index < index) throw failed(`${node} took no snapshot: it has restarted`);
       const seconds = Math.round((clock.monotonicMs() - begunMs) / 1000);
       terminal.line(
         `${node} has a snapshot of log index ${newest.index}: ${sizeText(newest.bytes)}, after ${seconds} s.`,
       );
       return;
     }
-    if (taking) {
-      const share = taking.bytes / Math.max(1, taking.totalBytes);
-      terminal.progress(`${node} takes a snapshot`, share, ` ${transferText(taking)}`);
-    }
-    await clock.delay(pollMs);
+    if (!taking) continue;
+    ({ index } = taking);
+    const share = taking.bytes / Math.max(1, taking.totalBytes);
+    terminal.progress(`${node} takes a snapshot`, share, ` ${transferText(taking)}`);
   }
 }
 
-function statusOf(cluster: ClusterStatus, node: string): NodeStatus | null {
-  const member = cluster.nodes.find(({ id }) => id === node);
-  return member?.kind === 'reached' ? member.status : null;
+async function snapshotsOf(address: AdminAddress, node: string): Promise<SnapshotStatus> {
+  const member = (await fetchCluster(address)).nodes.find(({ id }) => id === node);
+  if (member?.kind === 'reached' && member.status.snapshots) return member.status.snapshots;
+  throw failed(`${node} does not say what became of the snapshot`);
 }
 
 function failed(message: string): OperationalError {

@@ -1,3 +1,4 @@
+import { absenceMsAfter } from '../../base/absence.ts';
 import type { MemberRequest } from '../../cluster/member-change.ts';
 import { leadersOf, summarize, witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
@@ -75,7 +76,8 @@ export async function untilCaughtUp(
   for (; signal?.aborted !== true; await clock.delay(pollMs)) {
     // The node that is asked may be the donor, and restart.
     const cluster = await fetchCluster(admin).catch((thrown: unknown) => {
-      if (clock.monotonicMs() - answeredMs > requestTimeoutMs) throw thrown;
+      const waitMs = Math.max(requestTimeoutMs, absenceMsAfter(answeredMs - begunMs));
+      if (clock.monotonicMs() - answeredMs > waitMs) throw thrown;
       return null;
     });
     if (cluster === null) continue;

@@ -1,7 +1,9 @@
+import { AbsenceWait } from '../../../base/absence.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { whileProgressing } from '../../../base/progress-deadline.ts';
+import { unlessAborted } from '../../../base/unless-aborted.ts';
 import { CompareError, type CompareFaultKind } from '../../replication/repair/compare-error.ts';
 import {
   type CheckTicket,
@@ -60,6 +62,8 @@ export class ComparedViews {
   readonly #isYielding: boolean;
   readonly #late: LateReplicas | undefined;
   readonly #tickets = new Map<string, CheckTicket>();
+  /** Null in the background, where a comparison is resumed or repeated instead. */
+  #absence: AbsenceWait | null = null;
   #phase: ComparePhase = 'opening';
   #firstIndex: number | null = null;
   #primary: ComparedNode | null = null;
@@ -155,8 +159,8 @@ export class ComparedViews {
       }
       await this.close();
       const isGivingWay = this.#isBackground && isBusy;
-      // Waiting for an operator's comparison does not count as an attempt.
-      if (isGivingWay) attempt -= 1;
+      // Waiting for an operator's comparison, or for an absent node, does not count as an attempt.
+      if (isGivingWay || this.#absence?.mayRetry()) attempt -= 1;
       await this.#clock.delay(isGivingWay ? this.#giveWayMs : pauseMs, { signal: this.#signal });
       this.#pacer?.discount(this.#clock.monotonicMs() - begunMs);
     }
@@ -245,6 +249,8 @@ export class ComparedViews {
     this.#phase = 'reading';
     this.#openedMs = this.#clock.monotonicMs();
     this.#faults.clear();
+    if (!this.#isBackground) this.#absence ??= new AbsenceWait(this.#clock);
+    this.#absence?.answered();
   }
 
   async #begin(node: ComparedNode, stop: AbortSignal): Promise<CompareAnswers['begin']> {
@@ -309,7 +315,12 @@ export class ComparedViews {
       await Promise.allSettled(polls);
       return nodes.map(({ id }) => results.has(id) || work.get(id)).join();
     };
-    await whileProgressing(answered(), { stallMs, progress, clock: this.#clock });
+    // A read of this node's own server ends only when the views are closed.
+    const ended = unlessAborted(this.#signal, answered());
+    await whileProgressing(ended, { stallMs, progress, clock: this.#clock }).catch((thrown) => {
+      stop.abort();
+      throw thrown;
+    });
     const settled = nodes.map(({ id }): PromiseSettledResult<Result> => {
       const result = results.get(id);
       if (result !== undefined && !this.#missing.has(id)) return result;
@@ -329,6 +340,7 @@ export class ComparedViews {
     // While views are open, a permanent fault concerns a table and not the node.
     if (this.#point !== null && fault.kind === 'never') return;
     if (this.#isBackground && fault.kind === 'busy') return;
+    if (fault.kind !== 'never' && this.#absence?.mayRetry()) return;
     const faults = (this.#faults.get(node) ?? 0) + 1;
     this.#faults.set(node, faults);
     const isEarly = this.#late !== undefined && this.#firstIndex === null;

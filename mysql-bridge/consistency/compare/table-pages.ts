@@ -19,6 +19,8 @@ import { isTablespaceOfSql } from './tablespace-ages.ts';
 
 const chunkBytes = 1024 * 1024;
 const chunksPerRequest = 64;
+/** A request shows no progress, so on a slow disk it reads fewer chunks. */
+const requestMs = 1000;
 /** A page that InnoDB is writing looks damaged, so it must stay the same through these pauses. */
 const rereadPausesMs = [100, 1000];
 
@@ -54,6 +56,7 @@ async function checkFilePages(path: string, first: number, clock: Clock): Promis
   const format = pageFormatOf(chunk);
   if (format === null || isUnwritten(chunk.subarray(0, pageBytesMin))) return { kind: 'end' };
   let page = first;
+  const endsMs = clock.monotonicMs() + requestMs;
   for (let count = 0; count < chunksPerRequest; count += 1) {
     const { bytesRead } = await file.read(chunk, 0, chunkBytes, page * format.bytes);
     for (let end = format.bytes; end <= bytesRead; end += format.bytes, page += 1) {
@@ -62,6 +65,7 @@ async function checkFilePages(path: string, first: number, clock: Clock): Promis
         return { kind: 'damaged', page };
     }
     if (bytesRead < chunkBytes) return { kind: 'end' };
+    if (clock.monotonicMs() > endsMs) break;
   }
   return { kind: 'next', page };
 }

@@ -4,7 +4,7 @@ import { logIndex } from '../../../raft/core/types.ts';
 import { isServerUp } from '../role/core/role-servers.ts';
 import { PageDamagedError } from '../server/copy/file-sum.ts';
 import type { DamagedPage } from '../server/page-check.ts';
-import { type CloneReply, type CloneRequest, silentPollsMax } from './clone-protocol.ts';
+import { type CloneReply, type CloneRequest, cloneSilenceMs } from './clone-protocol.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
 import { confirmCopy, describeCopy } from './snapshot-taker.ts';
@@ -22,6 +22,7 @@ interface Donation {
   readonly copied: PromiseWithResolvers<void>;
   /** The page damage that was known when the donation began. */
   readonly damage: string | null;
+  readonly begunMs: number;
   lastRequestMs: number;
   reply: CloneReply;
 }
@@ -70,10 +71,11 @@ export class CloneDonor {
   /** Ends a donation whose server or recipient is gone. A switchover does not end it. */
   poll(): void {
     const { bridge, clock, limits } = this.#parts;
-    const silentMs =
-      clock.monotonicMs() - (this.#current?.lastRequestMs ?? Number.POSITIVE_INFINITY);
+    if (this.#current === null) return;
+    const { begunMs, lastRequestMs } = this.#current;
+    const endsMs = lastRequestMs + cloneSilenceMs(lastRequestMs - begunMs, limits.pollMs);
     if (!isServerUp(bridge.state.kind)) this.stop(`its MySQL is ${bridge.state.kind} now`);
-    else if (silentMs > silentPollsMax * limits.pollMs) this.stop('the recipient was silent');
+    else if (clock.monotonicMs() > endsMs) this.stop('the recipient was silent');
   }
 
   stop(reason: string): void {
@@ -100,6 +102,7 @@ export class CloneDonor {
       id,
       recipient,
       damage,
+      begunMs: lastRequestMs,
       lastRequestMs,
       stop: new AbortController(),
       copied: Promise.withResolvers(),

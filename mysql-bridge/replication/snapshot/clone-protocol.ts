@@ -1,12 +1,20 @@
 import { z } from 'zod';
+import { absenceMsAfter } from '../../../base/absence.ts';
 import type { ManifestHead } from '../server/copy/snapshot-manifest.ts';
 import type { DamagedPage } from '../server/page-check.ts';
 
 // The messages between the recipient of a clone and its donor. The recipient repeats its current
 // step, so a lost message does no harm, and the donor notices a recipient that is gone.
 
-/** Either side gives up after this many polls without a message from the other. */
-export const silentPollsMax = 12;
+const silentPollsMin = 12;
+/** MySQL resumes a clone for five minutes, and another donor may be waiting. */
+const silentPollsMax = 36;
+
+/** Either side gives up after this long without a message from the other. */
+export function cloneSilenceMs(workedMs: number, pollMs: number): number {
+  const wantedMs = Math.max(silentPollsMin * pollMs, absenceMsAfter(workedMs));
+  return Math.min(silentPollsMax * pollMs, wantedMs);
+}
 
 const name = z.string().min(1).max(200);
 const common = { id: name, recipient: name };

@@ -1,11 +1,10 @@
 import { endOnAssertion } from '../../../base/fatal.ts';
-import { ProgressDeadline } from '../../../base/progress-deadline.ts';
 import { PageDamagedError } from '../server/copy/file-sum.ts';
 import {
   type CloneOffer,
   type CloneReply,
   type CloneStep,
-  silentPollsMax,
+  cloneSilenceMs,
 } from './clone-protocol.ts';
 import type { SnapshotJobs } from './snapshot-jobs.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';
@@ -31,22 +30,23 @@ export class CloneRecipient {
   readonly #id: string;
   readonly #failed = new AbortController();
   readonly #signal: AbortSignal;
-  readonly #silence: ProgressDeadline;
+  readonly #begunMs: number;
+  #answeredMs: number;
 
   constructor(parts: SnapshotParts, task: CloneTask, signal: AbortSignal) {
-    const { clock, limits, raft } = parts;
+    const { clock, raft } = parts;
     this.#parts = parts;
     this.#task = task;
     this.#id = `${raft.status.id}-${clock.wallMs()}-${Math.round(clock.monotonicMs())}`;
     this.#signal = AbortSignal.any([signal, this.#failed.signal]);
-    this.#silence = new ProgressDeadline(silentPollsMax * limits.pollMs, clock);
+    this.#begunMs = clock.monotonicMs();
+    this.#answeredMs = this.#begunMs;
   }
 
   /** Returns the log index of the clone. */
   async run(jobs: Pick<SnapshotJobs, 'track'>): Promise<number> {
     const { clock, logger } = this.#parts;
     const { donor, fromIndex, checkSpace } = this.#task;
-    const begunMs = clock.monotonicMs();
     try {
       const { offer } = await this.#askUntil('offer', { step: 'begin', fromIndex });
       const { index } = offer.head;
@@ -55,7 +55,7 @@ export class CloneRecipient {
       logger.info('clone-begun', copy);
       await this.#copy(offer, jobs.track(copy));
       await this.#send({ step: 'report', damagedPage: null });
-      const tookMs = Math.round(clock.monotonicMs() - begunMs);
+      const tookMs = Math.round(clock.monotonicMs() - this.#begunMs);
       logger.info('clone-received', { index, donor, tookMs });
       return index;
     } catch (thrown) {
@@ -111,9 +111,11 @@ export class CloneRecipient {
     const { donor } = this.#task;
     const reply = await this.#send(step);
     if (reply?.kind === 'refused') throw new Error(`${donor} cannot be cloned: ${reply.reason}`);
-    if (reply !== null) this.#silence.advance();
+    const { clock, limits } = this.#parts;
+    const silenceMs = cloneSilenceMs(this.#answeredMs - this.#begunMs, limits.pollMs);
+    if (reply !== null) this.#answeredMs = clock.monotonicMs();
     // Before the copy has begun, another donor costs nothing.
-    else if (step.step === 'begin' || this.#silence.hasPassed)
+    else if (step.step === 'begin' || clock.monotonicMs() - this.#answeredMs >= silenceMs)
       throw new Error(`${donor} does not answer`);
     return reply;
   }
