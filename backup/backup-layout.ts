@@ -135,6 +135,15 @@ export function startsFor(
   ];
 }
 
+/** Whether a restore to `last` starts from a trusted snapshot, and needs no older segments. */
+export function hasTrustedStart(
+  last: number,
+  { segments, identity }: Pick<BackupLayout, 'segments'> & { readonly identity: BackupIdentity },
+): boolean {
+  const [start = null] = startsFor(last, segments, identity);
+  return start !== null && !isUntrusted(start, identity.suspicions);
+}
+
 /** A period within which any point in time can be restored. */
 export interface RestorableSpan {
   /** The approximate start; null for the cluster's bootstrap. */

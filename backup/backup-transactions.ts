@@ -19,7 +19,7 @@ import { EntryKind } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import { stretchesOf } from './backup-layout.ts';
 import { BackupLog } from './backup-log.ts';
-import { decodeBefore, type SegmentManifest } from './manifests.ts';
+import { type SegmentManifest, settledBefore } from './manifests.ts';
 import { commitTimeOf } from './read-entry.ts';
 import type { MappedTable, RowOperation } from './row-events.ts';
 import { countRows, mappedTableOf, rowOperations } from './row-events.ts';
@@ -69,11 +69,36 @@ export async function* transactionsOf(
   from: SegmentManifest | undefined,
 ): AsyncGenerator<BackupTransaction> {
   if (from === undefined) return;
-  const wanted = (decodeBefore(from)?.settled.index ?? from.first - 1) + 1;
+  const wanted = settledBefore(from) + 1;
   for (const stretch of stretchesOf(backup.segments)) {
     const first = logIndex(Math.max(wanted, stretch[0]?.first ?? 1));
     const last = logIndex(stretch.at(-1)?.last ?? 0);
     yield* transactionsBetween(new BackupLog(backup, last), { first, last });
+  }
+}
+
+/**
+ * Divides all transactions into groups of about one segment, the newest group first. `share` is the
+ * part of the log that has been read after a group.
+ */
+export function* groupsFromEnd(
+  backup: Pick<StoredBackup, 'segments' | 'store'>,
+): Generator<{ readonly transactions: AsyncIterable<BackupTransaction>; readonly share: number }> {
+  const totalBytes = backup.segments.reduce((sum, { bytes }) => sum + bytes, 0);
+  let readBytes = 0;
+  for (const stretch of stretchesOf(backup.segments).toReversed()) {
+    let last = logIndex(stretch.at(-1)?.last ?? 0);
+    const log = new BackupLog(backup, last);
+    for (const segment of stretch.toReversed()) {
+      readBytes += segment.bytes;
+      const first = logIndex(Math.max(settledBefore(segment) + 1, stretch[0]?.first ?? 1));
+      if (first > last) continue;
+      yield {
+        transactions: transactionsBetween(log, { first, last }),
+        share: readBytes / totalBytes,
+      };
+      last = logIndex(first - 1);
+    }
   }
 }
 

@@ -5,7 +5,7 @@ import type { SnapshotManifest } from '../mysql-bridge/replication/server/copy/s
 import { recordOf } from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import { logIndex } from '../raft/core/types.ts';
-import { backupLayoutOf } from './backup-layout.ts';
+import { backupLayoutOf, hasTrustedStart } from './backup-layout.ts';
 import { ledgerAt } from './backup-log.ts';
 import type { BackupClaim, ClaimedBackup } from './backup-owner.ts';
 import { checkOwner, claimBackup, putIdentity } from './backup-owner.ts';
@@ -65,6 +65,8 @@ export class BackupWriter {
   readonly #segmentBytes: number;
   #identity: BackupIdentity;
   #segments: readonly SegmentManifest[] = [];
+  /** The manifests before this log index were not read; null if all were. */
+  #readFrom: number | null = null;
   #ledger = new LedgerState(emptyRecord(noMarks.marksMax), noMarks);
   #segment: OpenSegment | null = null;
   /** The entries that are not saved yet; null if there are none. */
@@ -78,7 +80,9 @@ export class BackupWriter {
    */
   static async open(options: BackupWriterOptions): Promise<BackupWriter> {
     const claimed = await claimBackup({ ...options, writer: options.writer ?? randomUUID() });
-    const found = await openBackup(claimed.store);
+    const found = await openBackup(claimed.store, (newest) =>
+      hasTrustedStart(newest.segments.at(-1)?.last ?? 0, newest),
+    );
     const lostEnd = found.faults.find(({ to }) => to === null);
     if (lostEnd !== undefined)
       throw new BackupError('BACKUP_DAMAGED', `${found.store.location}: ${lostEnd.what}`);
@@ -95,10 +99,11 @@ export class BackupWriter {
     this.#segmentBytes = segmentBytes;
   }
 
-  /** The backup as far as it is saved. */
+  /** The backup as far as it is saved. Until `readOlder`, it may begin at the newest snapshot. */
   get backup(): StoredBackup {
     const listed = this.#segments.map((record) => ({ first: record.first, record }));
-    const plan = backupLayoutOf(listed, this.#identity);
+    const oldestPiece = this.#readFrom ?? this.#identity.oldestPiece;
+    const plan = backupLayoutOf(listed, { ...this.#identity, oldestPiece });
     return { store: this.#store, identity: this.#identity, rebuilt: [], ...plan };
   }
 
@@ -181,6 +186,17 @@ export class BackupWriter {
     await this.save(null);
   }
 
+  /** Reads and repairs the manifests that `open` did not need. Entries may be added meanwhile. */
+  async readOlder(): Promise<void> {
+    const from = this.#readFrom;
+    if (from === null) return;
+    const whole = await openBackup(this.#store);
+    const segments = whole.segments.filter(({ first }) => first < from);
+    await this.#putRebuilt({ ...whole, segments });
+    this.#segments = [...segments, ...this.#segments.filter(({ first }) => first >= from)];
+    this.#readFrom = null;
+  }
+
   /** Changes `archive.json`. May be called at any time, also while entries are added. */
   updateIdentity(change: (identity: BackupIdentity) => Partial<BackupIdentity>): Promise<void> {
     const written = this.#identityWritten.then(async () => {
@@ -215,10 +231,8 @@ export class BackupWriter {
   async #resume(found: StoredBackup): Promise<void> {
     const names = await this.#store.list();
     this.unfinishedSnapshot = unfinishedSnapshotOf(names, found.identity.snapshots);
-    await this.#checkOwner();
-    for (const segment of found.segments)
-      if (found.rebuilt.includes(`${segmentName(segment.first)}.json`))
-        await this.#putManifest(segment);
+    await this.#putRebuilt(found);
+    if (found.isPartial) this.#readFrom = found.segments[0]?.first ?? null;
     for (const snapshot of found.identity.snapshots) await repairManifest(this.#store, snapshot);
     const stored = found.segments.at(-1);
     if (stored === undefined) return await this.updateIdentity(() => ({ oldestPiece: 1 }));
@@ -237,6 +251,12 @@ export class BackupWriter {
     await this.#join(first, this.#segment.parts, later);
     // The former writer has begun another segment here, whose manifest may still arrive.
     if (last >= first && names.includes(partName(last + 1, 0))) this.#segment = null;
+  }
+
+  async #putRebuilt({ segments, rebuilt }: StoredBackup): Promise<void> {
+    await this.#checkOwner();
+    for (const segment of segments)
+      if (rebuilt.includes(`${segmentName(segment.first)}.json`)) await this.#putManifest(segment);
   }
 
   #beginSegment(): OpenSegment {

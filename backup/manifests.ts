@@ -144,6 +144,11 @@ export function decodeBefore({ before }: SegmentManifest): LedgerRecord | null {
   return finding.kind === 'found' ? finding.record : null;
 }
 
+/** The log index after which the first transaction that reaches into this segment begins. */
+export function settledBefore(segment: SegmentManifest): number {
+  return decodeBefore(segment)?.settled.index ?? segment.first - 1;
+}
+
 function checked(bytes: Uint8Array | null): unknown {
   try {
     return bytes && decodeChecked(fromUtf8(bytes));

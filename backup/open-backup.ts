@@ -1,12 +1,13 @@
-import type { ListedSegment } from './backup-layout.ts';
-import { backupLayoutOf } from './backup-layout.ts';
+import { type BackupLayout, backupLayoutOf, type ListedSegment } from './backup-layout.ts';
 import { BackupError } from './errors.ts';
-import type { BackupIdentity, SegmentManifest } from './manifests.ts';
 import {
+  type BackupIdentity,
   decodeBackupIdentity,
   decodeSegmentManifest,
   firstOfSegment,
+  type SegmentManifest,
   segmentName,
+  settledBefore,
 } from './manifests.ts';
 import { rebuildIdentity, rebuildManifest } from './rebuild-index.ts';
 import type { ObjectStore } from './store/object-store.ts';
@@ -15,6 +16,11 @@ import type { StoredBackup } from './stored-backup.ts';
 
 export const identityName = 'archive.json';
 export const identityCopyName = 'archive.copy.json';
+/** A backup with up to this many segments is always opened whole. */
+const firstWindow = 128;
+
+/** Whether the newest part of a backup has all that a job needs. */
+export type BackupNeed = (newest: StoredBackup) => boolean;
 
 /** The description of a backup that is available without reading the segments' manifests. */
 export interface FoundIdentity {
@@ -57,38 +63,71 @@ export async function findIdentity(store: ObjectStore): Promise<FoundIdentity | 
 /**
  * Returns null if the store is empty. Rejects with BACKUP_FOREIGN if its content is not a backup.
  */
-export async function findBackup(store: ObjectStore): Promise<StoredBackup | null> {
+export async function findBackup(
+  store: ObjectStore,
+  isEnough?: BackupNeed,
+): Promise<StoredBackup | null> {
   const found = await findIdentity(store);
   if (found === null) return null;
   const { identity, names, lost } = found;
-  const { listed, rebuilt } = await listSegments({ store, identity }, names);
+  const firsts = firstsOf(found);
+  let read: readonly ListedSegment[] = [];
+  for (let count = firstWindow; read.length < firsts.length; count *= 2) {
+    const unread = firsts.slice(-count, firsts.length - read.length);
+    read = [...(await severalAtOnce(unread, (first) => readSegment(store, first))), ...read];
+    const layout = isEnough && read.length < firsts.length ? intactLayout(read, identity) : null;
+    const newest = layout && { store, identity, rebuilt: lost, isPartial: true, ...layout };
+    if (newest !== null && isEnough?.(newest)) return newest;
+  }
+  const { listed, rebuilt } = await withRebuilt({ store, identity }, names, read);
   return { store, identity, rebuilt: [...lost, ...rebuilt], ...backupLayoutOf(listed, identity) };
 }
 
-/** Rejects with BACKUP_FOREIGN if the store has no backup. */
-export async function openBackup(store: ObjectStore): Promise<StoredBackup> {
-  const backup = await findBackup(store);
+/**
+ * Reads the manifests from the newest one back, until they are enough; otherwise all. Rejects with
+ * BACKUP_FOREIGN if the store has no backup.
+ */
+export async function openBackup(store: ObjectStore, isEnough?: BackupNeed): Promise<StoredBackup> {
+  const backup = await findBackup(store, isEnough);
   if (backup !== null) return backup;
   throw new BackupError('BACKUP_FOREIGN', `there is no backup in ${store.location}`);
 }
 
-/** The manifests in the order of the log, and the names of those that had to be rebuilt. */
-async function listSegments(
-  { store, identity }: Pick<StoredBackup, 'identity' | 'store'>,
-  names: readonly string[],
-): Promise<{ readonly listed: readonly ListedSegment[]; readonly rebuilt: readonly string[] }> {
+/** The first log index of each segment, in order. */
+function firstsOf({ identity, names }: FoundIdentity): readonly number[] {
   const { oldestPiece, newestPiece } = identity;
   const withManifest = new Set(names.map(firstOfSegment));
   const withEntries = names.map((name) => firstOfSegment(name.replace(/\.log$/, '.json')));
   // Entries after the newest segment that have no manifest yet do not count.
-  const firsts = [...new Set([...withEntries, newestPiece])]
+  return [...new Set([...withEntries, newestPiece])]
     .filter((first) => first !== null)
     .filter((first) => first >= oldestPiece && (first <= newestPiece || withManifest.has(first)))
     .toSorted((left, right) => left - right);
-  const found = await severalAtOnce(firsts, async (first) => {
-    const record = decodeSegmentManifest(await store.get(`${segmentName(first)}.json`));
-    return { first, record: record?.first === first ? record : null };
-  });
+}
+
+async function readSegment(store: ObjectStore, first: number): Promise<ListedSegment> {
+  const record = decodeSegmentManifest(await store.get(`${segmentName(first)}.json`));
+  return { first, record: record?.first === first ? record : null };
+}
+
+/** Begins at a transaction. Null after any damage, because its repair may need older segments. */
+function intactLayout(
+  newest: readonly ListedSegment[],
+  identity: BackupIdentity,
+): BackupLayout | null {
+  const start = newest.find(({ record }) => record && settledBefore(record) === record.first - 1);
+  if (start === undefined || newest.some(({ record }) => record === null)) return null;
+  const layout = backupLayoutOf(newest, { ...identity, oldestPiece: start.first });
+  return layout.faults.length === 0 ? layout : null;
+}
+
+/** The manifests in the order of the log, and the names of those that had to be rebuilt. */
+async function withRebuilt(
+  { store, identity }: Pick<StoredBackup, 'identity' | 'store'>,
+  names: readonly string[],
+  found: readonly ListedSegment[],
+): Promise<{ readonly listed: readonly ListedSegment[]; readonly rebuilt: readonly string[] }> {
+  const withManifest = new Set(names.map(firstOfSegment));
   const listed: ListedSegment[] = [];
   const segments: SegmentManifest[] = [];
   const rebuilt: string[] = [];

@@ -8,4 +8,6 @@ export interface StoredBackup extends BackupLayout {
   readonly identity: BackupIdentity;
   /** Damaged or missing objects whose content was found again in other objects. */
   readonly rebuilt: readonly string[];
+  /** The backup has older segments, whose manifests were not read. */
+  readonly isPartial?: boolean;
 }

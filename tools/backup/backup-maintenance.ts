@@ -190,7 +190,8 @@ export class BackupMaintenance {
   async runDueTasks(node: LogNode, subject: ProofSubject, signal: AbortSignal): Promise<void> {
     const writer = this.#writer;
     const { clock, terminal } = this.#shell;
-    const { keepDays } = this.#options;
+    const { isFollowed, keepDays, prove } = this.#options;
+    if (isFollowed || keepDays !== undefined || prove !== undefined) await writer.readOlder();
     await this.recordSettings(node);
     await this.copySnapshot(node, signal);
     if (!(await this.#isProven(subject, signal)) || keepDays === undefined) return;

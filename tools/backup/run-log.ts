@@ -36,7 +36,10 @@ export async function runLog(
   search: LogSearch,
   { terminal }: { readonly terminal: Terminal },
 ): Promise<void> {
-  let backup = await openBackup(store);
+  const { sinceMs, untilMs } = search;
+  let backup = await openBackup(store, ({ segments }) =>
+    segments.some((one) => Date.parse(one.latestCommit ?? '') < (sinceMs ?? -Infinity)),
+  );
   const { newest, count } = await findMatches(backup, search).catch(async (thrown: unknown) => {
     if (codeOf(thrown) !== 'BACKUP_DAMAGED') throw thrown;
     backup = await intactLog(backup, () => undefined);
@@ -52,7 +55,6 @@ export async function runLog(
     }));
     return terminal.line(JSON.stringify({ matches: count, transactions, faults }, null, 2));
   }
-  const { sinceMs, untilMs } = search;
   const span = `${sinceMs === null ? '' : ` since ${timeText(sinceMs)}`}${untilMs === null ? '' : ` until ${timeText(untilMs)}`}`;
   const shown =
     count > newest.length ? `; these are the newest ${newest.length} (see --limit)` : '';

@@ -1,5 +1,4 @@
 import { BackupError } from '../../backup/errors.ts';
-import { openBackup } from '../../backup/open-backup.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import type { BootstrapBackup } from '../../cluster/declared/bootstrap.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
@@ -7,7 +6,7 @@ import { sharedOptions } from '../../node/config/shared-options.ts';
 import { openStore } from '../backup/open-store.ts';
 import type { WantedRestorePoint } from './find-restore-point.ts';
 import { restoreFounder } from './found-cluster.ts';
-import { planRestore, planText } from './plan-restore.ts';
+import { planFromStore, planText } from './plan-restore.ts';
 import type { RestoreShell } from './restoration.ts';
 import { mergedOptions, optionsNotIn, withOptionsOf } from './restore-options.ts';
 
@@ -23,7 +22,7 @@ export async function planBootstrapRestore(
   const point: WantedRestorePoint =
     toTimeMs === undefined ? { kind: 'end' } : { kind: 'to-time', ms: toTimeMs };
   const store = await openStore(target, keyFile === undefined ? {} : { keyFile });
-  const plan = await planRestore(await openBackup(store), point, {});
+  const plan = await planFromStore(store, point, {});
   if (plan.source.clusterId === config.clusterId) {
     const message = `the backup is of cluster ${config.clusterId}, whose old nodes must stay out: start the nodes with a new clusterId and empty data directories`;
     throw new BackupError('RESTORE_REFUSED', message);

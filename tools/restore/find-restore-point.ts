@@ -1,7 +1,11 @@
-import { endOf, spanOf, stretchesOf } from '../../backup/backup-layout.ts';
-import { type BackupTransaction, transactionsOf } from '../../backup/backup-transactions.ts';
+import { endOf, hasTrustedStart, spanOf, stretchesOf } from '../../backup/backup-layout.ts';
+import {
+  type BackupTransaction,
+  groupsFromEnd,
+  transactionsOf,
+} from '../../backup/backup-transactions.ts';
 import { BackupError } from '../../backup/errors.ts';
-import type { SegmentManifest } from '../../backup/manifests.ts';
+import { type SegmentManifest, settledBefore } from '../../backup/manifests.ts';
 import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { assertNever } from '../../base/assert.ts';
 import { codeOf } from '../../base/errors.ts';
@@ -26,6 +30,9 @@ export interface RestorePointNeighbours {
   readonly next: BackupTransaction | null;
 }
 
+/** Follows the search for a statement, which reads the whole log. It may throw to end it. */
+export type SearchWatch = (share: number, newestMatch: BackupTransaction | undefined) => void;
+
 /** If several statements match, at most this many of the newest are listed. */
 const matchesMax = 50;
 
@@ -33,6 +40,7 @@ const matchesMax = 50;
 export async function findRestorePoint(
   backup: StoredBackup,
   wanted: WantedRestorePoint,
+  watch?: SearchWatch,
 ): Promise<LogIndex> {
   switch (wanted.kind) {
     case 'end':
@@ -44,10 +52,22 @@ export async function findRestorePoint(
     case 'before-gtid':
       return before(await findGtid(backup, wanted.gtid));
     case 'before':
-      return before(await findStatement(backup, wanted.statement));
+      return before(await findStatement(backup, wanted.statement, watch));
     default:
       return assertNever(wanted);
   }
+}
+
+/** Whether the newest part of a backup has the restore point, and a snapshot that leads to it. */
+export function coversRestorePoint(newest: StoredBackup, wanted: WantedRestorePoint): boolean {
+  if (wanted.kind === 'before') return false;
+  if (wanted.kind === 'end') return hasTrustedStart(endOfLog(newest), newest);
+  const { segments } = newest;
+  const segment = segments.find(
+    wanted.kind === 'to-time' ? isAfter(wanted.ms) : has(gtidIn(wanted.gtid)),
+  );
+  const earliest = segment === undefined ? endOfLog(newest) : settledBefore(segment);
+  return segment !== segments[0] && hasTrustedStart(earliest, newest);
 }
 
 /** Damage after `last` is tolerated, and makes `next` null. */
@@ -92,24 +112,30 @@ async function findTime(whole: StoredBackup, ms: number): Promise<LogIndex> {
     throw unknown(
       `the backup does not cover ${timeText(ms)}: the next restorable time is about ${timeText(since)}`,
     );
-  const isLater = ({ latestCommit }: SegmentManifest): boolean =>
-    latestCommit !== null && Date.parse(latestCommit) > ms;
-  for await (const one of transactionsOf(backup, segments.find(isLater)))
+  for await (const one of transactionsOf(backup, segments.find(isAfter(ms))))
     if (one.commitMs > ms) return before(one);
   return endOfLog(backup);
 }
 
 async function findGtid(backup: StoredBackup, wanted: string): Promise<BackupTransaction> {
   const only = gtidIn(wanted);
-  const hasIt = ({ committed }: SegmentManifest): boolean =>
-    only.isSubsetOf(GtidSet.parse(committed));
   const text = only.toString();
-  const first = backup.segments.find(hasIt);
+  const first = backup.segments.find(has(only));
   if (first === undefined) throw unknown(`the backup has no transaction ${text}`);
-  for await (const one of transactionsOf(backup, first)) if (one.gtid === text) return one;
+  const segments = backup.segments.filter((one) => one.first <= first.first);
+  for await (const one of transactionsOf({ ...backup, segments }, first))
+    if (one.gtid === text) return one;
   throw unknown(
     `the backup has ${text} only in a snapshot, so a restore cannot stop there: \`${asTyped('binraft backup verify')}\` lists the times that it covers`,
   );
+}
+
+function isAfter(ms: number): (segment: SegmentManifest) => boolean {
+  return ({ latestCommit }) => latestCommit !== null && Date.parse(latestCommit) > ms;
+}
+
+function has(gtids: GtidSet): (segment: SegmentManifest) => boolean {
+  return ({ committed }) => gtids.isSubsetOf(GtidSet.parse(committed));
 }
 
 function gtidIn(text: string): GtidSet {
@@ -122,12 +148,22 @@ function gtidIn(text: string): GtidSet {
   throw unknown(`${text} is not one GTID, such as 3E11FA47-71CA-11E1-9E33-C80AA9429562:23`);
 }
 
-async function findStatement(backup: StoredBackup, wanted: string): Promise<BackupTransaction> {
+async function findStatement(
+  backup: StoredBackup,
+  wanted: string,
+  watch?: SearchWatch,
+): Promise<BackupTransaction> {
   const matches = statementMatcher(wanted);
-  const found: BackupTransaction[] = [];
-  for await (const one of transactionsOf(backup, backup.segments[0]))
-    if (one.statement !== null && matches(one.statement) && found.push(one) > matchesMax)
-      found.shift();
+  let found: readonly BackupTransaction[] = [];
+  for (const { transactions, share } of groupsFromEnd(backup)) {
+    const older: BackupTransaction[] = [];
+    for await (const one of transactions)
+      if (one.statement !== null && matches(one.statement) && older.push(one) > matchesMax)
+        older.shift();
+    found = [...older, ...found].slice(-matchesMax);
+    if (found.length === matchesMax) break;
+    watch?.(share, found.at(-1));
+  }
   const [only, ...others] = found;
   if (only === undefined) {
     const hint = `INSERT, UPDATE and DELETE are logged as rows: find their GTID with \`${asTyped('binraft backup log')}\``;

@@ -29,6 +29,8 @@ export interface StartCopy extends SnapshotCopy {
 export interface RestoreStarts {
   /** The snapshots that a restore may begin from, the best first; null is an empty server. */
   readonly starts: readonly (SnapshotLabel | null)[];
+  /** If `starts` are only the newest ones, this returns all. */
+  readonly allStarts?: (() => Promise<RestoreStarts['starts']>) | undefined;
   open(start: SnapshotLabel): Promise<StartCopy>;
   /** A snapshot with damaged pages is better than none, because its other tables can be read. */
   readonly acceptsDamagedPages?: boolean;
@@ -42,6 +44,19 @@ type Destination = Parameters<typeof installSnapshot>[1] & {
 
 /** Installs the best snapshot, unless data exists. Returns the manifest of the data's snapshot. */
 export async function installStart(
+  source: RestoreStarts,
+  destination: Destination,
+): Promise<SnapshotManifest | null> {
+  if (source.allStarts === undefined) return await installBest(source, destination);
+  try {
+    return await installBest({ ...source, acceptsDamagedPages: false }, destination);
+  } catch (thrown) {
+    if (!(thrown instanceof BackupError) || destination.signal.aborted) throw thrown;
+  }
+  return await installBest({ ...source, starts: await source.allStarts() }, destination);
+}
+
+async function installBest(
   { starts, open, acceptsDamagedPages }: RestoreStarts,
   destination: Destination,
 ): Promise<SnapshotManifest | null> {

@@ -1,14 +1,22 @@
 import { endOf, spanOf, stretchesOf } from '../../backup/backup-layout.ts';
 import type { BackupTransaction } from '../../backup/backup-transactions.ts';
 import { BackupError } from '../../backup/errors.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import { optionsText } from '../../backup/server-settings.ts';
+import type { ObjectStore } from '../../backup/store/object-store.ts';
 import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { intactLog } from '../../backup/verify.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { isUntrusted } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { timeText } from '../text/time-text.ts';
-import type { RestorePointNeighbours, WantedRestorePoint } from './find-restore-point.ts';
-import { findRestorePoint, neighboursOf } from './find-restore-point.ts';
+import {
+  coversRestorePoint,
+  findRestorePoint,
+  neighboursOf,
+  type RestorePointNeighbours,
+  type SearchWatch,
+  type WantedRestorePoint,
+} from './find-restore-point.ts';
 import { backupSource, type RestoreSource } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';
 import { sharedText } from './restore-options.ts';
@@ -22,6 +30,23 @@ export interface RestorePlan extends RestorePointNeighbours {
   readonly source: RestoreSource;
 }
 
+/** Like `planRestore`, and reads only the manifests from the plan's snapshot on. */
+export async function planFromStore(
+  store: ObjectStore,
+  point: WantedRestorePoint,
+  options: MySqlOptions,
+  watch?: SearchWatch,
+): Promise<RestorePlan> {
+  const backup = await openBackup(store, (newest) => coversRestorePoint(newest, point));
+  try {
+    return await planRestore(backup, point, options, watch);
+  } catch (thrown) {
+    if (!backup.isPartial || !(thrown instanceof BackupError)) throw thrown;
+  }
+  // Only the whole backup shows what can be restored instead.
+  return await planRestore(await openBackup(store), point, options, watch);
+}
+
 /**
  * Finds the restore point, and the snapshot and log that lead to it. Damage elsewhere in the log is
  * tolerated. Rejects with RESTORE_MOMENT_UNKNOWN, or with BACKUP_DAMAGED and advice on what can be
@@ -31,16 +56,21 @@ export async function planRestore(
   backup: StoredBackup,
   point: WantedRestorePoint,
   options: MySqlOptions,
+  watch?: SearchWatch,
 ): Promise<RestorePlan> {
   try {
-    return await planIn(backup, point, options);
+    return await planIn(backup, point, options, watch);
   } catch (thrown) {
     const mayBeDamage = codeOf(thrown) === 'BACKUP_DAMAGED' || backup.faults.length > 0;
     if (!(thrown instanceof BackupError && mayBeDamage)) throw thrown;
   }
-  const intact = await intactLog(backup, () => undefined);
+  let readCount = 0;
+  const intact = await intactLog(backup, () => {
+    readCount += 1;
+    watch?.(readCount / backup.segments.length, undefined);
+  });
   try {
-    return await planIn(intact, point, options);
+    return await planIn(intact, point, options, watch);
   } catch (thrown) {
     if (!(thrown instanceof BackupError) || thrown.code === 'BACKUP_INTERRUPTED') throw thrown;
     const lines = [
@@ -56,6 +86,7 @@ async function planIn(
   backup: StoredBackup,
   point: WantedRestorePoint,
   options: MySqlOptions,
+  watch?: SearchWatch,
 ): Promise<RestorePlan> {
   // Restoring to the end of the intact part would silently lose the rest.
   if (point.kind === 'end' && backup.faults.some(({ to }) => to === null))
@@ -65,7 +96,7 @@ async function planIn(
       'RESTORE_MOMENT_UNKNOWN',
       `the backup in ${backup.store.location} has nothing yet`,
     );
-  const last = await findRestorePoint(backup, point);
+  const last = await findRestorePoint(backup, point, watch);
   const source = await backupSource(backup, last, options);
   return { backup, last, source, ...(await neighboursOf(backup, last)) };
 }

@@ -3,6 +3,7 @@ import { startsFor } from '../../backup/backup-layout.ts';
 import { BackupLog, ledgerAt } from '../../backup/backup-log.ts';
 import { openBackupSnapshot } from '../../backup/backup-snapshot.ts';
 import { BackupError } from '../../backup/errors.ts';
+import { openBackup } from '../../backup/open-backup.ts';
 import { seriesOf, settingsAt } from '../../backup/server-settings.ts';
 import type { StoredBackup } from '../../backup/stored-backup.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -94,15 +95,21 @@ export async function backupSource(
     throw new BackupError('RESTORE_MOMENT_UNKNOWN', message);
   }
   const settings = settingsAt(identity.serverSettings, last);
+  let log = backup;
+  const allStarts = async (): Promise<RestoreSource['starts']> => {
+    log = await openBackup(store);
+    return startsFor(last, log.segments, log.identity);
+  };
   return {
     starts,
+    allStarts: backup.isPartial ? allStarts : undefined,
     decisions: await decisionsAfter(backup, last),
     clusterId: identity.clusterId,
     options: { known: settings?.options ?? null, origin: 'the backup', given },
     mysqlSeries: settings?.mysqlSeries ?? null,
     wanted: last === 0 ? new GtidSet() : (await ledgerAt(backup, last)).committed.clone(),
     open: (start) => openBackupSnapshot(store, start),
-    logFrom: (first) => new BackupLog(backup, last, first),
+    logFrom: (first) => new BackupLog(log, last, first),
   };
 }
 

@@ -10,6 +10,8 @@ import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-se
 export const stallMs: number = scaledDeadline(5 * 60_000);
 export const stallText: string = `no progress for ${stallMs / 60_000} minutes`;
 
+/** A step that takes less time shows no progress. */
+export const briefMs = 3000;
 const retryMs = 1000;
 const unanswered: readonly unknown[] = ['MYSQL_STATEMENT_TIMEOUT', 'MYSQL_NOT_RUNNING'];
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openBackup } from '../../backup/open-backup.ts';
+import { BackupError } from '../../backup/errors.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { aborted } from '../../base/aborted.ts';
 import { replaceFileSync } from '../../base/durable-files.ts';
@@ -11,12 +11,14 @@ import { rootPasswordName } from '../../mysql-bridge/replication/server/data-dir
 import { writeClientScript } from '../local/client-script.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { type CopyBackTarget, copyBack } from './copy-back.ts';
-import type { WantedRestorePoint } from './find-restore-point.ts';
+import type { SearchWatch, WantedRestorePoint } from './find-restore-point.ts';
 import { foundCluster } from './found-cluster.ts';
-import { planRestore, planText } from './plan-restore.ts';
+import { planFromStore, planText } from './plan-restore.ts';
 import type { Restoration, RestoreShell } from './restoration.ts';
 import { restore, withDecisions } from './restoration.ts';
 import { type MySqlOptions, optionSourcesText } from './restore-options.ts';
+import { briefMs } from './restore-progress.ts';
+import { transactionTable } from './transaction-text.ts';
 
 /** The use of the restored data. `into` is the directory that gets it. */
 export type RestoreUse =
@@ -47,7 +49,7 @@ export async function runRestore(
   signal: AbortSignal,
 ): Promise<void> {
   const { terminal } = shell;
-  const plan = await planRestore(await openBackup(store), point, mysqlOptions);
+  const plan = await planFromStore(store, point, mysqlOptions, searchWatch(shell, signal));
   const source = withDecisions(plan.source, decisions);
   terminal.line(planText(plan, point));
   if (use.kind === 'dry-run') {
@@ -67,6 +69,24 @@ export async function runRestore(
   }
   terminal.line(usageText(restored, { into, port, isServing: use.kind === 'serve' }));
   if (use.kind === 'serve') await Promise.race([aborted(signal), restored.ended]);
+}
+
+/** Shows a long search, and its newest match, for which the user need not wait any longer. */
+function searchWatch({ terminal, clock }: RestoreShell, signal: AbortSignal): SearchWatch {
+  const begunMs = clock.monotonicMs();
+  let isMatchShown = false;
+  return (share, match) => {
+    if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
+    if (clock.monotonicMs() - begunMs < briefMs) return;
+    if (match !== undefined && !isMatchShown && share < 1) {
+      isMatchShown = true;
+      terminal.line(transactionTable([match]));
+      terminal.line(
+        `This is the newest match. To skip the search for others, give --before-gtid ${match.gtid}`,
+      );
+    }
+    terminal.progress('searching the log', share);
+  };
 }
 
 /** Writes the files with which the `mysql` client reaches the server, and says how to use them. */
