@@ -80,6 +80,8 @@ async function measureRestore(size: number, action: string): Promise<void> {
     '--into',
     restored,
     '--exit',
+    '--mysql-option',
+    'innodb_buffer_pool_size=128M',
     '--port',
     port,
   ]);

@@ -1,7 +1,10 @@
 import { addAbortListener } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ledgerAt } from '../../backup/backup-log.ts';
 import { BackupError } from '../../backup/errors.ts';
+import { encodeBefore } from '../../backup/manifests.ts';
+import type { StoredBackup } from '../../backup/stored-backup.ts';
 import { counted } from '../../base/counted.ts';
 import { whileProgressing } from '../../base/progress-deadline.ts';
 import { visibleLine } from '../../base/visible-text.ts';
@@ -12,7 +15,7 @@ import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { nameOf } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import { logIndex } from '../../raft/core/types.ts';
-import type { Restoration, RestoreShell, RestoreSource } from '../restore/restoration.ts';
+import type { Restoration, RestoreShell } from '../restore/restoration.ts';
 import { backupSource, restore } from '../restore/restoration.ts';
 import { stallMs, stallText } from '../restore/restore-progress.ts';
 import type { ProofSubject } from './backup-maintenance.ts';
@@ -59,18 +62,9 @@ async function prove(
   const quiet = { ...shell, terminal: { ...terminal, line: () => undefined } };
   const last = views.at(-1)?.point.index ?? 0;
   const backup = await subject.backupUpTo(last, signal);
-  let starts: RestoreSource['starts'] | undefined;
   await remove();
   try {
-    for (const view of views) {
-      const source = await backupSource(backup, logIndex(view.point.index));
-      if (!source.wanted.equals(GtidSet.parse(view.point.gtids)))
-        throw new Difference('the GTID set', view);
-      // A restore would start from this snapshot, so no older one may stand in for it.
-      starts ??= source.starts.slice(0, 1);
-      await using restored = await restore({ ...source, starts }, location, quiet, signal);
-      await compare(restored, view, { clock, signal });
-    }
+    await compareAtEach(views, { backup, location }, quiet, signal);
   } finally {
     await remove();
   }
@@ -80,6 +74,33 @@ async function prove(
     `proven restorable at log index ${last}: ${counted(tables.size, 'table')} and ${counted(definitions, 'definition')} equal the cluster's`,
   );
   for (const text of skipped) terminal.line(`not compared: ${visibleLine(text)}`);
+}
+
+/** One server applies the log once, and stops at the log index of each view. */
+export async function compareAtEach(
+  views: readonly ClusterChecksums[],
+  { backup, location }: { readonly backup: StoredBackup; readonly location: ProofLocation },
+  shell: RestoreShell,
+  signal: AbortSignal,
+): Promise<void> {
+  await using closers = new AsyncDisposableStack();
+  let restored: Restoration | undefined;
+  let reached = logIndex(0);
+  for (const view of views) {
+    const source = await backupSource(backup, logIndex(view.point.index));
+    if (!source.wanted.equals(GtidSet.parse(view.point.gtids)))
+      throw new Difference('the GTID set', view);
+    if (restored === undefined) {
+      // A restore would start from this snapshot, so no older one may stand in for it.
+      const starts = source.starts.slice(0, 1);
+      restored = closers.use(await restore({ ...source, starts }, location, shell, signal));
+    } else if (view.point.index > reached) {
+      const { record } = await ledgerAt(backup, reached);
+      await restored.advance(source, { index: record.settled.index, ledger: encodeBefore(record) });
+    }
+    reached = logIndex(view.point.index);
+    await compare(restored, view, { clock: shell.clock, signal });
+  }
 }
 
 async function compare(

@@ -29,7 +29,7 @@ const filesPerSession = 6;
 /** Open files for the log and for connections between nodes. */
 const filesWithoutSessions = 2000;
 /** MySQL's default. */
-const usualRedoLogMiB = 100;
+export const usualRedoLogMiB = 100;
 
 export function openFilesFor(sessionsMax: number): number {
   return filesWithoutSessions + filesPerSession * sessionsMax;
@@ -41,9 +41,13 @@ export function sizesFor({ memoryBytes, diskBytes, openFilesMax }: HostCapacity)
   const sessionsMax = within(roundDown(Math.min(memoryMiB / 4, byFiles), 100), 200, 10_000);
   // A session takes about 1 MiB. The last quarter is for queries and for the page cache.
   const spareMiB = 0.75 * (memoryMiB - baseMemoryMiB - sessionsMax);
-  // InnoDB would round other sizes up, to whole chunks in each instance of the pool.
-  const bufferPoolMiB = within(roundDown(spareMiB, spareMiB < 1024 ? 128 : 1024), 128, 1_048_576);
+  const bufferPoolMiB = bufferPoolFor(spareMiB);
   return { bufferPoolMiB, redoLogMiB: redoLogFor(bufferPoolMiB, diskBytes), sessionsMax };
+}
+
+/** InnoDB would round other sizes up, to whole chunks in each instance of the pool. */
+export function bufferPoolFor(spareMiB: number): number {
+  return within(roundDown(spareMiB, spareMiB < 1024 ? 128 : 1024), 128, 1_048_576);
 }
 
 /** The sizes for a host of which only the memory is known. */

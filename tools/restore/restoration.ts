@@ -11,8 +11,11 @@ import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
-import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import { recordOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import {
+  bytesOf,
+  recordOf,
+  type SnapshotManifest,
+} from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import type {
   MySqlExit,
   MySqlInstallation,
@@ -34,6 +37,7 @@ import { stallMs } from './restore-progress.ts';
 import {
   checkServerPorts,
   ensureRootPassword,
+  type FeedStart,
   feedServer,
   restoredServer,
 } from './restored-server.ts';
@@ -76,6 +80,8 @@ export interface Restoration extends AsyncDisposable {
   /** binraft's own account on this server. */
   readonly login: { readonly socketPath: string; readonly user: string; readonly password: string };
   ask(sql: string): Promise<readonly SqlRow[]>;
+  /** Applies the log up to a later restore point. `from` is the point that the server is at. */
+  advance(later: RestoreSource, from: FeedStart): Promise<void>;
 }
 
 /** Rejects with RESTORE_MOMENT_UNKNOWN if no snapshot and log of the backup lead to `last`. */
@@ -165,7 +171,7 @@ export async function restore(
     clock,
     logger: silentLogger,
   };
-  const server = restoredServer(parts);
+  const server = restoredServer(parts, start === null ? 0 : bytesOf(start));
   terminal.line('… starting MySQL');
   await server.prepare();
   await server.start();
@@ -180,7 +186,8 @@ export async function restore(
     );
   const log = source.logFrom((start?.index ?? 0) + 1);
   const onNotice = (line: string): void => terminal.line(line);
-  const feed = { ...source, ...parts, log, start, given, onProgress, onNotice };
+  const onRead = (share: number): void => terminal.progress('reading the log', share);
+  const feed = { ...source, ...parts, log, start, given, onProgress, onRead, onNotice };
   const reached = await feedServer(server, feed, signal);
   terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
   const isAhead = source.acceptsLaterData === true && wanted.isSubsetOf(reached);
@@ -204,6 +211,16 @@ export async function restore(
     reached,
     login: { ...account, socketPath: server.socketPath },
     ask,
+    async advance(later, from): Promise<void> {
+      const rest = {
+        ...later,
+        log: later.logFrom(from.index + 1),
+        start: from,
+        onProgress: () => undefined,
+      };
+      const executed = await feedServer(server, { ...feed, ...rest }, signal);
+      if (!executed.equals(later.wanted)) throw holdsLaterData(directory);
+    },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };
 }

@@ -3,6 +3,7 @@ import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
+import { usableMemoryBytes } from '../../base/memory-limit.ts';
 import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
 import {
   decodeEventHeader,
@@ -34,8 +35,9 @@ import { SourceServer } from '../../mysql-bridge/replication/source/source-serve
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
 import { checkPortsFree } from '../../node/ports.ts';
 import { internalUser, replicaUser } from '../../node/wiring/proxy-options.ts';
-import { incomplete, RestoreProgress, stallMs } from './restore-progress.ts';
+import { briefMs, incomplete, RestoreProgress, stallMs } from './restore-progress.ts';
 import { type RestoreReplayOptions, restoreReplay, stoppedAt } from './restore-replay.ts';
+import { restoreSizes } from './restore-sizes.ts';
 
 const host = '127.0.0.1';
 const pollIntervalMs = 1000;
@@ -56,15 +58,23 @@ export interface RestoredServerOptions {
   readonly logger: Logger;
 }
 
+/** A log index, and the ledger's checkpoint there. */
+export type FeedStart = Pick<SnapshotManifest, 'index' | 'ledger'>;
+
 /** A standalone MySQL server with a node's settings, so that it applies the log as a node does. */
-export function restoredServer(options: RestoredServerOptions): MysqldProcess {
+export function restoredServer(options: RestoredServerOptions, dataBytes = 0): MysqldProcess {
+  const memory = { totalBytes: usableMemoryBytes(), freeBytes: process.availableMemory() };
   const { port, clusterId, password } = options;
   return new MysqldProcess({
     ...options,
     adminPort: port + 1,
     serverId: deriveServerId(clusterId, 'restored'),
     account: { user: internalUser, password },
-    tuning: { ...defaultTuning, extraOptions: options.mysqlOptions },
+    tuning: {
+      ...defaultTuning,
+      ...restoreSizes(memory, dataBytes),
+      extraOptions: options.mysqlOptions,
+    },
     startTimeoutMs: stallMs,
   });
 }
@@ -99,13 +109,15 @@ export async function feedServer(
   server: MysqldProcess,
   feed: RestoredServerOptions & {
     readonly log: ReadableLog;
-    /** The snapshot before the log's first entry; null if the log starts at 1. */
-    readonly start: SnapshotManifest | null;
+    /** What the server has before the log's first entry; null if the log starts at 1. */
+    readonly start: FeedStart | null;
     readonly wanted: GtidSet;
     readonly acceptsErrant?: boolean;
     /** The decisions that the command line has given. */
     readonly given: readonly { readonly gtid: string }[];
     readonly onProgress: (executed: GtidSet) => void;
+    /** The log is read once before it is applied. */
+    readonly onRead: (share: number) => void;
   } & Pick<RestoreReplayOptions, 'decisions' | 'onNotice'>,
   signal: AbortSignal,
 ): Promise<GtidSet> {
@@ -137,8 +149,13 @@ export async function feedServer(
   for (const { gtid } of feed.given.filter((one) => GtidSet.parse(one.gtid).isSubsetOf(executed)))
     feed.onNotice(`The server has applied ${gtid} already, so the option for it has no effect.`);
   if (feed.wanted.isSubsetOf(executed)) return executed;
+  const { firstIndex, commitIndex } = log.status;
+  const stopReports = clock.every(briefMs, () =>
+    feed.onRead((ledger.ledgerIndex + 1 - firstIndex) / (commitIndex + 1 - firstIndex)),
+  );
   // The source refuses a server that has more than its ledger.
-  await Promise.race([ledger.caughtUpTo(log.status.commitIndex, { signal }), broken.promise]);
+  const caughtUp = ledger.caughtUpTo(commitIndex, { signal });
+  await Promise.race([caughtUp, broken.promise]).finally(stopReports);
   if (feed.start !== null) await fillGaps(admin, ledger, executed);
   if (!executed.isSubsetOf(feed.wanted)) return GtidSet.parse(await admin.executedGtids());
   const account = { user: replicaUser, password: randomBytes(24).toString('base64url') };
@@ -153,7 +170,9 @@ export async function feedServer(
   });
   const source = await openSource(binlog, { ...feed, log, ledger, account, replay });
   closers.use(source.server);
-  server.onExit(({ lastErrors }) => broken.reject(incomplete(lastErrors.join('\n'))));
+  closers.defer(
+    server.onExit(({ lastErrors }) => broken.reject(incomplete(lastErrors.join('\n')))),
+  );
   await progress.ask(() => admin.setFlush('replica'));
   for (;;) {
     await admin.follow({ host, port: source.port, ...account });
