@@ -1,5 +1,18 @@
-import type { TableName } from '../../formats/sql/table-sql.ts';
+import type { RowRange, TableName } from '../../formats/sql/table-sql.ts';
 import type { ObjectKind } from './core/definition-text.ts';
+
+/** Where a comparison of all rows of a table has found differences. */
+export interface FoundRanges {
+  /** See the answer to `nextKey`. */
+  readonly keyTypes: string;
+  /** In the order of the key. All rows before the first one are equal. */
+  readonly ranges: readonly RowRange[];
+  /** All other rows are equal too. */
+  readonly isComplete: boolean;
+}
+
+/** A symbol keeps the keys of rows out of reports and logs. */
+export const foundRanges: unique symbol = Symbol('found ranges');
 
 /** An object that differs between nodes. It was seen twice, in two sets of read views. */
 export interface CheckDifference {
@@ -27,6 +40,8 @@ export interface CheckDifference {
   readonly rows?: readonly string[];
   /** After a statement: the rows are equal in all columns that it has not computed. */
   readonly isOnlyComputed?: boolean;
+  /** Saves the repair that follows from reading the same rows again. */
+  readonly [foundRanges]?: FoundRanges;
 }
 
 /** A secondary index that differs, although the rows of its table are equal. */

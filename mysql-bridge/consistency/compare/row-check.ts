@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Key, nameOf, type RowRange } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
-import type { CheckDifference } from './check-report.ts';
+import { type CheckDifference, foundRanges } from './check-report.ts';
 import type { ComparedTable } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
 import { type CheckVerdict, classifyByPrimary, isSameVerdict } from './core/divergence.ts';
@@ -72,6 +72,9 @@ export class RowCheck {
   #columns: readonly string[] = [];
   #keyTypes = '';
   #rows = 0;
+  /** The differing ranges; null unless all rows are read from the start, by the same key. */
+  #ranges: RowRange[] | null;
+  #hasSkippedDifference = false;
   readonly #size = new RangeSize();
 
   constructor(options: RowCheckOptions) {
@@ -80,6 +83,7 @@ export class RowCheck {
     this.#clock = options.clock;
     this.#pause = options.pause;
     this.#isThorough = options.isThorough;
+    this.#ranges = options.resume === null && !options.table.partitions ? [] : null;
     if (options.resume === null) return;
     this.#after = options.resume.after;
     this.#keyTypes = options.resume.keyTypes;
@@ -92,14 +96,20 @@ export class RowCheck {
     return { table: nameOf(this.#table), after, keyTypes: this.#keyTypes, rows: this.#rows };
   }
 
+  get #result(): CheckDifference | null {
+    const [difference, ranges] = [this.#difference, this.#ranges];
+    if (difference?.what !== 'rows' || ranges === null) return difference;
+    const isComplete = this.#after === null && !this.#hasSkippedDifference;
+    return { ...difference, [foundRanges]: { keyTypes: this.#keyTypes, ranges, isComplete } };
+  }
+
   async run(): Promise<RowFindings> {
     let troubles = 0;
     for (;;) {
       await this.#pause(this.#position);
       await this.#views.ensure();
       const step = await this.#step();
-      if (step.kind === 'end')
-        return { rows: this.#rows, difference: this.#difference, reason: null };
+      if (step.kind === 'end') return { rows: this.#rows, difference: this.#result, reason: null };
       troubles = step.kind === 'compared' ? 0 : troubles + 1;
       const isGivenUp = step.kind === 'trouble' && (step.isLasting || troubles >= troublesMax);
       if (isGivenUp) return { rows: this.#rows, difference: null, reason: step.reason };
@@ -130,6 +140,7 @@ export class RowCheck {
     const { verdict, rows } = await this.#compareRange(range);
     if (verdict.kind !== 'equal' && this.#wouldAdd(verdict.odd))
       return await this.#confirm(await this.#narrow(range, rows));
+    this.#hasSkippedDifference ||= verdict.kind !== 'equal';
     this.#rows += rows;
     this.#after = upTo;
     this.#size.took(this.#clock.monotonicMs() - begunMs);
@@ -240,6 +251,7 @@ export class RowCheck {
       rows: [...(earlier?.rows ?? []), ...rows].slice(0, namedRowsMax),
       seenAt: [firstIndex, this.#views.index],
     };
+    this.#ranges?.push(range);
     this.#after = range.upTo;
     const replicas = this.#views.present
       .map(({ id }) => id)
@@ -268,6 +280,7 @@ export class RowCheck {
     if (!isOther || from === null) return key;
     this.#after = null;
     this.#rows = 0;
+    this.#ranges = null;
     throw new CompareError('moment', 'its key was changed');
   }
 

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Key, nameOf, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
+import type { FoundRanges } from '../compare/check-report.ts';
 import type { ComparedViews } from '../compare/compared-views.ts';
 import { classifyByMajority, classifyByPrimary } from '../compare/core/divergence.ts';
 import { RangeSize } from '../compare/core/range-size.ts';
@@ -16,6 +17,8 @@ export interface DifferingTable extends TableName {
   readonly isPrimaryRight: boolean;
   /** For a grant table, the accounts that differ. Their rows are one range. */
   readonly accounts?: readonly string[];
+  /** Without it, the whole table is searched. */
+  readonly found?: FoundRanges | undefined;
 }
 
 export interface DifferingRange {
@@ -27,6 +30,11 @@ export interface DifferingRange {
   readonly checksum: string;
   /** The highest row count of any server. */
   readonly rows: number;
+}
+
+interface SearchPosition {
+  readonly after: Key | null;
+  readonly keyTypes: string;
 }
 
 /** A replica may have the right data, so neither its rows nor its server may be replaced. */
@@ -47,7 +55,7 @@ export interface RangeFinderOptions {
 /** Finds all ranges of keys in which some replicas differ from the primary. It changes nothing. */
 export class RangeFinder {
   readonly #options: RangeFinderOptions;
-  #found: DifferingRange[] = [];
+  readonly #found: DifferingRange[] = [];
   #foundRows = 0;
 
   constructor(options: RangeFinderOptions) {
@@ -56,10 +64,8 @@ export class RangeFinder {
 
   /** Rejects with CompareError or DisputedError. */
   async find(tables: readonly DifferingTable[]): Promise<readonly DifferingRange[]> {
-    this.#found = [];
-    this.#foundRows = 0;
-    for (const table of tables) {
-      if (table.accounts === undefined) await this.#search(table);
+    for (const { found, ...table } of tables) {
+      if (table.accounts === undefined) await this.#searchRest(table, found);
       else await this.#searchAccounts(table, table.accounts);
     }
     return this.#found;
@@ -80,10 +86,26 @@ export class RangeFinder {
     this.#found.push({ ...found, odd: this.#options.replicas });
   }
 
-  async #search(table: DifferingTable): Promise<void> {
+  /** Reads only the rows that the comparison has not found equal. */
+  async #searchRest(table: DifferingTable, found: FoundRanges | undefined): Promise<void> {
+    const { views, onRange } = this.#options;
+    onRange(table);
+    const request = { table, after: null, rows: 1 };
+    const { keyTypes } = await views.withRetries(() => views.askPrimary('nextKey', request));
+    if (found?.keyTypes !== keyTypes) return await this.#search(table, null);
+    // A range without an end may have received any number of rows since.
+    if (!found.isComplete || found.ranges.at(-1)?.upTo === null)
+      return await this.#search(table, { after: found.ranges[0]?.after ?? null, keyTypes });
+    for (const range of found.ranges) {
+      const now = await views.withRetries(() => this.#compare(table, range));
+      if (now.found.odd.length > 0) await this.#add(now.found);
+    }
+  }
+
+  async #search(table: DifferingTable, from: SearchPosition | null): Promise<void> {
     const { views, clock, onRange } = this.#options;
     const size = new RangeSize();
-    let position: { readonly after: Key | null; readonly keyTypes: string } | null = null;
+    let position = from;
     let wanted = size.rows;
     /** The rows of the differing ranges that directly precede `position`. */
     let runRows = 0;
@@ -112,7 +134,7 @@ export class RangeFinder {
 
   async #next(
     table: DifferingTable,
-    position: { readonly after: Key | null; readonly keyTypes: string } | null,
+    position: SearchPosition | null,
     rows: number,
   ): Promise<{ readonly found: DifferingRange; readonly keyTypes: string }> {
     const after = position?.after ?? null;

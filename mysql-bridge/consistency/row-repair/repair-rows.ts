@@ -2,7 +2,12 @@ import type { Clock } from '../../../base/clock.ts';
 import { grantSchema, grantTables } from '../../formats/sql/grant-tables.ts';
 import { nameOf } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
-import type { CheckDifference, CheckProgress, RepairedNode } from '../compare/check-report.ts';
+import {
+  type CheckDifference,
+  type CheckProgress,
+  foundRanges,
+  type RepairedNode,
+} from '../compare/check-report.ts';
 import { type ComparedNode, type RowRepairStep, rowFormatOf } from '../compare/compare-protocol.ts';
 import { ComparedViews } from '../compare/compared-views.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';
@@ -29,7 +34,7 @@ export interface RowRepairOptions {
 }
 
 export type RowRepairResult =
-  /** A comparison has found the whole tables equal afterwards, and the accounts at the commit. */
+  /** The replaced rows were found equal afterwards, and the accounts at the commit. */
   | { readonly kind: 'repaired'; readonly repairs: readonly RepairedNode[] }
   /** The primary's data is right, and only a copy of all data can bring it to the replicas. */
   | { readonly kind: 'needs-copy'; readonly reason: string }
@@ -46,8 +51,8 @@ export function rowTablesOf(
   differences: readonly CheckDifference[],
   isPrimaryRight: (name: string) => boolean,
 ): readonly DifferingTable[] | null {
-  const tables = differences.flatMap(({ what, table, name }) =>
-    what === 'rows' && table ? { ...table, isPrimaryRight: isPrimaryRight(name) } : [],
+  const tables = differences.flatMap(({ what, table, name, [foundRanges]: found }) =>
+    what === 'rows' && table ? { ...table, found, isPrimaryRight: isPrimaryRight(name) } : [],
   );
   const accounts = differences.flatMap(({ kind, name }) =>
     kind === 'account' && isPrimaryRight(name) ? name : [],
@@ -104,9 +109,13 @@ class RowRepair {
     if (ranges.length === 0) return repairs;
     await this.#views.renew();
     // Any later statement gives the rows of an account other timestamps again.
-    const [left] = await this.#finder.find(tables.filter(({ accounts }) => accounts === undefined));
-    if (left === undefined) return repairs;
-    throw new CompareError('never', `${nameOf(left.table)} differs again after its repair`);
+    for (const { table, range } of ranges.filter((one) => one.table.accounts === undefined)) {
+      this.#goOn(`the repair of ${nameOf(table)}`);
+      const { odd } = await this.#views.withRetries(() => this.#finder.confirm(table, range));
+      if (odd.length > 0)
+        throw new CompareError('never', `${nameOf(table)} differs again after its repair`);
+    }
+    return repairs;
   }
 
   /** An attempt whose outcome is unknown is safe to repeat, because the next one compares first. */

@@ -1,7 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
-import { runCheck } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
+import {
+  type CheckRunOptions,
+  runCheck,
+} from '../../../../mysql-bridge/consistency/compare/check-run.ts';
+import { keepPrimary } from '../../../../mysql-bridge/consistency/compare/keep-primary.ts';
 import { type FakeNode, InstantClock, threeNodes } from '../compare/fake-nodes.ts';
 
 function three(rowCount = 200): ReturnType<typeof threeNodes> {
@@ -11,14 +15,18 @@ function three(rowCount = 200): ReturnType<typeof threeNodes> {
 }
 
 function check(nodes: readonly FakeNode[]): Promise<CheckReport> {
-  return runCheck({
+  return runCheck(optionsOf(nodes));
+}
+
+function optionsOf(nodes: readonly FakeNode[]): CheckRunOptions {
+  return {
     nodes,
     clock: new InstantClock(),
     wanted: [],
     isBackground: false,
     signal: new AbortController().signal,
     onProgress: () => undefined,
-  });
+  };
 }
 
 test('one transaction repairs a follower, whichever of its rows differ', async () => {
@@ -87,4 +95,29 @@ test('a follower that is lost during its repair is not told to rebuild', async (
   expect(await check(nodes)).toMatchObject({ rebuilds: [{ refusal: 'no answer' }] });
 
   expect(nodes[1].asked).not.toContain('rebuild');
+});
+
+test.for([
+  { command: 'check', keys: [1990], distant: 500 },
+  { command: 'check', keys: [3, 7], distant: 1500 },
+  { command: 'keep', keys: [3, 7], distant: 1500 },
+  { command: 'keep', keys: [1981, 1983, 1985, 1987, 1989, 1991, 1993], distant: 500 },
+])('a comparison and its repair read other rows once: %o', async ({ command, keys, distant }) => {
+  const nodes = three(2000);
+  for (const key of keys) nodes[1].rows.set(key, 'other');
+  let reads = 0;
+  nodes[0].onAsk = (request) => {
+    if (request.name !== 'hash') return;
+    const { after, upTo } = request.with.range;
+    if (Number(after?.[0]?.raw ?? 0) < distant && distant <= Number(upTo?.[0]?.raw ?? Infinity))
+      reads += 1;
+  };
+  const choice = { primary: 'n1', stuck: [], appliedIndex: 0, copies: undefined };
+
+  const report = await (command === 'check'
+    ? check(nodes)
+    : keepPrimary({ ...optionsOf(nodes), ...choice }));
+
+  expect([nodes[1].rows, reads]).toEqual([nodes[0].rows, 1]);
+  expect(JSON.stringify(report)).not.toContain('raw');
 });
