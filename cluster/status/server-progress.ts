@@ -32,6 +32,16 @@ export function activityNotice({ node, mysql }: NodeStatus): NodeNotice[] {
   return text === null ? [] : [{ node, text: `its ${text}` }];
 }
 
+/** The entries that a server has yet to apply. Those that come with a copy do not count. */
+export function entriesToApply(
+  log: { readonly firstIndex: number; readonly commitIndex: number },
+  appliedIndex: number,
+  copyIndex = 0,
+): number {
+  if (appliedIndex >= log.commitIndex) return 0;
+  return Math.max(1, log.commitIndex - Math.max(appliedIndex, copyIndex, log.firstIndex - 1));
+}
+
 /** Whether the node's MySQL is busy with work that must end before it is healthy or stopped. */
 export function isServerBusy({ mysql, problems = [] }: NodeStatus): boolean {
   const { activity, entriesBehind, standstill, heldBy } = mysql;

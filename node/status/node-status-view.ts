@@ -11,6 +11,7 @@ import type {
   WritesSeen,
   ZoneStatus,
 } from '../../cluster/status/node-status.ts';
+import { entriesToApply } from '../../cluster/status/server-progress.ts';
 import type { SuspectStatement } from '../../cluster/status/suspect-statement.ts';
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
 import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
@@ -173,6 +174,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
   const status = bridge.status;
   const { activity } = server;
   const crash = status.lastCrash;
+  const copy = isServerReady(status.state.kind) ? null : facts.snapshots.fetching;
   const complaints = [...status.complaints];
   const missing = missingAccount(status);
   if (missing !== null && !status.isAppAccountReady) complaints.push(missing);
@@ -201,7 +203,7 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
     ...(activity && { activity }),
     gtidExecuted: status.gtidExecuted,
     appliedIndex: status.appliedIndex,
-    entriesBehind: Math.max(0, raft.status.commitIndex - status.appliedIndex),
+    entriesBehind: entriesToApply(raft.status, status.appliedIndex, copy?.index),
     lagSeconds: lagMs === null ? null : Math.floor(lagMs / 100) / 10,
     hasCaughtUp,
     logHash: ledger.logHash,

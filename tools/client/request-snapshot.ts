@@ -4,7 +4,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { OperationalError } from '../../base/errors.ts';
 import { sizeText } from '../../base/size-text.ts';
 import type { SnapshotReport } from '../../cluster/local-member.ts';
-import { transferText } from '../../cluster/status/transfer-text.ts';
+import { transferShare, transferText } from '../../cluster/status/transfer-text.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from './admin-client.ts';
@@ -57,7 +57,7 @@ export async function runSnapshot(
     }
     if (!taking) continue;
     ({ index } = taking);
-    const share = taking.bytes / Math.max(1, taking.totalBytes);
+    const share = transferShare(taking);
     terminal.progress(`${node} takes a snapshot`, share, ` ${transferText(taking)}`);
   }
 }

@@ -3,7 +3,7 @@ import type { MemberRequest } from '../../cluster/member-change.ts';
 import { leadersOf, summarize, witnessRole } from '../../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
-import { transferKind, transferText } from '../../cluster/status/transfer-text.ts';
+import { transferKind, transferShare, transferText } from '../../cluster/status/transfer-text.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { fetchCluster } from '../client/admin-client.ts';
 import { mayFail } from '../text/status-text.ts';
@@ -154,7 +154,7 @@ function stageOf({ raft, mysql, snapshots }: NodeStatus, commitIndex: number): P
   if (fetching !== null)
     return {
       what: transferKind(fetching),
-      share: fetching.bytes / fetching.totalBytes,
+      share: transferShare(fetching),
       detail: ` ${transferText(fetching)}`,
     };
   const obstacle = fault ?? mysql.complaints[0];

@@ -12,7 +12,14 @@ import {
 } from './check-report.ts';
 import type { ComparedNode, Rewritten } from './compare-protocol.ts';
 import { ComparedViews } from './compared-views.ts';
-import { type ComparedName, nameKey, namesPerRequest, weightOf } from './core/compared-name.ts';
+import {
+  type ComparedName,
+  contentWeightOf,
+  nameKey,
+  namesPerRequest,
+  type TableEstimate,
+  weightOf,
+} from './core/compared-name.ts';
 import { allMentions, mentionTest } from './core/mentions.ts';
 import type { StatementScope } from './core/statement-scope.ts';
 import type { WantedName } from './core/wanted-names.ts';
@@ -111,7 +118,7 @@ class CheckRun {
   readonly #isComparedWhole: (table: string) => boolean;
   readonly #mayBeRewritten: (table: string) => boolean;
   /** The progress, in the unit of `weightOf`. */
-  readonly #work = { done: 0, total: 1 };
+  readonly #work = { done: 0, total: 1, shown: 0 };
 
   constructor(options: CheckRunOptions, views: ComparedViews) {
     this.#options = options;
@@ -149,14 +156,22 @@ class CheckRun {
     this.found.notCompared.push(...definitions.notCompared);
     for (const difference of definitions.differences) await this.#add(difference, difference.table);
     const tables = new Map(definitions.tables.map((table) => [nameKey(table), table]));
-    for (const table of names.flatMap((name) => tables.get(nameKey(name)) ?? [])) {
-      await this.#compareTable(table);
-      this.#work.done += weightOf([table]);
+    // The list of what statements have touched has no estimates.
+    const estimates = names.map((one) => ({
+      ...one,
+      rows: one.rows || (tables.get(nameKey(one))?.rows ?? 0),
+    }));
+    this.#work.total += weightOf(estimates) - weightOf(names);
+    for (const estimate of estimates) {
+      const table = tables.get(nameKey(estimate));
+      if (table === undefined) continue;
+      await this.#compareTable(table, estimate);
+      this.#work.done += weightOf([estimate]);
     }
-    this.#work.done = doneBefore + weightOf(names);
+    this.#work.done = doneBefore + weightOf(estimates);
   }
 
-  async #compareTable(table: AlikeTable): Promise<void> {
+  async #compareTable(table: AlikeTable, estimate: TableEstimate): Promise<void> {
     const name = nameOf(table);
     const partitions = await this.#partitionsToRead(table);
     if (partitions?.length === 0) return;
@@ -167,9 +182,9 @@ class CheckRun {
       table: { schema: table.schema, name: table.name, ...(partitions && { partitions }) },
       isThorough: scope !== undefined,
       resume: resume?.table === name ? resume : null,
-      pause: async (position) => {
+      pause: async (position, done) => {
         if (position !== null) onPosition?.(position, [...this.#views.missing.keys()]);
-        await this.#pause(name, Math.min(position?.rows ?? 0, table.rows));
+        await this.#pause(name, contentWeightOf(estimate, done));
       },
     };
     const { rows, difference, reason } = await (this.#isComparedWhole(name)
@@ -238,7 +253,8 @@ class CheckRun {
     signal.throwIfAborted();
     if (needsOneOf?.every((id) => this.#views.missing.has(id)))
       throw new CompareError('moment', `${needsOneOf.join(', ')} could not take part`);
-    onProgress({ share: Math.min(0.99, (this.#work.done + rows) / this.#work.total), doing });
+    this.#work.shown = Math.max(this.#work.shown, this.#work.done + rows);
+    onProgress({ share: Math.min(0.99, this.#work.shown / this.#work.total), doing });
     await pacer?.pause(this.#views);
   }
 }

@@ -4,6 +4,7 @@ import { CompareError, type CompareFaultKind } from '../../replication/repair/co
 import type { ReseedRequest } from '../../replication/repair/core/repair-types.ts';
 import type { ZoneQuestion } from '../../replication/replay/settings/index-lookups.ts';
 import type { ChosenRows } from './chosen-rows.ts';
+import type { TableEstimate } from './core/compared-name.ts';
 import type { ObjectKind } from './core/definition-text.ts';
 import type { DefinitionDigests } from './core/match-definitions.ts';
 import type { Mentions } from './core/mentions.ts';
@@ -42,10 +43,8 @@ export interface LogPoint {
   readonly index: number;
 }
 
-export interface ListedObject extends TableName {
+export interface ListedObject extends TableName, Partial<TableEstimate> {
   readonly kind: ObjectKind;
-  /** The server's estimate for a table. */
-  readonly rows?: number;
   /** When a table was last written, on a wall clock; 0 if the server does not know. */
   readonly writtenMs?: number;
 }

@@ -19,9 +19,10 @@ export async function listNames(
     const { schema, name } = object.kind === 'account' ? { schema: '', name: '' } : object;
     const key = nameKey({ schema, name });
     const known = found.get(key);
-    const rows = Math.max(known?.rows ?? 0, object.rows ?? 0);
-    const writtenMs = Math.max(known?.writtenMs ?? 0, object.writtenMs ?? 0);
-    found.set(key, { schema, name, rows, writtenMs });
+    const most = (field: 'rows' | 'bytes' | 'indexes' | 'writtenMs'): number =>
+      Math.max(known?.[field] ?? 0, object[field] ?? 0);
+    const estimate = { rows: most('rows'), bytes: most('bytes'), indexes: most('indexes') };
+    found.set(key, { schema, name, ...estimate, writtenMs: most('writtenMs') });
   }
   const names = [...found.values()].sort(compareNames);
   const unknown = wanted

@@ -1,5 +1,6 @@
-import { textSql } from '../../formats/sql/table-sql.ts';
+import { isTableSql, type TableName, textSql } from '../../formats/sql/table-sql.ts';
 import { textOf } from '../../replication/server/server-facts.ts';
+import type { SqlRow } from '../../replication/server/sql-session.ts';
 import type { ListedObject } from './compare-protocol.ts';
 import { compareNames } from './core/compared-name.ts';
 import type { ObjectKind } from './core/definition-text.ts';
@@ -24,6 +25,8 @@ const ownAccounts: ReadonlySet<string> = new Set([
 
 /** Beyond this, one pass over the data dictionary is cheaper than a lookup of each name. */
 const lookupsMax = 10_000;
+/** Indexes of this size are not worth a query that counts them. */
+const smallIndexBytes = 1024 * 1024;
 
 /** A view of `information_schema`. Its columns begin with `prefix`. */
 interface Catalog {
@@ -68,18 +71,30 @@ export async function listObjects(
   for (const catalog of lookups?.length === 0 ? [] : catalogs) {
     for (const row of await ask(objectsSql(catalog, lookups, hasStatistics))) {
       const kind = textOf(row, 'kind') as ObjectKind;
-      const statistics = kind === 'table' && {
-        rows: Number(textOf(row, 'row_count')),
-        writtenMs: 1000 * Number(textOf(row, 'written')),
-      };
-      const name = textOf(row, 'name');
-      objects.push({ kind, schema: textOf(row, 'schema_name'), name, ...statistics });
+      const object = { kind, schema: textOf(row, 'schema_name'), name: textOf(row, 'name') };
+      objects.push({ ...object, ...(kind === 'table' && (await statisticsOf(ask, object, row))) });
     }
   }
   const isMentioned = mentionTest(mentions);
   return objects
     .filter((one) => isWanted(wanted, one) && isMentioned(`${one.schema}.${one.name}`))
     .sort(compareNames);
+}
+
+async function statisticsOf(
+  ask: SqlAsk,
+  table: TableName,
+  row: SqlRow,
+): Promise<Partial<ListedObject>> {
+  const sql = `SELECT COUNT(*) AS count FROM information_schema.STATISTICS WHERE ${isTableSql(table)}
+    AND INDEX_TYPE = 'BTREE' AND INDEX_NAME <> 'PRIMARY' AND SEQ_IN_INDEX = 1`;
+  const [indexes] = Number(textOf(row, 'index_bytes')) > smallIndexBytes ? await ask(sql) : [];
+  return {
+    rows: Number(textOf(row, 'row_count')),
+    bytes: Number(textOf(row, 'bytes')),
+    indexes: Number(textOf(indexes, 'count')),
+    writtenMs: 1000 * Number(textOf(row, 'written')),
+  };
 }
 
 export async function listAccounts(
@@ -132,7 +147,8 @@ function objectsSql(catalog: Catalog, lookups: Lookups, hasStatistics: boolean):
           ON ${prefix}_SCHEMA = wanted_schema${byName}`;
   const statistics =
     hasStatistics && view === 'TABLES'
-      ? ', TABLE_ROWS AS row_count, UNIX_TIMESTAMP(UPDATE_TIME) AS written'
+      ? `, TABLE_ROWS AS row_count, DATA_LENGTH AS bytes, INDEX_LENGTH AS index_bytes,
+          UNIX_TIMESTAMP(UPDATE_TIME) AS written`
       : '';
   return `SELECT DISTINCT ${kindSql} AS kind, ${prefix}_SCHEMA AS schema_name,
     ${prefix}_NAME AS name${statistics} FROM ${from} WHERE ${prefix}_SCHEMA NOT IN ${ownSchemas}`;

@@ -4,6 +4,7 @@ import { CompareError } from '../../replication/repair/compare-error.ts';
 import { type CheckDifference, foundRanges } from './check-report.ts';
 import type { ComparedTable } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
+import type { TableProgress } from './core/compared-name.ts';
 import { type CheckVerdict, classifyByPrimary, isSameVerdict } from './core/divergence.ts';
 import { RangeSize } from './core/range-size.ts';
 import { keyText, namedRowsMax, nameRows } from './row-names.ts';
@@ -38,7 +39,7 @@ export interface RowCheckOptions {
   readonly isThorough: boolean;
   readonly resume: RowPosition | null;
   /** Called before each range. The position is null at first, and after a difference. */
-  readonly pause: (position: RowPosition | null) => Promise<void>;
+  readonly pause: (position: RowPosition | null, done: TableProgress) => Promise<void>;
 }
 
 interface RangeResult {
@@ -65,7 +66,7 @@ export class RowCheck {
   readonly #views: ComparedViews;
   readonly #table: ComparedTable;
   readonly #clock: Clock;
-  readonly #pause: (position: RowPosition | null) => Promise<void>;
+  readonly #pause: RowCheckOptions['pause'];
   readonly #isThorough: boolean;
   #difference: CheckDifference | null = null;
   #after: Key | null = null;
@@ -106,7 +107,7 @@ export class RowCheck {
   async run(): Promise<RowFindings> {
     let troubles = 0;
     for (;;) {
-      await this.#pause(this.#position);
+      await this.#pause(this.#position, { pages: 0, rows: this.#rows });
       await this.#views.ensure();
       const step = await this.#step();
       if (step.kind === 'end') return { rows: this.#rows, difference: this.#result, reason: null };

@@ -24,7 +24,11 @@ export async function checkRowsAndIndexes(options: RowCheckOptions): Promise<Row
       ...options,
       table: { ...options.table, through },
       resume: resume?.inIndex === inIndex ? resume : null,
-      pause: (position) => options.pause(position && { ...position, rows, inIndex }),
+      pause: (position, done) => {
+        const readsDone = reads.indexOf(through) + Math.min(1, done.rows / Math.max(1, rows));
+        const indexShare = readsDone / reads.length;
+        return options.pause(position && { ...position, rows, inIndex }, { ...done, indexShare });
+      },
     }).run();
     if (difference !== null) return { rows, difference, reason: null };
     if (reason !== null && !isDropped(through, await listReads(options, rows)))
@@ -39,7 +43,7 @@ async function damageOnPrimary({ table, views, pause }: RowCheckOptions): Promis
   let answer: CompareAnswers['pages'] = { next: { file: 0, page: 0 } };
   while (answer.next !== undefined) {
     const request = { table, from: answer.next };
-    await pause(null);
+    await pause(null, { pages: request.from.page, rows: 0 });
     answer = await views
       .withRetries(() => views.askPrimary('pages', request))
       .catch((thrown: unknown) => {

@@ -126,6 +126,7 @@ export class CloneDonor {
       head,
       account: { user: account.user, password: account.password },
       tableBytes: await storage.server.tableBytes(),
+      clonedBytes: await storage.server.clonedBytes(),
       rootPassword: await storage.server.rootPassword(),
       mebibytesPerSecond: limits.bytesPerSecond / 1024 / 1024,
     };

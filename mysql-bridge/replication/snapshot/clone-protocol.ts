@@ -52,6 +52,8 @@ export interface CloneOffer {
   readonly head: ManifestHead;
   /** The size of the donor's data directory, without binlogs. */
   readonly tableBytes: number;
+  /** The part of it that is copied. Version 0.4.0 and earlier omit it. */
+  readonly clonedBytes?: number;
   readonly mebibytesPerSecond: number;
   /** The account with which the recipient logs in to the donor's MySQL. */
   readonly account: { readonly user: string; readonly password: string };

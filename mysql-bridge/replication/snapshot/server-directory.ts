@@ -19,6 +19,9 @@ import type { SetAsideData } from './core/snapshot-status.ts';
 import type { CopyTask, ServerFiles } from './snapshot-storage.ts';
 import { type CopyOptions, readRootPassword, removeCopy, writeCopy } from './write-copy.ts';
 
+/** Binlogs, relay logs, redo logs, doublewrite files and temporary tablespaces. */
+const notCloned = /^(?:binlog\.|relay\.|#ib_|ib_logfile\d|ibtmp\d)|\.ibt$/;
+
 /** A clone arrives beside MySQL's data directory, so that a rename can put it in place. */
 export function incomingDirectoryOf(serverDirectory: string): string {
   return join(serverDirectory, 'incoming');
@@ -112,6 +115,10 @@ export class ServerDirectory implements ServerFiles {
 
   tableBytes(): Promise<number> {
     return bytesOfTables(dataDirectoryOf(this.#directory));
+  }
+
+  clonedBytes(): Promise<number> {
+    return bytesBelow(dataDirectoryOf(this.#directory), (name) => !notCloned.test(name));
   }
 
   freeBytes(): Promise<number> {

@@ -54,6 +54,8 @@ export interface ServerFiles {
   /** Whether the running server's own files have the damage that was found in a copy. */
   isPageDamaged(page: DamagedPage): Promise<boolean>;
   tableBytes(): Promise<number>;
+  /** The part of `tableBytes` that a clone copies. */
+  clonedBytes(): Promise<number>;
   freeBytes(): Promise<number>;
 }
 

@@ -24,8 +24,8 @@ export async function takeSnapshot(
   const existing = memory.trusted.find(({ index }) => index === parts.ledger.record.settled.index);
   if (existing !== undefined && (!isPrimary || existing.takenBy === raft.status.id)) return;
   const head = await describeCopy(parts, memory, signal);
-  const totalBytes = await storage.server.tableBytes();
-  await checkSnapshotSpace(parts, totalBytes, memory);
+  await checkSnapshotSpace(parts, await storage.server.tableBytes(), memory);
+  const totalBytes = await storage.server.clonedBytes();
   const onProgress = jobs.track({ index: head.index, donor: raft.status.id, totalBytes });
   try {
     await storage.copyServer({

@@ -16,15 +16,13 @@ import type { BlankPages } from '../server/page-check.ts';
 import { findLostPage } from './blank-pages.ts';
 import { clonePeer } from './clone-peer.ts';
 import { cloneServer } from './clone-server.ts';
+import { verifyRateFactor } from './core/snapshot-status.ts';
 import { removeRecipientServer } from './recipient-server.ts';
 import type { CopyTask } from './snapshot-storage.ts';
 import { Throttle } from './throttle.ts';
 import { cloneWithAllTables } from './whole-clone.ts';
 
 const recipientName = 'recipient';
-/** Reading a copy burdens a disk less than writing it, so it may be this many times as fast. */
-const verifyRateFactor = 4;
-
 export interface CopyOptions {
   /** The directory of this node's MySQL. */
   readonly serverDirectory: string;

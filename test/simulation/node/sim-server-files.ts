@@ -85,6 +85,10 @@ export class SimServerFiles implements ServerFiles {
     return Promise.resolve(disk.isSmall && mysqld.program !== null ? tableBytes : 0);
   }
 
+  clonedBytes(): Promise<number> {
+    return this.tableBytes();
+  }
+
   async freeBytes(): Promise<number> {
     const { isFull, isSmall } = this.#options.disk;
     if (isFull) return 0;

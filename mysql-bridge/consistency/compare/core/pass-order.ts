@@ -1,5 +1,11 @@
 import { nameOf, type TableName } from '../../../formats/sql/table-sql.ts';
-import { type ComparedName, compareNames, nameKey, namesPerRequest } from './compared-name.ts';
+import {
+  type ComparedName,
+  compareNames,
+  contentWeightOf,
+  nameKey,
+  namesPerRequest,
+} from './compared-name.ts';
 
 // The order in which the background check takes the objects. A position in it stays small with any
 // number of tables, and stays valid when tables come and go.
@@ -49,7 +55,7 @@ export function nextBatch(remaining: readonly ComparedName[]): readonly Compared
   let rows = 0;
   const candidates = remaining.slice(0, namesPerRequest);
   const end = candidates.findIndex((one) => {
-    rows += one.rows;
+    rows += contentWeightOf(one);
     return rows > batchRowsMax;
   });
   return end === -1 ? candidates : candidates.slice(0, Math.max(1, end));

@@ -52,6 +52,9 @@ export interface TransferProgress {
   readonly bytesPerSecond: number;
 }
 
+/** Reading a copy burdens a disk less than writing it, so it may be this many times as fast. */
+export const verifyRateFactor = 4;
+
 /** A running server is being copied. `donor` names its node, which may be this one. */
 export interface CopyProgress extends TransferProgress {
   readonly donor: string;
