@@ -26,13 +26,26 @@ export interface SnapshotShell {
 export async function runSnapshot(
   address: AdminAddress,
   wanted: string | null,
-  { terminal, clock, signal }: SnapshotShell,
+  shell: SnapshotShell,
 ): Promise<void> {
+  const { terminal, clock } = shell;
   const question = { body: { node: wanted }, timeoutMs: requestTimeoutMs };
   const response = await askNode(address, '/snapshot', question);
   const { outcome, reason, node } = (await answerOf(response)) as SnapshotReport;
   if (outcome !== 'begun') throw failed(`${node} takes no snapshot: ${reason}`);
   const begunMs = clock.monotonicMs();
+  const { index, bytes } = await untilTaken(address, node, shell);
+  const seconds = Math.round((clock.monotonicMs() - begunMs) / 1000);
+  terminal.line(
+    `${node} has a snapshot of log index ${index}: ${sizeText(bytes)}, after ${seconds} s.`,
+  );
+}
+
+async function untilTaken(
+  address: AdminAddress,
+  node: string,
+  { terminal, clock, signal }: SnapshotShell,
+): Promise<SnapshotStatus['held'][number]> {
   const absence = new AbsenceWait(clock);
   let index = 0;
   for (; ; await clock.delay(pollMs)) {
@@ -46,14 +59,8 @@ export async function runSnapshot(
     const { isTaking, taking, held, fault } = snapshots;
     if (!isTaking) {
       const newest = held.at(-1);
-      if (fault !== null || newest === undefined)
-        throw failed(`${node} took no snapshot: ${fault ?? 'its disk has none'}`);
-      if (newest.index < index) throw failed(`${node} took no snapshot: it has restarted`);
-      const seconds = Math.round((clock.monotonicMs() - begunMs) / 1000);
-      terminal.line(
-        `${node} has a snapshot of log index ${newest.index}: ${sizeText(newest.bytes)}, after ${seconds} s.`,
-      );
-      return;
+      if (fault === null && newest !== undefined && newest.index >= index) return newest;
+      throw failed(`${node} took no snapshot: ${fault ?? 'its disk has no new one'}`);
     }
     if (!taking) continue;
     ({ index } = taking);

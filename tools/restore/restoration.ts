@@ -178,16 +178,8 @@ export async function restore(
   closers.defer(() => server.stop({ deadlineMs: stallMs }));
   const ended = new Promise<MySqlExit>((resolve) => server.onExit(resolve));
 
-  const before = start === null ? 0n : recordOf(start).committed.count;
-  const onProgress = (executed: GtidSet): void =>
-    terminal.progress(
-      'applying the log',
-      Number(executed.count - before) / Number(wanted.count - before || 1n),
-    );
   const log = source.logFrom((start?.index ?? 0) + 1);
-  const onNotice = (line: string): void => terminal.line(line);
-  const onRead = (share: number): void => terminal.progress('reading the log', share);
-  const feed = { ...source, ...parts, log, start, given, onProgress, onRead, onNotice };
+  const feed = { ...source, ...parts, ...reportsTo(terminal, start, wanted), log, start, given };
   const reached = await feedServer(server, feed, signal);
   terminal.line(`wanted:  ${wanted.toString()}\nreached: ${reached.toString()}`);
   const isAhead = source.acceptsLaterData === true && wanted.isSubsetOf(reached);
@@ -212,16 +204,30 @@ export async function restore(
     login: { ...account, socketPath: server.socketPath },
     ask,
     async advance(later, from): Promise<void> {
-      const rest = {
-        ...later,
-        log: later.logFrom(from.index + 1),
-        start: from,
-        onProgress: () => undefined,
-      };
-      const executed = await feedServer(server, { ...feed, ...rest }, signal);
+      const rest = { ...later, log: later.logFrom(from.index + 1), start: from };
+      const executed = await feedServer(
+        server,
+        { ...feed, ...rest, onProgress: () => undefined },
+        signal,
+      );
       if (!executed.equals(later.wanted)) throw holdsLaterData(directory);
     },
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
+  };
+}
+
+function reportsTo(
+  terminal: Terminal,
+  start: FeedStart | null,
+  wanted: GtidSet,
+): Pick<Parameters<typeof feedServer>[1], 'onNotice' | 'onProgress' | 'onRead'> {
+  const before = start === null ? 0n : recordOf(start).committed.count;
+  const total = Number(wanted.count - before || 1n);
+  return {
+    onNotice: (line) => terminal.line(line),
+    onRead: (share) => terminal.progress('reading the log', share),
+    onProgress: ({ count }) =>
+      terminal.progress('applying the log', Number(count - before) / total),
   };
 }
 

@@ -39,7 +39,8 @@ export async function copyServer(
     : clonePeer(source, copier, signal));
   if (clone.flaws.isDamaged) throw new PageDamagedError({ file: 'ibdata1', page: 7 });
   const files = [{ path: 'ibdata1', bytes: pieces, crc32: 0 }];
-  const manifest = { ...head, reachesAtMost: await confirm(), rootPassword: '', files };
+  const tookMs = pieces * copier.pieceMs;
+  const manifest = { ...head, tookMs, reachesAtMost: await confirm(), rootPassword: '', files };
   contents.set(manifest, clone);
   return { manifest, clone };
 }
