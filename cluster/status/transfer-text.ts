@@ -26,8 +26,14 @@ export function transferText(progress: TransferProgress | CopyProgress): string 
   if (donor === null) return `${share}, waiting for a donor`;
   // The first small files say nothing about the rate.
   if (bytesPerSecond === 0 || bytes < 1024 * 1024) return `${share} from ${donor}`;
-  const verification = 'stage' in progress && !isVerifying ? totalBytes / verifyRateFactor : 0;
-  const seconds = Math.ceil((totalBytes - bytes + verification) / bytesPerSecond);
+  const seconds = Math.ceil((totalBytes - bytes) / bytesPerSecond + laterSeconds(progress));
   const left = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
   return `${share} from ${donor}, ${sizeText(bytesPerSecond)}/s, ${left} left`;
+}
+
+/** The duration of the verification that follows a copy. */
+function laterSeconds(progress: TransferProgress | CopyProgress): number {
+  if (!('stage' in progress) || progress.stage === 'verifying') return 0;
+  const { totalBytes, bytesPerSecond, bytesPerSecondMax = Infinity } = progress;
+  return totalBytes / (verifyRateFactor * Math.min(bytesPerSecond, bytesPerSecondMax));
 }

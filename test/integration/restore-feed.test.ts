@@ -2,9 +2,19 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
+import { BackupWriter } from '../../backup/backup-writer.ts';
+import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
+import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
+import { currentRowFormat } from '../../mysql-bridge/formats/sql/row-text.ts';
+import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
+import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
 import { recordedOptions } from '../../node/config/recorded-options.ts';
+import { logIndex } from '../../raft/core/types.ts';
+import type { ClusterChecksums } from '../../tools/backup/cluster-checksums.ts';
+import { compareAtEach } from '../../tools/backup/prove.ts';
 import { restore } from '../../tools/restore/restoration.ts';
 import type { MySqlOptions } from '../../tools/restore/restore-options.ts';
+import { memoryStore } from '../backup/memory-store.ts';
 import { mysqldOfSeries } from '../run/other-mysql.ts';
 import { lowPort } from '../support/low-port.ts';
 import { testInstallation } from '../support/mysql-server.ts';
@@ -92,4 +102,58 @@ test('a transaction of 32 MiB is restored from a log that is read at 2 MiB/s', a
 
   // Once by the ledger, and once by the feed.
   expect(log.raft.readCount).toBeLessThan(2.5 * log.raft.status.lastIndex);
+});
+
+test('a proof compares several log indexes on one server, and finds a difference at the last', async () => {
+  await using primary = await startPrimary(1, {});
+  const app = await primary.connect();
+  await using log = await startSource(primary);
+  const table = { schema: 'd', name: 't' };
+  const range = { after: null, upTo: null };
+  const views: ClusterChecksums[] = [];
+  await app.query('CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)');
+  const ask: SqlAsk = async (sql) => (await app.query(sql))[0] as SqlRow[];
+  for (const sql of [
+    'INSERT INTO d.t VALUES (1)',
+    'DO 0',
+    'ALTER TABLE d.t ADD n INT',
+    'UPDATE d.t SET n = 2',
+  ]) {
+    await app.query(sql);
+    await log.append(primary);
+    const index = log.raft.status.commitIndex;
+    await log.ledger.caughtUpTo(index);
+    views.push({
+      node: 'n1',
+      isOfReplica: false,
+      point: { index, gtids: log.ledger.committed.toString() },
+      rowFormat: currentRowFormat,
+      definitions: [],
+      ranges: [
+        {
+          table,
+          range,
+          text: sql.startsWith('UPDATE') ? 'other' : (await checksumTable(ask, table)).text,
+        },
+      ],
+    });
+  }
+  const writer = await BackupWriter.open({ store: memoryStore(new Map()), clusterId: 'test' });
+  const last = log.raft.status.commitIndex;
+  for await (const entries of readLog(log.raft, { first: logIndex(1), last }))
+    for (const entry of entries) await writer.add(entry);
+  await writer.save(null);
+  const location = { directory: join(scratch, 'proof'), port: await portPair() };
+  const terminal = { hasColours: false, line: vi.fn(), progress: vi.fn() };
+  const shell = { terminal, clock, findMySql: testInstallation };
+
+  const proof = compareAtEach(
+    views,
+    { backup: writer.backup, location },
+    shell,
+    AbortSignal.timeout(180_000),
+  );
+
+  await expect(proof).rejects.toThrow(`log index ${last}, the content of d.t differs`);
+  expect(terminal.line.mock.calls.join().match(/starting MySQL/g)).toHaveLength(1);
 });

@@ -29,7 +29,7 @@ const failureEvents = {
 
 /** Runs the work that writes a copy of the data to this node's disk, one job at a time. */
 export class SnapshotJobs {
-  readonly #parts: Pick<SnapshotParts, 'clock' | 'logger'>;
+  readonly #parts: Pick<SnapshotParts, 'clock' | 'limits' | 'logger'>;
   readonly #closing: AbortSignal;
   #job: Job | null = null;
   #progress: CopyProgress | null = null;
@@ -38,7 +38,7 @@ export class SnapshotJobs {
   /** When the last attempt to take a snapshot ended. */
   takenMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: Pick<SnapshotParts, 'clock' | 'logger'>, closing: AbortSignal) {
+  constructor(parts: Pick<SnapshotParts, 'clock' | 'limits' | 'logger'>, closing: AbortSignal) {
     this.#parts = parts;
     this.#closing = closing;
   }
@@ -82,8 +82,9 @@ export class SnapshotJobs {
   }
 
   /** Begins to show the progress of the job's copy, which the returned function receives. */
-  track(copy: Pick<CopyProgress, 'donor' | 'index' | 'totalBytes'>): CopyTask['onProgress'] {
-    const { clock } = this.#parts;
+  track(begun: Pick<CopyProgress, 'donor' | 'index' | 'totalBytes'>): CopyTask['onProgress'] {
+    const { clock, limits } = this.#parts;
+    const copy = { ...begun, bytesPerSecondMax: limits.bytesPerSecond };
     let sinceMs = clock.monotonicMs();
     this.#progress = { ...copy, stage: 'copying', bytes: 0, bytesPerSecond: 0 };
     return (stage, bytes) => {

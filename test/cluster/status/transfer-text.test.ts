@@ -19,6 +19,7 @@ test.each([
 test.for([
   { stage: 'copying', mebibytes: 50, share: 0.4, left: '15 s left' },
   { stage: 'copying', mebibytes: 100, share: 0.8, left: ', 5 s left' },
+  { stage: 'copying', mebibytes: 100, bytesPerSecondMax: mebibyte, share: 0.8, left: '25 s left' },
   { stage: 'verifying', mebibytes: 50, share: 0.9, left: '10 s left' },
 ] as const)('the progress of a clone includes its verification: %o', (given) => {
   const sizes = { bytes: given.mebibytes * mebibyte, totalBytes: 100 * mebibyte };

@@ -2,10 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { groupsFromEnd } from '../../../backup/backup-transactions.ts';
 import { BackupWriter } from '../../../backup/backup-writer.ts';
 import { openBackup } from '../../../backup/open-backup.ts';
 import { directoryStore } from '../../../backup/store/directory-store.ts';
 import type { StoredBackup } from '../../../backup/stored-backup.ts';
+import { decodeEntryPayload } from '../../../mysql-bridge/formats/binlog/entry-payload.ts';
+import { FragmentWriter } from '../../../mysql-bridge/formats/binlog/fragment-writer.ts';
 import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex, term } from '../../../raft/core/types.ts';
@@ -14,6 +17,7 @@ import {
   neighboursOf,
   type WantedRestorePoint,
 } from '../../../tools/restore/find-restore-point.ts';
+import { memoryStore } from '../../backup/memory-store.ts';
 import { statementPayload } from '../../backup/statement-payload.ts';
 import { gtidOf } from '../../mysql-bridge/replication/ledger/log-arbitrary.ts';
 
@@ -73,4 +77,36 @@ test('the transactions on both sides of every log index are found', async () => 
   }
   const { next } = await neighboursOf(backup, 6);
   expect(next).toMatchObject({ commitMs: 70_000, statement: { schema: 'shop', text: drop } });
+});
+
+test('read from the end, a log has each transaction once, also one that spans segments', async () => {
+  const store = memoryStore(new Map());
+  const writer = await BackupWriter.open({ store, clusterId: 'shop', segmentBytes: 1500 });
+  const payloads: Uint8Array[] = [];
+  for (const [at, bytes] of [10, 9000, 10, 10, 2000, 4000, 10].entries()) {
+    const gtid = gtidOf(at + 1);
+    const { events } = decodeEntryPayload(statementPayload(gtid, at, 'x'.repeat(bytes)));
+    const fragments = new FragmentWriter({
+      gtid,
+      transactionBytes: events.length,
+      fragmentBytesMax: 1000,
+    });
+    fragments.write(events, ({ encoded }) => payloads.push(encoded));
+    payloads.push(fragments.finish().encoded);
+  }
+  for (const [at, payload] of payloads.entries())
+    await writer.add({ term: term(1), index: logIndex(at + 1), kind: EntryKind.data, payload });
+  await writer.save(null);
+
+  const groups = await Array.fromAsync(groupsFromEnd(writer.backup), (group) =>
+    Array.fromAsync(group.transactions),
+  );
+
+  expect(groups.length).toBeGreaterThan(2);
+  expect(
+    groups
+      .toReversed()
+      .flat()
+      .map(({ commitMs }) => commitMs / 1000),
+  ).toEqual([0, 1, 2, 3, 4, 5, 6]);
 });

@@ -13,7 +13,7 @@ const readersMax = 100;
 const backupSilenceMsMax = 15 * 60_000;
 const trailPolls = 60;
 /** A new snapshot waits for its reader this many times as long as it took. */
-const claimFactor = 3;
+const claimFactor = 10;
 
 export interface HoldClaim extends LogHold {
   /**

@@ -59,6 +59,8 @@ export const verifyRateFactor = 4;
 export interface CopyProgress extends TransferProgress {
   readonly donor: string;
   readonly stage: 'copying' | 'verifying';
+  /** The rate limit, which MySQL exceeds if it is low. Version 0.4.0 and earlier omit it. */
+  readonly bytesPerSecondMax?: number;
 }
 
 /** The former data directory of MySQL, which a rebuild has kept for the operator. */

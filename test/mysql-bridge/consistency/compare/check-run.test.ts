@@ -1,7 +1,14 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
+import type {
+  CheckProgress,
+  CheckReport,
+} from '../../../../mysql-bridge/consistency/compare/check-report.ts';
 import { runCheck } from '../../../../mysql-bridge/consistency/compare/check-run.ts';
+import {
+  contentWeightOf,
+  weightOf,
+} from '../../../../mysql-bridge/consistency/compare/core/compared-name.ts';
 import { noMentions } from '../../../../mysql-bridge/consistency/compare/core/mentions.ts';
 import { wholeScope } from '../../../../mysql-bridge/consistency/compare/core/statement-scope.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
@@ -215,3 +222,60 @@ test.for([
     expect(nodes[1].asked.includes('indexes')).toBe(!isOlder);
   },
 );
+
+/** Its time passes only in delays of less than the poll of a request, which end at once. */
+class SkippingClock extends FakeClock {
+  override delay(ms: number, options = {}): Promise<void> {
+    if (ms >= 1000) return super.delay(ms, options);
+    this.advance(ms);
+    return Promise.resolve();
+  }
+}
+
+test.for([
+  { away: 0, workedMs: 20_000, awayMs: 90_000, outcome: 'equal' },
+  { away: 2, workedMs: 20_000, awayMs: 90_000, outcome: 'equal' },
+  { away: 2, workedMs: 100, awayMs: 90_000, outcome: 'not-compared' },
+  { away: 2, workedMs: 50_000, awayMs: 400_000, outcome: 'not-compared' },
+] as const)('a check waits for an absent node if it has work to lose: %o', async (given) => {
+  const nodes = three(10);
+  const clock = new SkippingClock();
+  let backMs = 0;
+  nodes[given.away].fault = (name) => {
+    if (name === 'hash' && backMs === 0) {
+      clock.advance(given.workedMs);
+      backMs = clock.monotonicMs() + given.awayMs;
+    }
+    return clock.monotonicMs() < backMs ? ['unreachable', 'no answer'] : null;
+  };
+
+  expect((await check(nodes, { clock })).outcome).toBe(given.outcome);
+});
+
+test('an abandoned check ends on all nodes, in the middle of a read', async () => {
+  const nodes = three(10);
+  const stop = new AbortController();
+  nodes[0].onAsk = ({ name }) => (name === 'hash' ? new Promise(() => stop.abort()) : undefined);
+
+  await expect(check(nodes, { signal: stop.signal })).rejects.toThrow('aborted');
+
+  expect(nodes.map(({ asked }) => asked.at(-1))).toEqual(['end', 'end', 'end']);
+});
+
+test('the progress of a check counts bytes and indexes as well as rows', async () => {
+  const nodes = three(2000);
+  for (const node of nodes) {
+    node.estimate = 2000;
+    node.tables.set('pictures', 0);
+    node.bytes.set('pictures', 2000 * 100_000);
+  }
+  const shares: number[] = [];
+  const onProgress = ({ doing, share }: CheckProgress): unknown =>
+    doing === 'shop.pictures' && shares.push(share);
+
+  await check(nodes, { onProgress });
+
+  expect(shares).toEqual([expect.closeTo(0, 1), expect.closeTo(0.55, 1)]);
+  const indexed = { rows: 1e6, indexes: 4 };
+  expect(contentWeightOf(indexed, { pages: 0, rows: 1e6 })).toBeLessThan(weightOf([indexed]) / 3);
+});

@@ -24,6 +24,8 @@ export class FakeNode implements ComparedNode {
   tables: Map<string, number> = new Map([['orders', 0]]);
   /** The number of rows that the server estimates for each table. */
   estimate = 0;
+  /** The size of those tables that have long rows. */
+  bytes: Map<string, number> = new Map();
   definition = 'CREATE TABLE';
   readonly asked: string[] = [];
   readonly rebuiltFor: string[] = [];
@@ -77,7 +79,13 @@ export class FakeNode implements ComparedNode {
       case 'objects': {
         const alike = { kind: 'table', schema: 'shop', digest: this.definition } as const;
         const objects = [...this.tables]
-          .map(([name, writtenMs]) => ({ ...alike, name, writtenMs, rows: this.estimate }))
+          .map(([name, writtenMs]) => ({
+            ...alike,
+            name,
+            writtenMs,
+            rows: this.estimate,
+            bytes: this.bytes.get(name) ?? 0,
+          }))
           .filter((table) => isWanted(request.with.wanted, table));
         return { objects };
       }

@@ -134,8 +134,8 @@ test.for([
 test.for([
   { took: 30, waited: 23, isKept: true },
   { took: 30, waited: 25, isKept: false },
-  { took: 1, waited: 2, isKept: true },
-  { took: 1, waited: 4, isKept: false },
+  { took: 1, waited: 9, isKept: true },
+  { took: 1, waited: 11, isKept: false },
   { took: 30, waited: 0, space: 1100, isKept: false },
 ])('a snapshot waits for its reader, with a log over the limit (hours): %o', async (given) => {
   const { log, storage, time, compactor } = laggingNode(0, given);
