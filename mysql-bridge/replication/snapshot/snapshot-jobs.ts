@@ -91,7 +91,8 @@ export class SnapshotJobs {
       const nowMs = clock.monotonicMs();
       if (this.#progress === null) return;
       if (stage !== this.#progress.stage || bytes === 0) sinceMs = nowMs;
-      const bytesPerSecond = Math.round((1000 * bytes) / Math.max(1000, nowMs - sinceMs));
+      const seconds = (nowMs - sinceMs) / 1000;
+      const bytesPerSecond = seconds < 1 ? 0 : Math.round(bytes / seconds);
       this.#progress = { ...copy, stage, bytes: Math.min(bytes, copy.totalBytes), bytesPerSecond };
     };
   }
