@@ -13,6 +13,7 @@ import {
   wireText,
 } from './cluster-connection.ts';
 import { type DumpSettings, settingChange } from './core/dump-settings.ts';
+import { ClusterOutage, patienceMs } from './core/outage.ts';
 import type { ImportStep } from './core/planner.ts';
 import { ImportError } from './errors.ts';
 
@@ -35,8 +36,6 @@ export interface RowsNote {
   readonly count?: (rows: number) => string;
 }
 
-/** A cluster that has no leader for this long needs an operator. */
-export const patienceMs = 300_000;
 const pauseMs = 500;
 /** Long enough for the session of an import that was just killed to end. */
 const lockSeconds = 5;
@@ -169,7 +168,7 @@ export class ClusterSession implements Disposable {
 
   /** Retries while the cluster has no leader, or while another session holds a lock. */
   async #retrying<Answer>(act: (connection: Connection) => Promise<Answer>): Promise<Answer> {
-    const deadline = this.#clock.monotonicMs() + patienceMs;
+    const outage = new ClusterOutage();
     for (;;) {
       try {
         return await act(await this.#connected());
@@ -178,7 +177,7 @@ export class ClusterSession implements Disposable {
         if (isLost) this.close();
         else await this.#connection?.query('ROLLBACK').catch(() => this.close());
         if (!isLost && !transientErrors.has(errorNumber(thrown))) throw thrown;
-        if (this.#clock.monotonicMs() > deadline) {
+        if (outage.isTooLongAt(this.#clock.monotonicMs())) {
           const message = `the cluster accepted no statement for ${patienceMs / 60_000} minutes: ${messageOf(thrown)}`;
           throw new ImportError('IMPORT_INTERRUPTED', message, thrown);
         }

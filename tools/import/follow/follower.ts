@@ -5,8 +5,9 @@ import {
   comparePositions,
 } from '../../../mysql-bridge/formats/binlog/position.ts';
 import { ZoneHints } from '../../../mysql-bridge/replication/replay/settings/zone-hints.ts';
-import { ClusterSession, patienceMs } from '../cluster-session.ts';
+import { ClusterSession } from '../cluster-session.ts';
 import { FindingList } from '../core/findings.ts';
+import { ClusterOutage, patienceMs } from '../core/outage.ts';
 import type { SourcePosition } from '../core/source-position.ts';
 import { ImportError } from '../errors.ts';
 import { BatchForms } from './batch-forms.ts';
@@ -43,7 +44,11 @@ export class Follower implements AsyncDisposable {
   #goal: Goal = () => true;
   /** Stays rejected once following has stopped. */
   #work: Promise<void> | null = null;
-  #outage: { readonly side: ConnectionLost['side']; readonly sinceMs: number } | null = null;
+  #outage: {
+    readonly side: ConnectionLost['side'];
+    readonly at: string;
+    readonly length: ClusterOutage;
+  } | null = null;
   /** The address of the source leads to another server than the one that is read. */
   #hasSourceMoved = false;
 
@@ -228,11 +233,13 @@ export class Follower implements AsyncDisposable {
     const { clock, terminal } = this.#options;
     // The last batch may be committed, and the form of one transaction must not reach another.
     this.#memory.forms.pass(Number.POSITIVE_INFINITY);
-    if (this.#outage?.side !== side) {
+    // One call can catch up for hours, and a commit since the last failure has ended that outage.
+    const at = JSON.stringify(this.position);
+    if (this.#outage?.side !== side || this.#outage.at !== at) {
       terminal.line(`Reconnecting to the ${side}: ${message}`);
-      this.#outage = { side, sinceMs: clock.monotonicMs() };
+      this.#outage = { side, at, length: new ClusterOutage() };
     }
-    if (side === 'cluster' && clock.monotonicMs() - this.#outage.sinceMs > patienceMs) {
+    if (side === 'cluster' && this.#outage.length.isTooLongAt(clock.monotonicMs())) {
       const text = `the cluster accepted no change for ${patienceMs / 60_000} minutes: ${message}`;
       throw new ImportError('IMPORT_INTERRUPTED', text);
     }

@@ -97,13 +97,19 @@ class StepRunner implements Disposable {
     const isTimed = step.kind === 'act' && step.isTimed && attempt !== undefined;
     const seconds = isTimed ? attempt.timeoutSeconds : stepSeconds;
     const deadline = new AbortController();
-    const stopTimer = after(
-      clock,
-      Math.max(1, 1000 * seconds - (isTimed ? this.#elapsedMs : 0)),
-      () => deadline.abort(new Error(`the timeout of ${seconds} s has passed`)),
-    );
+    const startTimer = (): (() => void) =>
+      after(clock, Math.max(1, 1000 * seconds - (isTimed ? this.#elapsedMs : 0)), () =>
+        deadline.abort(new Error(`the timeout of ${seconds} s has passed`)),
+      );
+    let stopTimer = startTimer();
+    // A step that must be completed has a statement for each schema and event, however many.
+    const onAnswer = (): void => {
+      if (isTimed || deadline.signal.aborted) return;
+      stopTimer();
+      stopTimer = startTimer();
+    };
     try {
-      return await unlessAborted(deadline.signal, this.#perform(step, deadline.signal));
+      return await unlessAborted(deadline.signal, this.#perform(step, deadline.signal, onAnswer));
     } catch (thrown) {
       endOnAssertion(thrown);
       this.failures.push(`${stepText(step)} failed: ${messageOf(thrown)}`);
@@ -119,7 +125,7 @@ class StepRunner implements Disposable {
     this.#sides?.close();
   }
 
-  async #perform(step: MoveStep, signal: AbortSignal): Promise<StepResult> {
+  async #perform(step: MoveStep, signal: AbortSignal, onAnswer: () => void): Promise<StepResult> {
     const { attempt, target, source } = this.#options;
     if (step.kind === 'take-over') {
       this.#sides?.close();
@@ -133,10 +139,8 @@ class StepRunner implements Disposable {
       return { phase: this.#move.phase };
     }
     assert(this.#sides !== null && this.#move !== null, 'a procedure begins with a take-over');
-    const sides = {
-      source: until(signal, this.#sides.source),
-      cluster: until(signal, this.#sides.cluster),
-    };
+    const watched = (run: RunSql): RunSql => until(signal, (sql) => run(sql).finally(onAnswer));
+    const sides = { source: watched(this.#sides.source), cluster: watched(this.#sides.cluster) };
     if (step.kind === 'record') {
       this.#print(stepText(step));
       const isFirst = step.to === 'fencing' || step.to === 'going-back';
