@@ -5,6 +5,7 @@ import { FindingList, type ImportFinding } from '../core/findings.ts';
 import { type DetailedDefinition, labelOf } from '../core/stored-definition.ts';
 import type { Snapshot } from '../snapshot/open-snapshot.ts';
 import { TableChangedError, unlockDefinitions } from '../snapshot/table-ranges.ts';
+import { asProxied } from '../through-proxy.ts';
 import { compareRows } from './compare-rows.ts';
 
 export interface SnapshotPair {
@@ -12,6 +13,8 @@ export interface SnapshotPair {
   readonly cluster: Snapshot;
   /** The objects that are not compared, by labels such as `table shop.orders`. */
   readonly skipped?: ReadonlySet<string>;
+  /** The row counts of tables found equal. Those in it are not read, and further ones are added. */
+  readonly equalRows?: Map<string, number>;
   /** The share is an estimate, and stays below 1. */
   readonly onProgress?: (share: number, rows: number) => void;
   readonly signal?: AbortSignal;
@@ -30,7 +33,7 @@ type DefinitionPair = readonly [source: DetailedDefinition, copy: DetailedDefini
 
 /** Compares definitions and values. Rejects with an ImportError if a connection is lost. */
 export async function compareSnapshots(pair: SnapshotPair): Promise<SnapshotComparison> {
-  const { source, cluster, skipped, onProgress, signal } = pair;
+  const { source, cluster, skipped, equalRows, onProgress, signal } = pair;
   const findings = new FindingList();
   const objects = source.definitions.filter((one) => !skipped?.has(labelOf(one)));
   const equal = equalDefinitions(pair, findings);
@@ -39,6 +42,9 @@ export async function compareSnapshots(pair: SnapshotPair): Promise<SnapshotComp
   const untyped = new Set<string>();
   let rows = 0;
   const hasEqualRows = async ([table, copy]: DefinitionPair): Promise<boolean> => {
+    const before = rows;
+    rows += equalRows?.get(labelOf(table)) ?? 0;
+    if (equalRows?.has(labelOf(table))) return true;
     const sides = [
       { ...source, table },
       { ...cluster, table: copy },
@@ -52,6 +58,7 @@ export async function compareSnapshots(pair: SnapshotPair): Promise<SnapshotComp
       findings.refuse(labelOf(table), range.difference + engineRemark(table));
       return false;
     }
+    if (!untyped.has(labelOf(table))) equalRows?.set(labelOf(table), rows - before);
     return true;
   };
   let equalTables = 0;
@@ -89,7 +96,11 @@ function equalDefinitions(
     const copy = findCopy(what);
     if (copy !== undefined) unmatched.delete(copy);
     if (skipped?.has(what)) continue;
-    const difference = copy && definitionDifference(definition, copy, source.session.isMariaDb);
+    const { isMariaDb } = source.session;
+    const difference =
+      copy &&
+      definitionDifference(definition, copy, isMariaDb) &&
+      definitionDifference(asProxied(definition), copy, isMariaDb);
     if (copy !== undefined && difference === null) equal.push([definition, copy]);
     else findings.refuse(what, difference ?? 'exists at the source, but not in the cluster');
   }

@@ -44,6 +44,8 @@ export class LiveComparison implements Disposable {
   #writers: OtherWriters | null = null;
   /** The result of the passes so far. */
   #data: SnapshotComparison | null = null;
+  /** What a pass has found before a lost connection ended it. */
+  readonly #equalRows = new Map<string, number>();
   #unverified = 0;
 
   constructor(options: LiveComparisonOptions) {
@@ -82,7 +84,8 @@ export class LiveComparison implements Disposable {
     using server = await OldServer.open(address);
     const source = this.#snapshots.use(await openSourceSnapshot(server, { schemas: named, clock }));
     if (!(await follower.applyUntil(source.place))) throw new Error('the source has failed over');
-    if (this.#data === null) {
+    if (!this.isReusable) this.#equalRows.clear();
+    if (this.#data === null && this.#equalRows.size === 0) {
       this.#unverified = follower.unverified;
       this.#writers?.[Symbol.dispose]();
       this.#writers = null;
@@ -102,6 +105,7 @@ export class LiveComparison implements Disposable {
       source,
       cluster,
       skipped: new Set([...this.#options.uncompared(), ...decided]),
+      equalRows: this.#equalRows,
       signal: this.#stop.signal,
       onProgress: (share) => {
         this.#state = { kind: 'running', share };
@@ -114,6 +118,7 @@ export class LiveComparison implements Disposable {
 
   #endPass(pass: SnapshotComparison, writers: OtherWriters): void {
     this.#snapshots.dispose();
+    this.#equalRows.clear();
     const earlier = this.#data;
     const data =
       earlier === null
