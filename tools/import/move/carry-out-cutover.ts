@@ -21,6 +21,7 @@ import { listEvents } from './events.ts';
 import type { FinishedComparison, Following } from './following.ts';
 import { printComparison } from './live-comparison.ts';
 import type { MoveDetails } from './move-record.ts';
+import { readNetTimeout } from './net-timeout.ts';
 import { readPresentAccounts } from './present-accounts.ts';
 import { acceptRepairs } from './repairs.ts';
 import { readSourceDialect } from './source-dialect.ts';
@@ -214,7 +215,9 @@ async function planDetails(
     readonly choices: CutoverChoices;
   },
   report: ImportReport,
-): Promise<Pick<MoveDetails, 'imported' | 'clusterFence' | 'sourceFence' | 'wayBack'>> {
+): Promise<
+  Pick<MoveDetails, 'imported' | 'clusterFence' | 'sourceFence' | 'wayBack' | 'netTimeout'>
+> {
   const { follower } = following.options;
   const { imported, toUnlock, findings } = await readPresentAccounts(
     following,
@@ -242,6 +245,9 @@ async function planDetails(
     clusterFence: { accounts: toUnlock, events, schemas: [] },
     sourceFence: outlook.noFence === null ? planSourceFence(outlook.source) : null,
     wayBack: choices.wantsWayBack ? await movedSchemas(following) : null,
+    netTimeout: choices.wantsWayBack
+      ? await readNetTimeout(source, outlook.source.canPersist)
+      : undefined,
   };
 }
 

@@ -8,6 +8,7 @@ import type { OldServer } from '../old-server.ts';
 import { raiseCounters } from './counters.ts';
 import type { CutoverOutlook } from './cutover-outlook.ts';
 import type { MoveDetails } from './move-record.ts';
+import { shortenNetTimeout } from './net-timeout.ts';
 import type { OtherWriters } from './other-writers.ts';
 import type { MoveActions } from './recorded-actions.ts';
 import { checkFenced, fenceSource } from './source-fence.ts';
@@ -15,7 +16,7 @@ import { checkReplicaIsCurrent } from './source-state.ts';
 import { executedGtids } from './sql.ts';
 import { prepareWayBack, startWayBack, type WayBackSsl } from './way-back-channel.ts';
 
-export interface CutoverParts extends Pick<MoveDetails, 'sourceFence' | 'wayBack'> {
+export interface CutoverParts extends Pick<MoveDetails, 'sourceFence' | 'wayBack' | 'netTimeout'> {
   readonly server: OldServer;
   readonly outlook: Pick<CutoverOutlook, 'source' | 'binlogPorts'>;
   readonly wayBackSsl?: WayBackSsl | undefined;
@@ -70,6 +71,7 @@ export function cutoverActions(parts: CutoverParts): MoveActions {
   return {
     ...common,
     'prepare-way-back': async (sides) => {
+      if (parts.netTimeout) await shortenNetTimeout(sides.source, parts.netTimeout);
       monitor = await prepareWayBack(sides, server.address, outlook.binlogPorts, parts.wayBackSsl);
     },
     // This also confirms the fence, by GTIDs, because the way back makes the source's binlog grow.

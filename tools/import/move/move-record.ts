@@ -4,6 +4,7 @@ import type { MovedSchemas } from '../../../mysql-bridge/replication/consumers/w
 import { ImportError } from '../errors.ts';
 import type { OldServerAddress } from '../old-server.ts';
 import type { ClusterFence } from './cluster-fence.ts';
+import type { NetTimeout } from './net-timeout.ts';
 import type { SourceFence } from './source-fence.ts';
 import { literal, type RunSql, readValue } from './sql.ts';
 
@@ -29,6 +30,8 @@ export interface MoveDetails {
   readonly sourceFence: SourceFence | null;
   /** The schemas that the source replicates after the cutover; null if there is no way back. */
   readonly wayBack: MovedSchemas | null;
+  /** What the source gets back when the way back ends. Version 0.4.0 does not change it. */
+  readonly netTimeout?: NetTimeout | undefined;
 }
 
 export interface MoveRecord {

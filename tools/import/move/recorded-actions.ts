@@ -4,6 +4,7 @@ import { ImportRecord } from '../import-record.ts';
 import { openCluster } from './cluster-fence.ts';
 import { setEvents } from './events.ts';
 import type { MoveDetails, MoveRecord } from './move-record.ts';
+import { restoreNetTimeout } from './net-timeout.ts';
 import { isFenced, openSource } from './source-fence.ts';
 import type { RunSql } from './sql.ts';
 import {
@@ -45,7 +46,10 @@ export function recordedActions(
       },
     }),
     ...(wayBack !== null && {
-      'remove-channel': ({ source }) => removeChannel(source),
+      'remove-channel': async ({ source }) => {
+        await removeChannel(source);
+        if (details.netTimeout) await restoreNetTimeout(source, details.netTimeout);
+      },
       'drop-account': async ({ source, cluster }) => {
         if (!(await isFenced(source))) await unlogged(source, () => dropMonitor(source));
         await dropWayBackAccount(cluster);
