@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { FatalError } from '../../base/fatal.ts';
 import { versionOrder } from '../../cluster/status/version-order.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
 import { dataPath } from './layout.ts';
 
 /** MySQL records in its data directory which versions have opened it: since 8.4, and before. */
@@ -13,8 +14,12 @@ const historyFiles = [
 
 /** The series, such as `8.4`, of a node's MySQL data; null if there is no data or no record. */
 export function seriesOfData(dataDirectory: string): string | null {
+  return seriesIn(dataPath(dataDirectory, 'mysqlData'));
+}
+
+function seriesIn(mysqlData: string): string | null {
   for (const { name, series } of historyFiles) {
-    const path = join(dataPath(dataDirectory, 'mysqlData'), name);
+    const path = join(mysqlData, name);
     const latest = existsSync(path)
       ? [...readFileSync(path, 'utf8').matchAll(series)].at(-1)
       : null;
@@ -32,7 +37,9 @@ export function checkSeries(
   dataDirectory: string,
   { version, origin }: Pick<MySqlInstallation, 'version' | 'origin'>,
 ): string | null {
-  const series = seriesOfData(dataDirectory);
+  // Until its first start, the first node of an adopted or restored cluster has its data here.
+  const incoming = join(incomingDirectoryOf(dataPath(dataDirectory, 'mysql')), 'data');
+  const series = seriesOfData(dataDirectory) ?? seriesIn(incoming);
   const order = series === null ? 0 : versionOrder(version, series, 2);
   if (order === 0) return null;
   if (order > 0 && origin === 'option')

@@ -3,16 +3,19 @@ import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText, seriesOf } from '../../backup/server-settings.ts';
+import type { Clock } from '../../base/clock.ts';
 import { replaceFile, syncDirectory } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
+import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import { emptyRecord } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
 import { syncAndVerifyFiles } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type { ManifestHead } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import {
+  decodeManifest,
   encodeManifest,
   manifestName,
 } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
@@ -45,6 +48,15 @@ import type { MySqlOptions } from './restore-options.ts';
 import { addOptionsTo, mergedOptions, withOptionsOf } from './restore-options.ts';
 import { isServerOwnFile } from './survivor-data.ts';
 
+/** The first node of a new cluster. */
+export interface Founder {
+  readonly config: NodeConfig;
+  /** Tells the user how to start the cluster. */
+  readonly command: string;
+  /** The `node.yaml` files of the new cluster on this host, the first node's first. */
+  readonly configFiles: readonly [string, ...string[]];
+}
+
 const startIndexStep = 1_000_000_000;
 
 /**
@@ -58,7 +70,8 @@ export async function foundCluster(
   shell: RestoreShell,
   signal: AbortSignal,
 ): Promise<void> {
-  const { config, command, configFiles } = founderIn(into, source.clusterId);
+  const founder = founderIn(into, source.clusterId);
+  const { config, configFiles } = founder;
   const options = withOptionsOf(configFiles[0], source.options);
   const installation = await restoreFounder(
     { ...source, options },
@@ -66,11 +79,21 @@ export async function foundCluster(
     shell,
     signal,
   );
-  const notes = settingsNotes(config, { configFiles, mysqlOptions: mergedOptions(options) });
+  const lines = foundedLines(founder, mergedOptions(options), installation);
+  shell.terminal.line([...passwordNotes(config), ...lines].join('\n'));
+}
+
+/** Tells the user what the new cluster needs, and how to start it. */
+export function foundedLines(
+  founder: Founder,
+  options: MySqlOptions,
+  installation: MySqlInstallation,
+): readonly string[] {
+  const { config, command } = founder;
   const done = `${config.node} of the new cluster ${config.clusterId} has the data, and seeds the others. ${command}`;
   const { origin, version } = installation;
   const series = `The nodes need MySQL ${seriesOf(version)} too: set mysql.mysqld in each node.yaml, or give --mysqld to binraft up.`;
-  shell.terminal.line([...notes, ...(origin === 'option' ? [series] : []), done].join('\n'));
+  return [...optionNotes(founder, options), ...(origin === 'option' ? [series] : []), done];
 }
 
 /** Fills the data directory of the first node. `configFiles` get the options of the data. */
@@ -97,8 +120,31 @@ export async function restoreFounder(
       'MySQL did not stop in order; the same command goes on',
     );
 
-  const { clusterId, dataDirectory, node } = config;
   for (const file of configFiles) addOptionsTo(file, mergedOptions(source.options));
+  const { installation, reached: gtids } = restored;
+  const oldIndex = source.logFrom(1).status.lastIndex;
+  await installFounder(
+    config,
+    { mysqlVersion: installation.version, gtids, oldIndex },
+    shell.clock,
+  );
+  return installation;
+}
+
+/** Gives the node a log, and the stopped server in `restoring`. It can be repeated. */
+export async function installFounder(
+  config: NodeConfig,
+  data: {
+    readonly mysqlVersion: string;
+    readonly gtids: GtidSet;
+    readonly oldIndex: number;
+    /** The files are durable and their pages are intact, so they are not read again. */
+    readonly isVerified?: boolean;
+  },
+  clock: Clock,
+): Promise<void> {
+  const { clusterId, dataDirectory, node } = config;
+  const directory = dataPath(dataDirectory, 'restoring');
   for (const name of ['log', 'snapshots'] as const)
     await rm(dataPath(dataDirectory, name), { recursive: true, force: true });
   await using store = await openLevelLogStore({
@@ -116,23 +162,28 @@ export async function restoreFounder(
       promotion: isWithoutState(member) ? 'witness' : 'voter',
     };
   });
-  const start = startAfter(source.logFrom(1).status.lastIndex);
+  const start = startAfter(data.oldIndex);
   const membership = { index: start.index, membership: { incoming, outgoing: [] } };
   const empty = emptyRecord(4);
   const head: ManifestHead = {
     version: 2,
     ...start,
     membership,
-    mysqlVersion: restored.installation.version,
+    mysqlVersion: data.mysqlVersion,
     takenBy: node,
-    takenAt: new Date(shell.clock.wallMs()).toISOString(),
+    takenAt: new Date(clock.wallMs()).toISOString(),
     ledger: encodeCheckpoint({
       ...empty,
       settled: { ...empty.settled, ...start },
-      committed: restored.reached,
+      committed: data.gtids,
     }),
   };
-  await moveToIncoming(directory, incomingDirectoryOf(dataPath(dataDirectory, 'mysql')), head);
+  await moveToIncoming(
+    directory,
+    incomingDirectoryOf(dataPath(dataDirectory, 'mysql')),
+    head,
+    data.isVerified,
+  );
   await replaceFile(dataPath(dataDirectory, 'logStarts'), encodeLogStarts([logStartOf(head)]));
   const hardState = { term: start.term, votedFor: null };
   await store.write({
@@ -141,11 +192,10 @@ export async function restoreFounder(
     snapshot: { last: start, membership },
     entries: [],
   });
-  await rm(directory, { recursive: true });
+  await rm(directory, { recursive: true, force: true });
   // The other nodes clone this one, also if some member of the new cluster never starts.
   claimDataDirectory(dataDirectory, { formatVersion: directoryFormats.newest, clusterId, node });
   await syncDirectory(dataDirectory);
-  return restored.installation;
 }
 
 /**
@@ -158,38 +208,27 @@ function startAfter(oldIndex: number): EntryId {
   return { index: logIndex(index), term: term(1) };
 }
 
-/** What the user must know about the settings of the new cluster. */
-function settingsNotes(
-  { accounts, members }: NodeConfig,
-  written: { readonly configFiles: readonly string[]; readonly mysqlOptions: MySqlOptions },
-): readonly string[] {
-  const { configFiles, mysqlOptions: options } = written;
-  const notes = [accounts.app, accounts.administrator].flatMap((account) =>
+function passwordNotes({ accounts }: NodeConfig): readonly string[] {
+  return [accounts.app, accounts.administrator].flatMap((account) =>
     account === null
       ? []
       : `The password of ${account.user} becomes the one in ${shortPath(account.passwordFile)}. To keep the old password, write it into that file before the first start.`,
   );
-  if (Object.keys(options).length === 0) return notes;
+}
+
+function optionNotes({ config, configFiles }: Founder, options: MySqlOptions): readonly string[] {
+  if (Object.keys(options).length === 0) return [];
   const files = configFiles.map(shortPath).join(', ');
-  notes.push(`mysql.options in ${files} now has: ${optionsText({ options })}.`);
-  if (configFiles.length < members.length)
+  const notes = [`mysql.options in ${files} now has: ${optionsText({ options })}.`];
+  if (configFiles.length < config.members.length)
     notes.push('Add the same options to node.yaml on every other host before you start it.');
   return notes;
 }
 
 /** Rejects with RESTORE_FOLDER_TAKEN unless that node is of another cluster, and has never run. */
-export function founderIn(
-  into: string,
-  oldClusterId: string,
-): {
-  readonly config: NodeConfig;
-  readonly command: string;
-  /** The `node.yaml` files of the new cluster on this host, the first node's first. */
-  readonly configFiles: readonly [string, ...string[]];
-} {
-  const isHost = existsSync(join(into, 'node.yaml'));
-  const path = isHost ? join(into, 'node.yaml') : join(into, 'n1', 'node.yaml');
-  if (!existsSync(path)) {
+export function founderIn(into: string, oldClusterId: string): Founder {
+  const founder = readFounder(into);
+  if (founder === null) {
     if (existsSync(into) && readdirSync(into).length > 0)
       throw taken(`${into} is not empty, and has no node.yaml`);
     const options = {
@@ -203,13 +242,24 @@ export function founderIn(
     } as const;
     makeClusterDirectory(into);
     writeLocalCluster(planLocalCluster(options), options);
+    return founderIn(into, oldClusterId);
   }
-  const config = readNodeConfig(path);
+  const { config } = founder;
+  const [path] = founder.configFiles;
   if (config.clusterId === oldClusterId)
     throw taken(`${path} is of the old cluster, whose nodes must stay out`);
   if (isClaimed(config.dataDirectory)) throw taken(`${config.node} of ${path} has run already`);
   if (isWitness(config) || config.newcomer)
     throw taken(`${config.node} is a witness or a newcomer`);
+  return founder;
+}
+
+/** Null if the directory has no `node.yaml`, neither of a host nor of `binraft up`. */
+export function readFounder(into: string): Founder | null {
+  const isHost = existsSync(join(into, 'node.yaml'));
+  const path = isHost ? join(into, 'node.yaml') : join(into, 'n1', 'node.yaml');
+  if (!existsSync(path)) return null;
+  const config = readNodeConfig(path);
   const command = isHost
     ? `Start the node of each host: ${asTyped('binraft node')}`
     : `Start it: ${asTyped('binraft up')} --data-dir ${quoteForShell(shortPath(into))}`;
@@ -223,22 +273,28 @@ async function moveToIncoming(
   server: string,
   destination: string,
   head: ManifestHead,
+  isVerified = false,
 ): Promise<void> {
   const data = join(destination, 'data');
-  await rm(destination, { recursive: true, force: true });
-  await mkdir(destination, { recursive: true, mode: 0o700 });
-  await rename(dataDirectoryOf(server), data);
+  if (existsSync(dataDirectoryOf(server))) {
+    await rm(destination, { recursive: true, force: true });
+    await mkdir(destination, { recursive: true, mode: 0o700 });
+    await rename(dataDirectoryOf(server), data);
+  }
   for (const entry of await readdir(data, { withFileTypes: true }))
     if (isServerOwnFile(entry)) await rm(join(data, entry.name));
-  const rootPassword = await readFile(join(server, rootPasswordName), 'utf8');
+  const manifest = join(destination, manifestName);
+  const rootPassword = existsSync(manifest)
+    ? decodeManifest(await readFile(manifest, 'utf8')).rootPassword
+    : await readFile(join(server, rootPasswordName), 'utf8');
   const note = {
     ...head,
     reachesAtMost: head.index,
     rootPassword,
-    files: await syncAndVerifyFiles(data, () => undefined),
+    files: isVerified ? [] : await syncAndVerifyFiles(data, () => undefined),
   };
-  await replaceFile(join(destination, manifestName), encodeManifest(note));
-  for (const path of [destination, dirname(destination)]) await syncDirectory(path);
+  await replaceFile(manifest, encodeManifest(note));
+  for (const path of [data, destination, dirname(destination)]) await syncDirectory(path);
 }
 
 function taken(reason: string): BackupError {
