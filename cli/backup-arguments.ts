@@ -46,10 +46,10 @@ export interface MySqlOptionArguments {
 }
 
 /** Adds `--mysql-option NAME=VALUE`, which may be repeated, to a command that applies a log. */
-export function withMySqlOptions(command: Command): Command {
+export function withMySqlOptions(command: Command, owner = 'cluster'): Command {
   return command.option(
     '--mysql-option <name=value>',
-    'set a server option that the cluster had, such as div_precision_increment=8 (repeatable)',
+    `set a server option that the ${owner} had, such as div_precision_increment=8 (repeatable)`,
     (text: string, before: MySqlOptions | undefined): MySqlOptions => {
       const [, name, value] = /^([\w.-]+)=(.*)$/.exec(text) ?? [];
       if (name === undefined || value === undefined)

@@ -30,6 +30,7 @@ export const definitions: readonly Definition[] = [
   [['backup'], async () => (await import('./backup-commands.ts')).addBackup],
   [['restore'], async () => (await import('./restore-command.ts')).addRestore],
   [['import'], async () => (await import('./import-command.ts')).addImport],
+  [['adopt'], async () => (await import('./adopt-command.ts')).addAdopt],
   [['cutover'], async () => (await import('./cutover-command.ts')).addCutover],
   [['changes'], async () => (await import('./changes-command.ts')).addChanges],
   [['install-once'], async () => (await import('./install-once-command.ts')).addInstallOnce],

@@ -18,7 +18,7 @@ const groups: Readonly<Record<string, readonly string[]>> = {
   ],
   'Maintain:': ['transfer', 'drain', 'undrain', 'snapshot', 'restart', 'upgrade', 'require-tls'],
   'Add and remove nodes:': ['invite', 'add', 'remove', 'replace', 'promote', 'demote'],
-  'Back up, restore and import:': ['backup', 'restore', 'import', 'cutover'],
+  'Back up, restore and import:': ['backup', 'restore', 'import', 'adopt', 'cutover'],
   'Develop applications:': ['changes', 'install-once'],
   'Recover from a disaster:': ['repair', 'replay', 'recover', 'rescue', 'salvage'],
   'Test:': ['fault-test', 'bench', 'check-history'],
@@ -57,6 +57,7 @@ const pages: Readonly<Record<string, string>> = {
   'backup log': 'docs/operating/point-in-time-recovery.md',
   restore: 'docs/operating/point-in-time-recovery.md',
   import: 'docs/operating/import.md',
+  adopt: 'docs/operating/adopt.md',
   cutover: 'docs/operating/move.md',
   changes: 'docs/developing/changes.md',
   'install-once': 'docs/developing/exactly-once.md',
@@ -224,6 +225,13 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
       'import root@10.0.0.9:3306 --follow --until-cutover',
       'Copy a running server, and follow it until the cutover',
     ],
+  ],
+  adopt: [
+    [
+      'adopt mover@10.0.0.9 --into .',
+      'Clone a running server into the node that init has set up here',
+    ],
+    ['adopt /var/lib/mysql --into . --check', 'Check the directory of a stopped server'],
   ],
   cutover: [
     ['cutover --dry-run', 'Compare both sides, and check that the cutover can begin'],

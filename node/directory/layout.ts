@@ -50,7 +50,11 @@ export const dataLayout = {
   plainLinks: 'links-without-tls',
   /** The cluster from which this one was recovered. */
   predecessor: 'predecessor.json',
-  /** Exists while a restore makes this node the first of a new cluster. */
+  /** The source of `binraft adopt`, and how far that command has come. */
+  adoption: 'adoption.json',
+  /** The statements that MySQL has refused during `binraft adopt`. */
+  notAdopted: 'not-adopted.sql',
+  /** Exists while a restore or an adoption makes this node the first of a new cluster. */
   restoring: 'restoring',
   /** Exists while the node deletes or replaces its data. A start deletes what is left. */
   discarding: 'discarding',

@@ -9,7 +9,11 @@ import {
   openPlainSnapshot,
   openSourceSnapshot,
 } from '../../tools/import/snapshot/open-snapshot.ts';
-import { checkPrivileges, checkRetention } from '../../tools/import/source-checks.ts';
+import {
+  checkPrivileges,
+  checkRetention,
+  copyBytesPerSecond,
+} from '../../tools/import/source-checks.ts';
 import { awkwardSchema } from '../support/awkward-schema.ts';
 import { eventually } from '../support/eventually.ts';
 import { addressOf, sourcePassword, startSource } from '../support/source-server.ts';
@@ -220,10 +224,23 @@ describe.each([
     expect((await compareSnapshots({ source, cluster })).differences).toEqual([]);
   });
 
+  test('a comparison that continues an interrupted one reads no table twice', async () => {
+    await run('CREATE DATABASE twice');
+    for (const table of ['twice.a', 'twice.b']) {
+      await run(`CREATE TABLE ${table} (id INT PRIMARY KEY)`);
+      await run(`INSERT INTO ${table} VALUES (1), (2)`);
+    }
+    using source = await openPlainSnapshot(server, ['twice']);
+    using cluster = await openPlainSnapshot(server, ['twice']);
+    const equalRows = new Map([['table twice.a', 100]]);
+    expect((await compareSnapshots({ source, cluster, equalRows })).rows).toBe(102);
+    expect(equalRows.get('table twice.b')).toBe(2);
+  });
+
   test('a binlog that may expire during the copy is reported with a setting that is enough', async () => {
     const notes = async (): Promise<readonly string[]> => {
       const findings = new FindingList();
-      await checkRetention(server, 1e12, findings);
+      await checkRetention(server, 1e12 / copyBytesPerSecond, findings);
       return findingLines(findings.all, 'note');
     };
     await run(

@@ -55,6 +55,8 @@ const longest: readonly string[] = [
   'check',
   'faults-mixed',
   'cutover',
+  'adopt-sources',
+  'adopt',
   'backup',
   'import-replay',
   'snapshots',

@@ -3,6 +3,7 @@ import { SystemClock } from '../../base/clock.ts';
 import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
 import { ClusterSession } from '../../tools/import/cluster-session.ts';
 import type { SourcePosition } from '../../tools/import/core/source-position.ts';
+import { readBinlogFacts } from '../../tools/import/follow/check-source.ts';
 import type { FollowOptions } from '../../tools/import/follow/follow-attempt.ts';
 import { Follower } from '../../tools/import/follow/follower.ts';
 import { canResume, storePosition } from '../../tools/import/follow/stored-position.ts';
@@ -48,7 +49,7 @@ export async function beginFollowing(source: StockMySql, target: ImportTarget): 
   for (const sql of drops) await session.run(sql);
   await new ImportRecord(session).begin([], []);
   using server = await OldServer.open(addressOf(source, 'managed'));
-  await storePosition(session, server, await binlogEnd(source));
+  await storePosition(session, (await readBinlogFacts(server)).uuid, await binlogEnd(source));
   await runAt(source, `CREATE DATABASE ${database}`);
 }
 

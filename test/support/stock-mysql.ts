@@ -107,6 +107,15 @@ export class StockMySql implements AsyncDisposable {
     await this.#end('SIGKILL');
   }
 
+  get dataDirectory(): string {
+    return join(this.#directory, 'data');
+  }
+
+  /** Shuts the server down gracefully. `restart` starts it again. */
+  async stop(): Promise<void> {
+    await this.#end('SIGTERM');
+  }
+
   /** Shuts the server down gracefully, and starts it again. */
   async restart(): Promise<void> {
     await this.#end('SIGTERM');

@@ -1,4 +1,4 @@
-import type { Connection, RowDataPacket } from 'mysql2/promise';
+import type { Connection, ConnectionOptions, RowDataPacket } from 'mysql2/promise';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
@@ -71,22 +71,25 @@ async function connectToNode(
       user,
       password,
       connectTimeout: connectTimeoutMs,
-      charset: statements === 'bytes' ? 'LATIN1_SWEDISH_CI' : 'UTF8MB4_GENERAL_CI',
-      // Otherwise the driver searches each megabyte for placeholders.
-      queryFormat: (sql) => sql,
-      multipleStatements: true,
-      // With session tracking, the driver encodes in the character set that a statement has chosen.
-      flags: [
-        ...(statements === 'bytes' ? ['-SESSION_TRACK'] : []),
-        '-IGNORE_SPACE',
-        '-FOUND_ROWS',
-      ],
+      ...sessionOptions(statements),
     },
     authority,
   );
   connection.on('error', () => undefined);
   await connection.query('SET NAMES utf8mb4');
   return connection;
+}
+
+/** The driver's options for a session of `connectToCluster`. */
+export function sessionOptions(statements: 'bytes' | 'text'): ConnectionOptions {
+  return {
+    charset: statements === 'bytes' ? 'LATIN1_SWEDISH_CI' : 'UTF8MB4_GENERAL_CI',
+    // Otherwise the driver searches each megabyte for placeholders.
+    queryFormat: (sql) => sql,
+    multipleStatements: true,
+    // With session tracking, the driver encodes in the character set that a statement has chosen.
+    flags: [...(statements === 'bytes' ? ['-SESSION_TRACK'] : []), '-IGNORE_SPACE', '-FOUND_ROWS'],
+  };
 }
 
 /** Returns the schema that is now current. If `schema` does not exist yet, that is another one. */

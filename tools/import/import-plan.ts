@@ -1,13 +1,19 @@
 import type { Clock } from '../../base/clock.ts';
 import { counted } from '../../base/counted.ts';
 import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { estimateLines } from '../adopt/estimate.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { checkTarget, type TargetSchema } from './check-target.ts';
 import { readClusterAccounts, readGrantTargets } from './cluster-accounts.ts';
 import type { ImportTarget } from './cluster-connection.ts';
 import { ClusterSchemas } from './cluster-schemas.ts';
 import { ClusterSession } from './cluster-session.ts';
-import { type AccountStep, importedAccounts, planAccounts } from './core/accounts.ts';
+import {
+  type AccountStep,
+  importedAccounts,
+  isProviderAccount,
+  planAccounts,
+} from './core/accounts.ts';
 import type { InputSurvey } from './core/input-survey.ts';
 import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
 import { ImportError } from './errors.ts';
@@ -19,7 +25,7 @@ import { Preflight } from './preflight.ts';
 import { importProgress } from './progress.ts';
 import type { ImportReport } from './report.ts';
 import type { ImportSource } from './source.ts';
-import { checkPrivileges, checkRetention } from './source-checks.ts';
+import { checkPrivileges, checkRetention, copyBytesPerSecond } from './source-checks.ts';
 import { printSettingDifferences } from './source-settings.ts';
 import { readLoginRules } from './target.ts';
 import { upgradeLines, upgradeRisks } from './upgrade-risks.ts';
@@ -92,14 +98,7 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
     report.findings(findings.all, 'Cannot be imported');
     throw new ImportError('IMPORT_SOURCE_FAILED', 'the source has nothing to import');
   }
-  if (source.live !== null) {
-    const bytes = [...source.tables.values()].reduce((sum, size) => sum + size, 0);
-    await checkPrivileges(source.live.server, [...survey.schemas.keys()], findings);
-    if (choices.isFollowing) {
-      await checkLoggedFully(source.live.server, [...survey.schemas.keys()]);
-      await checkRetention(source.live.server, bytes, findings);
-    }
-  }
+  await checkServer(planner, context);
   const accounts = [...copied, ...survey.accounts.difference(cluster.existing)];
   const imported = { schemas: [...survey.schemas.keys()], objects: survey.objects };
   const planned = planAccounts(source.accounts, {
@@ -119,7 +118,7 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
     ignoresCase,
   });
   report.field('Schemas', schemas.map(({ name }) => name).join(', ') || 'none');
-  report.field('Method', methodOf(planner, source));
+  await printMethod(planner, version, context);
   const sourceVersion = source.live?.server.version ?? planner.origin.serverVersion ?? version;
   report.field('Version', ...upgradeLines(sourceVersion, version));
   if (source.live !== null)
@@ -135,6 +134,19 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
   }
   const isParallel = survey.firstScriptStatement === null;
   return { survey, plannerOptions, schemas, accounts, accountSteps: planned.steps, isParallel };
+}
+
+async function checkServer(
+  { survey, findings }: ImportPlanner,
+  { source, choices, record }: ImportContext,
+): Promise<void> {
+  if (source.live === null) return;
+  const { server } = source.live;
+  await checkPrivileges(server, [...survey.schemas.keys()], findings);
+  if (!choices.isFollowing) return;
+  await checkLoggedFully(server, [...survey.schemas.keys()]);
+  const bytes = source.tables.values().reduce((sum, size) => sum + size, 0);
+  await checkRetention(server, record.isAdopted ? 0 : bytes / copyBytesPerSecond, findings);
 }
 
 async function runPreflight(planner: ImportPlanner, context: ImportContext): Promise<void> {
@@ -153,6 +165,28 @@ async function runPreflight(planner: ImportPlanner, context: ImportContext): Pro
   } finally {
     session.close();
   }
+}
+
+async function printMethod(
+  planner: ImportPlanner,
+  clusterVersion: string,
+  { source, choices, record, report }: ImportContext,
+): Promise<void> {
+  if (record.isAdopted && choices.isFollowing)
+    return report.field('Method', 'the adopted data is the copy');
+  report.field('Method', methodOf(planner, source));
+  if (source.live === null || !choices.isCheck) return;
+  const { server } = source.live;
+  const { tables, indexBytes } = await server.sizes([...planner.survey.schemas.keys()]);
+  const rowBytes = tables.values().reduce((sum, bytes) => sum + bytes, 0);
+  const estimated = {
+    rowBytes,
+    fileBytes: rowBytes + indexBytes,
+    version: server.version,
+    isManaged: source.accounts.some(({ name }) => isProviderAccount(name)),
+    isWhole: choices.schemas.length === 0,
+  };
+  report.field('Estimate', ...estimateLines(estimated, clusterVersion));
 }
 
 function methodOf({ survey, origin }: ImportPlanner, source: ImportSource): string {

@@ -2,6 +2,7 @@ import type { SchemaObject } from './cluster-schemas.ts';
 import type { ClusterSession, RowsNote } from './cluster-session.ts';
 import type { ImportFinding } from './core/findings.ts';
 import type { CopyPiece, RecordedPiece } from './core/resumption.ts';
+import type { SourcePosition } from './core/source-position.ts';
 
 /** This schema is dropped when no import is unfinished. */
 export const recordSchema = 'binraft_import';
@@ -19,6 +20,20 @@ export interface FinishedCopy {
   readonly uuid: string;
 }
 
+/** What `binraft adopt` has brought, as it was at the source at the time of the copy. */
+export interface AdoptedCopy {
+  /** The `server_uuid` of the server that was copied; empty if it is unknown. */
+  readonly uuid: string;
+  /** The file is empty if only the GTIDs are known. */
+  readonly position: SourcePosition;
+  readonly schemas: readonly string[];
+  readonly accounts: readonly string[];
+  readonly unlockedAccounts: readonly string[];
+  readonly accountDigests: Readonly<Record<string, string>>;
+  /** The GTID set with which the cluster began. */
+  readonly clusterGtids: string;
+}
+
 /** A schema that an import writes to, with what is needed to undo that. */
 export interface ClaimedSchema {
   readonly name: string;
@@ -26,6 +41,7 @@ export interface ClaimedSchema {
   readonly before: readonly SchemaObject[] | null;
   /** Its contents when the import ended with errors; null if the import was interrupted. */
   readonly fingerprint: string | null;
+  readonly isAdopted?: boolean;
 }
 
 interface StoredRecord {
@@ -35,6 +51,7 @@ interface StoredRecord {
   /** `spoilt`: the next import cannot resume this one, and starts over. */
   readonly stage:
     | { readonly kind: 'spoilt' | 'copying' }
+    | { readonly kind: 'adopted'; readonly copy: AdoptedCopy }
     | {
         readonly kind: 'following';
         readonly source: string;
@@ -64,6 +81,10 @@ export class ImportRecord {
     return this.#stored.schemas.map((one) =>
       typeof one === 'string' ? { name: one, before: null, fingerprint: null } : one,
     );
+  }
+
+  get isAdopted(): boolean {
+    return this.schemas.some(({ isAdopted }) => isAdopted);
   }
 
   async read(): Promise<void> {
@@ -99,6 +120,27 @@ export class ImportRecord {
       await this.#session.run(`CREATE TABLE IF NOT EXISTS ${recordSchema}.${name} ${columns}`);
     await this.#claim(schemas, [...new Set([...this.accounts, ...accounts])]);
     await this.#session.run(`DELETE FROM ${recordSchema}.pieces`);
+  }
+
+  /** This claims nothing, so other imports treat the data like that of any application. */
+  async recordAdoption(copy: AdoptedCopy): Promise<void> {
+    await this.begin([], []);
+    await this.#write({ ...this.#stored, stage: { kind: 'adopted', copy } });
+  }
+
+  /** Claims an adopted copy that nobody has followed yet. Only the next write stores the claim. */
+  claimAdoption(): AdoptedCopy | null {
+    const { stage } = this.#stored;
+    if (stage.kind !== 'adopted') return null;
+    const { schemas: names, accounts } = stage.copy;
+    const schemas = names.map((name) => ({
+      name,
+      before: null,
+      fingerprint: null,
+      isAdopted: true,
+    }));
+    this.#stored = { schemas, accounts, stage };
+    return stage.copy;
   }
 
   async allowResuming(): Promise<void> {

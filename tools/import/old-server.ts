@@ -33,6 +33,7 @@ export interface OldServerAddress extends SslServer {
 export interface OldServerSizes {
   /** The server's estimate. */
   readonly rows: number;
+  readonly indexBytes: number;
   /** The bytes of each table without its indexes, by labels such as `table shop.orders`. */
   readonly tables: ReadonlyMap<string, number>;
 }
@@ -108,6 +109,11 @@ export class OldServer implements Disposable {
     return `${text} (--ssl-mode=${ssl?.mode ?? 'PREFERRED'})`;
   }
 
+  async variables(): Promise<ReadonlyMap<string, string>> {
+    const rows = await this.query('SHOW GLOBAL VARIABLES');
+    return new Map(rows.map((row) => [String(row['Variable_name']), String(row['Value'])]));
+  }
+
   async schemas(): Promise<readonly string[]> {
     const rows = await this.query(
       `SELECT schema_name AS name FROM information_schema.schemata WHERE schema_name NOT IN (${systemSchemas})`,
@@ -118,11 +124,13 @@ export class OldServer implements Disposable {
   async sizes(schemas: readonly string[]): Promise<OldServerSizes> {
     const list = schemas.map((name) => quote(name)).join(', ') || "''";
     const tables = await this.query(
-      `SELECT CONCAT('table ', table_schema, '.', table_name) AS name, table_rows AS row_count, data_length AS bytes
+      `SELECT CONCAT('table ', table_schema, '.', table_name) AS name, table_rows AS row_count, data_length AS bytes,
+         index_length AS index_bytes
        FROM information_schema.tables WHERE table_type = 'BASE TABLE' AND table_schema IN (${list})`,
     );
     return {
       rows: tables.reduce((sum, row) => sum + Number(row['row_count']), 0),
+      indexBytes: tables.reduce((sum, row) => sum + Number(row['index_bytes']), 0),
       tables: new Map(tables.map(({ name, bytes }) => [String(name), Number(bytes)])),
     };
   }
@@ -219,7 +227,7 @@ async function connect(options: ConnectionOptions, server: SslServer): Promise<C
   }
 }
 
-function nameOf({ user, host, port }: OldServerAddress): string {
+export function nameOf({ user, host, port }: OldServerAddress): string {
   return `${user}@${host.startsWith('/') ? host : addressText(host, port)}`;
 }
 

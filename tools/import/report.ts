@@ -8,9 +8,12 @@ const labelWidth = 10;
 /** Prints what the import has understood and found. Each finding is printed once. */
 export class ImportReport {
   readonly #terminal: Terminal;
+  readonly #missingNamesMax: number | undefined;
   readonly #printed = new Set<string>();
 
-  constructor(terminal: Terminal) {
+  /** `missingNamesMax` is how many objects a line about something missing names. */
+  constructor(terminal: Terminal, missingNamesMax?: number) {
+    this.#missingNamesMax = missingNamesMax;
     this.#terminal = terminal;
   }
 
@@ -26,7 +29,7 @@ export class ImportReport {
     const notes = findings.filter((finding) => !this.#printed.has(keyOf(finding)));
     for (const note of notes) this.#printed.add(keyOf(note));
     this.#list('Notes', findingLines(notes, 'note'));
-    this.#list(heading, findingLines(findings, 'missing'));
+    this.#list(heading, findingLines(findings, 'missing', this.#missingNamesMax));
   }
 
   #list(heading: string, lines: readonly string[]): void {

@@ -17,9 +17,10 @@ import {
 import { ImportRecord } from './import-record.ts';
 import { openInputs } from './input/open-inputs.ts';
 import { loadDump, loadScript } from './load.ts';
+import { checkAdoptedCopy, checkNotAdopted } from './move/adopted-copy.ts';
 import { printOutlook, readOutlook } from './move/cutover-outlook.ts';
 import { withUnlockedAccounts } from './move/move-accounts.ts';
-import { forgetMove } from './move/move-record.ts';
+import { forgetMove, type MoveRecord } from './move/move-record.ts';
 import { isBeforeCutover, runMove, settleEarlierMove } from './move/run-move.ts';
 import { OldServer, type OldServerAddress } from './old-server.ts';
 import { ImportReport } from './report.ts';
@@ -62,6 +63,8 @@ export async function runImport(options: ImportOptions, shell: ImportShell): Pro
     return;
   }
   await record.read();
+  const claimed =
+    options.isFollowing && options.schemas.length === 0 ? record.claimAdoption() : null;
   const plan = await planImport(context);
   const live =
     options.isFollowing && source.live !== null
@@ -69,16 +72,25 @@ export async function runImport(options: ImportOptions, shell: ImportShell): Pro
       : null;
   if (live !== null)
     printOutlook(await readOutlook(live.server, live.ports, namesOf(plan)), report);
+  const adopted = claimed && live && (await checkAdoptedCopy(claimed, context, live));
   if (options.isCheck) terminal.line('The check is complete. Nothing was written.');
-  else if (live !== null) conclude(await runMove(plan, context, live), plan, context);
-  else {
-    // This import replaces the record from which an interrupted move would resume.
-    if (move !== null && isBeforeCutover(move)) await forgetMove((sql) => session.run(sql));
-    const load = plan.isParallel ? importDump : importScript;
-    const result = await load(withUnlockedAccounts(plan, record.accounts), context);
-    await closeRecord(result, plan, context);
-    conclude(result, plan, context);
-  }
+  else if (live !== null) conclude(await runMove(plan, context, live, adopted), plan, context);
+  else await importOnce(plan, context, move);
+}
+
+async function importOnce(
+  plan: ImportPlan,
+  context: ImportContext,
+  move: MoveRecord | null,
+): Promise<void> {
+  const { session, record } = context;
+  checkNotAdopted(plan, context);
+  // This import replaces the record from which an interrupted move would resume.
+  if (move !== null && isBeforeCutover(move)) await forgetMove((sql) => session.run(sql));
+  const load = plan.isParallel ? importDump : importScript;
+  const result = await load(withUnlockedAccounts(plan, record.accounts), context);
+  await closeRecord(result, plan, context);
+  conclude(result, plan, context);
 }
 
 async function openSource(

@@ -9,7 +9,7 @@ import type { OldServer } from './old-server.ts';
 /** A server hides the objects for which an account lacks these privileges, without an error. */
 const readPrivileges = ['SELECT', 'TRIGGER', 'EVENT'];
 /** A low estimate of the speed of a copy. */
-const copyBytesPerSecond = 2e6;
+export const copyBytesPerSecond = 2e6;
 /** Following must also be able to resume after an interruption. */
 const spareSeconds = 6 * 3600;
 
@@ -35,13 +35,13 @@ function privilegesOn(schema: string, grant: string): readonly string[] {
   return isMatch ? list.split(/, ?/) : [];
 }
 
-/** Warns if the source may purge the binlog that is written during a copy of so many bytes. */
+/** Warns if the source may purge the binlog that is written during a copy of this length. */
 export async function checkRetention(
   server: OldServer,
-  bytes: number,
+  copySeconds: number,
   findings: FindingList,
 ): Promise<void> {
-  const needed = bytes / copyBytesPerSecond + spareSeconds;
+  const needed = copySeconds + spareSeconds;
   const { seconds, remedy } = await retentionOf(server, Math.ceil(needed / 86_400));
   if (seconds >= needed) return;
   const why = `it is kept for only ${spanText(1000 * seconds)}. If the copy or an interruption lasts longer, the import must start over. At the source, run ${remedy}`;

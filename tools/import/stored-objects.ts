@@ -2,7 +2,9 @@ import { objectLabel } from './core/statement-target.ts';
 import type { RunSql } from './move/sql.ts';
 
 export interface StoredObject {
+  readonly kind: string;
   readonly schema: string;
+  readonly name: string;
   /** Such as `view shop.totals`. */
   readonly label: string;
   /** `user@host`; null for a table. */
@@ -21,7 +23,9 @@ const listings = [
 export async function listObjects(run: RunSql): Promise<readonly StoredObject[]> {
   const results = await Array.fromAsync(listings, (listing) => run(`SELECT ${listing}`));
   return results.flat().map(({ kind, owner, name, account }) => ({
+    kind: String(kind),
     schema: String(owner),
+    name: String(name),
     label: objectLabel(String(kind), String(owner), String(name)),
     definer: account === null ? null : String(account),
   }));

@@ -78,6 +78,12 @@ const dynamicPrivileges: readonly string[] = [
 const addedPrivileges = 'REPLICATION SLAVE';
 const addedDynamicPrivileges: readonly string[] = ['APPLICATION_PASSWORD_ADMIN', 'BACKUP_ADMIN'];
 const addedAttribute = { binraftPrivileges: 1 } as const;
+/** All global privileges of a new administrator, in any version of MySQL. */
+export const administratorPrivileges: ReadonlySet<string> = new Set([
+  ...`${privileges}, SHOW DATABASES, ${administrativePrivileges}, ${addedPrivileges}`.split(', '),
+  ...dynamicPrivileges,
+  ...addedDynamicPrivileges,
+]);
 /** The administrator's privileges on the `mysql` schema, which a dump of all databases needs. */
 const readingPrivileges = ['SELECT', 'LOCK TABLES', 'SHOW VIEW', 'EVENT'].join(', ');
 /** The administrator may truncate and fill these tables, as `mysql_tzinfo_to_sql` does. */

@@ -51,6 +51,10 @@ export function isServerAccount(name: string): boolean {
   return ownAccounts.test(name) || providerAccounts.test(name);
 }
 
+export function isProviderAccount(name: string): boolean {
+  return providerAccounts.test(name);
+}
+
 /** Leaves out system accounts, and accounts that the cluster already has. */
 export function importedAccounts(
   accounts: readonly OldAccount[],

@@ -8,7 +8,7 @@ export interface ImportFinding {
 }
 
 /** How many objects a line names. */
-const namesMax = 5;
+const usualNamesMax = 5;
 /** A file that is not SQL would otherwise yield a finding for each of its lines. */
 const findingsMax = 10_000;
 
@@ -57,6 +57,7 @@ export class FindingList {
 export function findingLines(
   findings: readonly ImportFinding[],
   kind: ImportFinding['kind'],
+  namesMax: number = usualNamesMax,
 ): readonly string[] {
   const byReason = new Map<string, Set<string>>();
   for (const finding of findings.filter((one) => one.kind === kind)) {

@@ -18,13 +18,12 @@ export interface StoredPosition {
 
 const table = `${recordSchema}.followed`;
 
-/** Records the position of a finished copy. */
+/** Records the position of a finished copy, in the binlog of the server with this UUID. */
 export async function storePosition(
   session: Session,
-  server: OldServer,
+  uuid: string,
   from: SourcePosition,
 ): Promise<void> {
-  const { uuid } = await readBinlogFacts(server);
   await session.run(`REPLACE INTO ${table} VALUES (1, 0, ${blobOf({ ...from, server: uuid })})`);
 }
 

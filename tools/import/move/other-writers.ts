@@ -28,23 +28,27 @@ export class OtherWriters implements Disposable {
   readonly #stop = new AbortController();
   readonly #schemas: () => MovedSchemas;
   readonly #seen: GtidSet;
+  readonly #since: string;
   #transaction: { readonly gtid: Gtid; session: string | null } | null = null;
   #importSession: string | null = null;
   #finding: string | null = null;
 
   constructor(options: {
     readonly after: GtidSet;
+    /** What happened at `after`, for messages. */
+    readonly since?: string;
     readonly schemas: () => MovedSchemas;
     readonly binlog: NodePorts;
     readonly clock: Clock;
   }) {
     const { binlog, clock } = options;
     this.#seen = options.after.clone();
+    this.#since = options.since ?? 'the comparison';
     this.#schemas = options.schemas;
     this.#access = { binlog, clock, name: '', isPatient: true, signal: this.#stop.signal };
     this.#read().catch((thrown) => {
       endOnAssertion(thrown);
-      this.#finding ??= `the cluster's log since the comparison cannot be read: ${messageOf(thrown)}`;
+      this.#finding ??= `the cluster's log since ${this.#since} cannot be read: ${messageOf(thrown)}`;
     });
   }
 
@@ -95,7 +99,7 @@ export class OtherWriters implements Disposable {
     if (changedSchema(event, importRecord) !== null) this.#importSession = transaction.session;
     const schema = changedSchema(event, this.#schemas());
     if (schema !== null)
-      this.#finding ??= `another session has written to ${schema} in the cluster since the comparison (transaction ${formatGtid(gtid)})`;
+      this.#finding ??= `another session has written to ${schema} in the cluster since ${this.#since} (transaction ${formatGtid(gtid)})`;
   }
 }
 

@@ -7,12 +7,15 @@ import { ClusterSession } from '../cluster-session.ts';
 import { settle } from '../core/cutover-steps.ts';
 import type { FindingList, ImportFinding } from '../core/findings.ts';
 import { ImportError } from '../errors.ts';
+import { readBinlogFacts } from '../follow/check-source.ts';
 import { Follower } from '../follow/follower.ts';
 import { canResume, readState, storePosition } from '../follow/stored-position.ts';
 import type { ImportContext, ImportPlan } from '../import-plan.ts';
+import type { AdoptedCopy } from '../import-record.ts';
 import { loadDump } from '../load.ts';
 import { OldServer, type OldServerAddress } from '../old-server.ts';
 import { uncomparedObjects } from '../verify.ts';
+import { beginAdoptedMove, checkNotAdopted } from './adopted-copy.ts';
 import { setAccounts } from './cluster-fence.ts';
 import { FollowLoop, reportEveryMs } from './follow-loop.ts';
 import { Following } from './following.ts';
@@ -64,6 +67,7 @@ export async function runMove(
   plan: ImportPlan,
   context: ImportContext,
   { server, ports }: { readonly server: OldServer; readonly ports: FoundPorts },
+  adopted: AdoptedCopy | null,
 ): Promise<{
   readonly findings: FindingList;
   readonly rows: number;
@@ -74,6 +78,7 @@ export async function runMove(
   const { address } = server;
   const cluster = oneAtATime((sql) => session.run(sql));
   const fresh = await newMove(plan, context, server);
+  if (adopted !== null) await beginAdoptedMove(adopted, context, fresh);
   const resumed = await resumableCopy(context, server);
   if (resumed !== null)
     terminal.line('The copy exists already, so following resumes where it stopped');
@@ -81,7 +86,7 @@ export async function runMove(
   // Version 0.2.0 has kept no record of a move.
   const earlier = (await readMove(cluster)) ?? fresh;
   if (earlier.phase === 'copying')
-    await setAccounts(cluster, fresh.details.clusterFence.accounts, 'LOCK');
+    await setAccounts(cluster, earlier.details.clusterFence.accounts, 'LOCK');
   const details = {
     ...earlier.details,
     address: fresh.details.address,
@@ -161,6 +166,7 @@ async function copy(
   { address, move }: { readonly address: OldServerAddress; readonly move: MoveRecord },
 ): Promise<readonly ImportFinding[]> {
   const { session, record, target, clock, choices } = context;
+  checkNotAdopted(plan, context);
   using reporter = new ClusterSession(target, clock);
   const run: RunSql = (sql) => reporter.run(sql);
   await writeMove(run, move);
@@ -172,7 +178,7 @@ async function copy(
   const missing = planner.findings.all.filter(({ kind }) => kind === 'missing');
   // The first connection may have been idle for longer than the source allows.
   using server = await OldServer.open(address);
-  await storePosition(session, server, from);
+  await storePosition(session, (await readBinlogFacts(server)).uuid, from);
   await record.beginFollowing(choices.schemas, { uuid: move.details.uuid, missing });
   return missing;
 }

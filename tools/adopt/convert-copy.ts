@@ -1,0 +1,152 @@
+import { randomBytes } from 'node:crypto';
+import { basename, join } from 'node:path';
+import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import {
+  dataDirectoryOf,
+  rootPasswordName,
+  writeSecret,
+} from '../../mysql-bridge/replication/server/data-directory.ts';
+import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
+import { openMysql2Session } from '../../mysql-bridge/replication/server/mysql2-session.ts';
+import { identifiedByHash } from '../../mysql-bridge/replication/server/stored-password.ts';
+import { loadTimeZones } from '../../node/time-zones.ts';
+import { internalUser } from '../../node/wiring/proxy-options.ts';
+import { importedAccounts } from '../import/core/accounts.ts';
+import type { FindingList } from '../import/core/findings.ts';
+import type { SourcePosition } from '../import/core/source-position.ts';
+import { ImportRecord } from '../import/import-record.ts';
+import { accountDigests, unlockedAccounts } from '../import/move/move-accounts.ts';
+import { executedGtids, type RunSql } from '../import/move/sql.ts';
+import type { OldServer } from '../import/old-server.ts';
+import { listObjects } from '../import/stored-objects.ts';
+import type { AccountConversion } from './convert-accounts.ts';
+import { copyPosition } from './copy-position.ts';
+import { findObjections } from './objections.ts';
+import {
+  type PrivateServer,
+  type PrivateServerOptions,
+  startPrivateServer,
+} from './private-server.ts';
+import { emptyServerTables } from './server-state.ts';
+import type { AdoptingHost, CopyOrigin, PhysicalSource, SourceSurvey } from './source.ts';
+import { isStrayProgram, planPrograms } from './stored-programs.ts';
+
+// Turns the copy of a plain server into the data of a node.
+
+/** All that the conversion destroys in the copy, and needs again if it is repeated. */
+export interface ConversionPlan extends AccountConversion {
+  readonly schemas: readonly string[];
+  readonly position: SourcePosition | null;
+}
+
+/**
+ * The first start recovers the copy, and loads none of its plugins. The objections are looked for
+ * again, because a running source can change between the check and the end of the clone.
+ */
+export async function recoverCopy(
+  server: PrivateServerOptions,
+  findings: FindingList,
+): Promise<void> {
+  await using started = await startPrivateServer(server, ['--skip-grant-tables']);
+  const files = dataDirectoryOf(server.directory);
+  await findObjections(started.server, { files, options: server.options }, findings);
+  await emptyServerTables((sql) => started.server.query(sql));
+  await started.stop();
+}
+
+/** Starts the copy with a new `root`, and logs in with the node's account. */
+export async function openCopy(server: PrivateServerOptions): Promise<PrivateServer> {
+  const newPassword = (): string => randomBytes(24).toString('base64url');
+  const [own, root] = [
+    { user: internalUser, password: newPassword() },
+    { user: 'root', password: newPassword() },
+  ];
+  const statements = [];
+  for (const { user, password } of [own, root])
+    statements.push(
+      `DROP USER IF EXISTS ${user}@localhost`,
+      `CREATE USER ${user}@localhost ${await identifiedByHash(password)} PASSWORD EXPIRE NEVER`,
+      `GRANT ALL ON *.* TO ${user}@localhost WITH GRANT OPTION`,
+    );
+  statements.push("GRANT PROXY ON ''@'' TO root@localhost WITH GRANT OPTION");
+  const script = join(server.directory, 'init.sql');
+  await writeSecret(script, statements.map((sql) => `${sql};\n`).join(''));
+  await writeSecret(join(server.directory, rootPasswordName), `${root.password}\n`);
+  const flags = [`--init-file=${script}`, '--plugin-load=mysql_clone.so;mysql_no_login.so'];
+  return await startPrivateServer(server, flags, own);
+}
+
+export async function planConversion(
+  copy: OldServer,
+  known: {
+    readonly source: PhysicalSource;
+    readonly host: AdoptingHost;
+    readonly survey: SourceSurvey;
+    readonly origin: CopyOrigin;
+    readonly loadsZones: boolean;
+  },
+  findings: FindingList,
+): Promise<ConversionPlan> {
+  const { source, host, survey, origin } = known;
+  const run: RunSql = (sql) => copy.query(sql);
+  const [schemas, accounts] = [await copy.schemas(), await copy.accounts()];
+  const kept = importedAccounts(accounts, host.ownAccounts).map(({ name }) => name);
+  const systemZone = async (): Promise<string | null> => {
+    // Without the tables the zone stays unknown, which the plan notes.
+    if (known.loadsZones) await loadZones(copy, host).catch(() => undefined);
+    return await source.systemZone(run);
+  };
+  const definers = new Set([...host.ownAccounts, ...kept]);
+  const [cloned] = await run(
+    "SELECT binlog_file AS file, binlog_position AS position FROM performance_schema.clone_status WHERE binlog_file <> ''",
+  );
+  const lastCommit = cloned
+    ? { file: basename(String(cloned['file'])), position: Number(cloned['position']) }
+    : null;
+  const objects = (await listObjects(run)).filter((object) => !isStrayProgram(object));
+  return {
+    schemas,
+    accounts,
+    programs: await planPrograms(copy, { definers, systemZone }, findings),
+    objects: objects.map(({ label }) => label.toLowerCase()),
+    patternSchemas: survey.hasLiteralGrants ? undefined : schemas,
+    position: copyPosition(origin, { lastCommit, executed: await executedGtids(run) }),
+  };
+}
+
+async function loadZones(
+  { address }: OldServer,
+  { installation, clock }: AdoptingHost,
+): Promise<void> {
+  const endpoint = { kind: 'socket', path: address.host } as const;
+  await loadTimeZones({
+    ...{ installation, clock, account: address, port: 0 },
+    openSession: (target, options) => openMysql2Session({ ...target, endpoint }, options),
+  });
+}
+
+/** Leaves the position for `binraft import --follow`, and replaces the source's GTIDs. */
+export async function recordAdoption(
+  copy: OldServer,
+  { schemas, accounts, position }: ConversionPlan,
+  known: {
+    readonly uuid: string;
+    readonly ownAccounts: ReadonlySet<string>;
+    readonly gtids: GtidSet;
+  },
+): Promise<void> {
+  const run: RunSql = (sql) => copy.query(sql);
+  const kept = importedAccounts(accounts, known.ownAccounts);
+  if (position !== null)
+    await new ImportRecord({ run }).recordAdoption({
+      schemas,
+      position,
+      uuid: known.uuid,
+      accounts: kept.map(({ name }) => name),
+      unlockedAccounts: unlockedAccounts(kept),
+      accountDigests: accountDigests(accounts),
+      clusterGtids: known.gtids.toString(),
+    });
+  await run(`RESET ${versionNumber(copy.version) < 80_200 ? 'MASTER' : 'BINARY LOGS AND GTIDS'}`);
+  await run(`SET GLOBAL gtid_purged = '${known.gtids}'`);
+}

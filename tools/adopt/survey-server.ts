@@ -1,0 +1,67 @@
+import { administratorPrivileges } from '../../mysql-bridge/replication/server/app-account.ts';
+import { importedAccounts, planAccounts } from '../import/core/accounts.ts';
+import type { FindingList } from '../import/core/findings.ts';
+import { isSystemSchema } from '../import/core/statement-target.ts';
+import type { RunSql } from '../import/move/sql.ts';
+import type { OldServer } from '../import/old-server.ts';
+import { listObjects } from '../import/stored-objects.ts';
+import type { MySqlOptions } from '../restore/restore-options.ts';
+import { findObjections } from './objections.ts';
+import { noteServerState } from './server-state.ts';
+import type { SourceSurvey } from './source.ts';
+import { isStrayProgram } from './stored-programs.ts';
+
+const nativePassword = 'mysql_native_password';
+
+/** Names all objections to a server's data, and what its adoption would change. Only reads. */
+export async function surveyServer(
+  server: OldServer,
+  known: {
+    readonly files: string | null;
+    readonly options: MySqlOptions;
+    readonly hasLiteralGrants: boolean;
+    readonly ownAccounts: ReadonlySet<string>;
+  },
+  findings: FindingList,
+): Promise<Pick<SourceSurvey, 'schemas' | 'options' | 'hasLiteralGrants'>> {
+  const { options, hasLiteralGrants, ownAccounts: existing } = known;
+  const run: RunSql = (sql) => server.query(sql);
+  await findObjections(server, known, findings);
+  await noteServerState(run, findings);
+  const [schemas, accounts] = [await server.schemas(), await server.accounts()];
+  const older = server.version.startsWith('8.') ? [nativePassword] : [];
+  const planned = planAccounts(accounts, {
+    existing,
+    grantable: administratorPrivileges,
+    plugins: new Set(['caching_sha2_password', 'sha256_password', 'mysql_no_login', ...older]),
+    patternSchemas: hasLiteralGrants ? undefined : schemas,
+  });
+  for (const finding of planned.findings) findings.add(finding);
+  const kept = importedAccounts(accounts, existing);
+  await notePrograms(run, new Set([...existing, ...kept.map(({ name }) => name)]), findings);
+  // Without this option, the accounts would lose their passwords.
+  const needsNative =
+    server.version.startsWith('8.4.') &&
+    kept.some(({ definition }) => definition.includes(` IDENTIFIED WITH '${nativePassword}'`));
+  return {
+    schemas,
+    hasLiteralGrants,
+    options: { ...options, ...(needsNative && { [nativePassword]: 'ON' }) },
+  };
+}
+
+async function notePrograms(
+  run: RunSql,
+  definers: ReadonlySet<string>,
+  findings: FindingList,
+): Promise<void> {
+  for (const object of await listObjects(run)) {
+    const { schema, label, definer } = object;
+    if (isStrayProgram(object)) findings.note(label, 'left out, because it is in a system schema');
+    if (definer === null || isSystemSchema(schema)) continue;
+    if (!definers.has(definer))
+      findings.note(label, `the definer is the administrator instead of ${definer}`);
+    if (object.kind === 'event')
+      findings.note(label, 'disabled until binraft cutover or ALTER EVENT … ENABLE enables it');
+  }
+}
