@@ -11,6 +11,14 @@ export function assert(condition: boolean, claim: string): asserts condition {
   if (!condition) throw new AssertionFailure(claim);
 }
 
+/**
+ * For `if (…) fail(…)` on the path of a commit. `assert` would format the values in its claim at
+ * every call, which costs far more than the check.
+ */
+export function fail(claim: string): never {
+  throw new AssertionFailure(claim);
+}
+
 /** Makes a `switch` over a union complete: a new variant fails to compile here. */
 export function assertNever(value: never): never {
   throw new AssertionFailure(`unreachable variant ${JSON.stringify(value)}`);

@@ -5,12 +5,26 @@ export class BytesError extends Error {
   override readonly name = 'BytesError';
 }
 
+/**
+ * V8 keeps the bytes of an array up to this size in the array itself; every larger one is an
+ * allocation of its own outside of the heap.
+ */
+const inlineBytesMax = 64;
+
 // A leading byte order mark is kept, because an application's value may begin with one.
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 export function utf8(text: string): Uint8Array {
-  return encoder.encode(text);
+  if (text.length > inlineBytesMax) return encoder.encode(text);
+  // For short ASCII text, the call of a `TextEncoder` costs more than the encoding.
+  const bytes = new Uint8Array(text.length);
+  for (let index = 0; index < text.length; index += 1) {
+    const code = text.charCodeAt(index);
+    if (code > 0x7f) return encoder.encode(text);
+    bytes[index] = code;
+  }
+  return bytes;
 }
 
 export function fromUtf8(bytes: Uint8Array): string {
@@ -54,6 +68,19 @@ export function bytesEqual(left: Uint8Array, right: Uint8Array): boolean {
   return true;
 }
 
+/** Reads a little-endian number. The caller has checked the bounds. */
+export function u32At(bytes: Uint8Array, at: number): number {
+  const low = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
+  return (low | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)) >>> 0;
+}
+
+export function setU32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+  bytes[at + 2] = value >>> 16;
+  bytes[at + 3] = value >>> 24;
+}
+
 // Scratch space for 64-bit numbers. Smaller numbers are read and written byte by byte, because
 // creating a `DataView` costs more than handling the few fields of most records.
 const wide = new Uint8Array(8);
@@ -94,19 +121,23 @@ export class ByteReader {
   }
 
   u32(): number {
-    return this.#u32At(this.#take(4));
+    return u32At(this.#bytes, this.#take(4));
   }
 
   /** Six bytes, as in a table id. */
   u48(): number {
     const at = this.#take(6);
-    return this.#u32At(at) + this.#u16At(at + 4) * 0x1_0000_0000;
+    return u32At(this.#bytes, at) + this.#u16At(at + 4) * 0x1_0000_0000;
   }
 
   u64(): bigint {
     const at = this.#take(8);
     for (let index = 0; index < 8; index += 1) wide[index] = this.#byteAt(at + index);
     return wideView.getBigUint64(0, true);
+  }
+
+  skip(length: number): void {
+    this.#take(length);
   }
 
   /** The next `length` bytes, as a view on the same memory. */
@@ -166,17 +197,7 @@ export class ByteReader {
   #u16At(at: number): number {
     return this.#byteAt(at) | (this.#byteAt(at + 1) << 8);
   }
-
-  #u32At(at: number): number {
-    return (this.#u16At(at) | (this.#u16At(at + 2) << 16)) >>> 0;
-  }
 }
-
-/**
- * V8 keeps the bytes of an array up to this size in the array itself; every larger one is an
- * allocation of its own outside of the heap.
- */
-const inlineBytesMax = 64;
 
 /** The number of bytes that `ByteWriter.lengthEncodedInteger` writes for this value. */
 export function lengthEncodedIntegerBytes(value: number | bigint): number {
@@ -190,8 +211,9 @@ export class ByteWriter {
   #bytes: Uint8Array;
   #length = 0;
 
-  constructor(capacity: number = inlineBytesMax) {
-    this.#bytes = new Uint8Array(capacity);
+  /** Takes the initial capacity, or the memory to write into. */
+  constructor(memory: number | Uint8Array = inlineBytesMax) {
+    this.#bytes = typeof memory === 'number' ? new Uint8Array(memory) : memory;
   }
 
   get length(): number {
@@ -216,7 +238,9 @@ export class ByteWriter {
   }
 
   u32(value: number): this {
-    return this.u16(value & 0xffff).u16(value >>> 16);
+    const at = this.#reserve(4);
+    setU32(this.#bytes, at, value);
+    return this;
   }
 
   u48(value: number): this {
@@ -265,6 +289,7 @@ export class ByteWriter {
 
   /** Returns the written bytes. The writer must not be used afterwards. */
   finish(): Uint8Array {
+    if (this.#length === this.#bytes.length) return this.#bytes;
     // A view of a small array makes V8 move its bytes off the heap. Copying them is cheaper.
     return this.#length <= inlineBytesMax
       ? this.#bytes.slice(0, this.#length)

@@ -1,13 +1,14 @@
-import { crc32 as zlibCrc32 } from 'node:zlib';
-import { crc32 as vectorCrc32 } from '@node-rs/crc32';
+import { crc32 as nativeCrc32 } from '@node-rs/crc32';
+import { crcLoop, crcTable, loopedBytesMax } from './crc-loop.ts';
 
-/** From this length on, the SIMD implementation makes up for its higher cost per call. */
-const vectorBytesMin = 256;
+const table = crcTable(0xedb8_8320);
 
 /**
- * CRC-32 (IEEE 802.3) of `bytes`, continuing from `previous`. Deterministic, so pure folders may
- * use it.
+ * CRC-32 (IEEE 802.3) of the bytes before `end`, continuing from `previous`. Deterministic, so pure
+ * folders may use it.
  */
-export function crc32(bytes: Uint8Array, previous = 0): number {
-  return bytes.length < vectorBytesMin ? zlibCrc32(bytes, previous) : vectorCrc32(bytes, previous);
+export function crc32(bytes: Uint8Array, previous = 0, end: number = bytes.length): number {
+  return end <= loopedBytesMax
+    ? crcLoop(table, bytes, { start: 0, end, previous })
+    : nativeCrc32(bytes.subarray(0, end), previous);
 }

@@ -1,6 +1,20 @@
+import { crc32c as nativeCrc32c } from '@node-rs/crc32';
+import { crcLoop, crcTable, loopedBytesMax } from './crc-loop.ts';
+
+const table = crcTable(0x82f6_3b78);
+
 /**
- * CRC-32C of bytes, continuing from an earlier value. Unlike CRC-32 it has a Hamming distance of 4
- * up to 256 MiB, which is why storage formats use it. Node does not provide it, and this package
- * uses the processor's instruction.
+ * CRC-32C of the bytes from `start` up to `end`, continuing from `previous`. Unlike CRC-32 it has a
+ * Hamming distance of 4 up to 256 MiB, which is why storage formats use it. Node does not provide
+ * it, and the library uses the processor's instruction.
  */
-export { crc32c } from '@node-rs/crc32';
+export function crc32c(
+  bytes: Uint8Array,
+  previous = 0,
+  start = 0,
+  end: number = bytes.length,
+): number {
+  return end - start <= loopedBytesMax
+    ? crcLoop(table, bytes, { start, end, previous })
+    : nativeCrc32c(bytes.subarray(start, end), previous);
+}

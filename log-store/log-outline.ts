@@ -1,4 +1,4 @@
-import { assert } from '../base/assert.ts';
+import { assert, fail } from '../base/assert.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { SnapshotMeta } from '../raft/core/snapshot.ts';
 import type { TermRun } from '../raft/core/term-runs.ts';
@@ -97,12 +97,10 @@ export class LogOutline {
   /** Adds the next entry. Returns the new term run if the entry begins one. */
   append(entry: Pick<Entry, 'term' | 'index'>): TermRun | null {
     const expected = this.#lastIndex + 1;
-    assert(entry.index === expected, `entry ${entry.index} does not follow: ${expected} is next`);
+    if (entry.index !== expected) fail(`entry ${entry.index} does not follow: ${expected} is next`);
     const { lastTerm } = this;
-    assert(
-      entry.term >= lastTerm,
-      `the term falls from ${lastTerm} to ${entry.term} at ${entry.index}`,
-    );
+    if (entry.term < lastTerm)
+      fail(`the term falls from ${lastTerm} to ${entry.term} at ${entry.index}`);
     this.#lastIndex = entry.index;
     if (entry.term === lastTerm && this.#termRuns.length > 0) return null;
     const run = { term: entry.term, firstIndex: entry.index };
@@ -123,13 +121,13 @@ export class LogOutline {
   /** The term of a held entry, without a read. */
   termAt(index: LogIndex): Term {
     const run = this.#termRuns[this.#runPosition(index)];
-    assert(run !== undefined && run.firstIndex <= index, `no term run covers entry ${index}`);
+    if (run === undefined || run.firstIndex > index) fail(`no term run covers entry ${index}`);
     return run.term;
   }
 
   /** Finds the position of the term run that contains this entry. */
   #runPosition(index: LogIndex): number {
-    assert(index >= this.firstIndex && index <= this.#lastIndex, `entry ${index} is not held`);
+    if (index < this.firstIndex || index > this.#lastIndex) fail(`entry ${index} is not held`);
     let low = 0;
     let high = this.#termRuns.length;
     while (high - low > 1) {

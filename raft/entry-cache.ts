@@ -1,4 +1,4 @@
-import { assert } from '../base/assert.ts';
+import { fail } from '../base/assert.ts';
 import type { Entry } from './core/entry.ts';
 import type { LogIndex } from './core/types.ts';
 
@@ -50,10 +50,8 @@ export class EntryCache {
     const [first] = entries;
     if (first === undefined) return;
     if (this.length === 0) this.#firstIndex = first.index;
-    assert(
-      first.index === this.#firstIndex + this.length,
-      `entry ${first.index} does not follow ${this.#firstIndex + this.length - 1}`,
-    );
+    if (first.index !== this.#firstIndex + this.length)
+      fail(`entry ${first.index} does not follow ${this.#firstIndex + this.length - 1}`);
     for (const entry of entries) {
       this.#entries.push(entry);
       this.#bytes += costOf(entry);

@@ -1,4 +1,4 @@
-import { assert } from '../../base/assert.ts';
+import { fail } from '../../base/assert.ts';
 import type { LogIndex } from './types.ts';
 
 /**
@@ -18,7 +18,7 @@ export class EntrySizes {
   }
 
   push(index: LogIndex, bytes: number): void {
-    assert(index === this.#end, `size of entry ${index} comes after that of ${this.#end - 1}`);
+    if (index !== this.#end) fail(`size of entry ${index} comes after that of ${this.#end - 1}`);
     this.#bytes[index % this.#bytes.length] = bytes;
     this.#end = index + 1;
     this.#first = Math.max(this.#first, this.#end - this.#bytes.length);

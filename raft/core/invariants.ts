@@ -1,4 +1,4 @@
-import { assert } from '../../base/assert.ts';
+import { assert, fail } from '../../base/assert.ts';
 import { isOwnTermCommitted } from './read-index.ts';
 import type { RaftState } from './state.ts';
 import type { LogIndex, NodeId, Term } from './types.ts';
@@ -73,7 +73,7 @@ function checkLeader(state: RaftState): void {
   if (leader === null) return;
   assert(log.last.term === state.term, 'a leader has an entry of its term');
   assert(state.votedFor === state.config.self, 'a leader voted for itself');
-  for (const peer of state.peers) assert(leader.followers.has(peer), `${peer} is replicated to`);
+  for (const peer of state.peers) if (!leader.followers.has(peer)) fail(`${peer} is replicated to`);
   for (const progress of leader.followers.values()) {
     assert(progress.matchIndex < progress.nextIndex, 'what is matched is not sent again');
     assert(progress.nextIndex <= log.lastIndex + 1, 'only what is in the log is sent');

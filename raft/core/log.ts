@@ -1,4 +1,4 @@
-import { assert } from '../../base/assert.ts';
+import { assert, fail } from '../../base/assert.ts';
 import type { Entry } from './entry.ts';
 import { EntrySizes } from './entry-sizes.ts';
 import { entryOverheadBytes, rememberedSizesMax } from './limits.ts';
@@ -110,7 +110,7 @@ export class RaftLog {
   /** The entry at an index that is known to be in the log. */
   idAt(index: LogIndex): EntryId {
     const found = this.termAt(index);
-    assert(found !== null, `log index ${index} is not in ${this.base.index}..${this.lastIndex}`);
+    if (found === null) fail(`log index ${index} is not in ${this.base.index}..${this.lastIndex}`);
     return { term: found, index };
   }
 
@@ -125,7 +125,8 @@ export class RaftLog {
 
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      assert(entry.index === this.lastIndex + 1, `entry ${entry.index} follows ${this.lastIndex}`);
+      if (entry.index !== this.lastIndex + 1)
+        fail(`entry ${entry.index} follows ${this.lastIndex}`);
       this.#runs.extend(entry.term, entry.index);
       this.#sizes.push(entry.index, entry.payload.length);
     }
@@ -160,8 +161,8 @@ export class RaftLog {
 
   /** Invariant: the commit index never decreases. */
   commitTo(index: LogIndex): void {
-    assert(index >= this.#commitIndex, `commit index goes back to ${index}`);
-    assert(index <= this.lastIndex, `commit index ${index} is past the last ${this.lastIndex}`);
+    if (index < this.#commitIndex) fail(`commit index goes back to ${index}`);
+    if (index > this.lastIndex) fail(`commit index ${index} is past the last ${this.lastIndex}`);
     this.#commitIndex = index;
   }
 

@@ -1,4 +1,4 @@
-import { assert, assertNever } from '../../base/assert.ts';
+import { assertNever, fail } from '../../base/assert.ts';
 import { unknownSizeShare } from './limits.ts';
 import { isWithoutState, memberOf } from './membership.ts';
 import type { Progress } from './progress.ts';
@@ -11,7 +11,7 @@ import { type EntryId, type LogIndex, logIndex, type NodeId } from './types.ts';
 
 export function progressOf(leader: LeaderState, peer: NodeId): Progress {
   const progress = leader.followers.get(peer);
-  assert(progress !== undefined, `a leader knows how far ${peer} is`);
+  if (progress === undefined) fail(`a leader knows how far ${peer} is`);
   return progress;
 }
 

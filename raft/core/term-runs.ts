@@ -1,4 +1,4 @@
-import { assert } from '../../base/assert.ts';
+import { assert, fail } from '../../base/assert.ts';
 import { type EntryId, type LogIndex, logIndex, type Term, term } from './types.ts';
 
 /** The entries of one term: from `firstIndex` to the next run, or to the end of the log. */
@@ -47,8 +47,8 @@ export class TermRuns {
 
   /** Appends entries of one term, up to `lastIndex`. */
   extend(runTerm: Term, lastIndex: LogIndex): void {
-    assert(runTerm >= this.#newest.term, `term ${runTerm} behind term ${this.#newest.term}`);
-    assert(lastIndex > this.#lastIndex, `index ${lastIndex} behind index ${this.#lastIndex}`);
+    if (runTerm < this.#newest.term) fail(`term ${runTerm} behind term ${this.#newest.term}`);
+    if (lastIndex <= this.#lastIndex) fail(`index ${lastIndex} behind index ${this.#lastIndex}`);
     if (runTerm > this.#newest.term) {
       this.#runs.push({ term: runTerm, firstIndex: logIndex(this.#lastIndex + 1) });
     }

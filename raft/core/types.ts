@@ -1,4 +1,4 @@
-import { assert } from '../../base/assert.ts';
+import { assert, fail } from '../../base/assert.ts';
 import type { Brand } from '../../base/brand.ts';
 
 /** A node's permanent name, such as `n1`: at most 32 lower-case letters, digits and dashes. */
@@ -20,12 +20,12 @@ export function nodeId(text: string): NodeId {
 }
 
 export function term(value: number): Term {
-  assert(Number.isSafeInteger(value) && value >= 0, `${value} is no term`);
+  if (!Number.isSafeInteger(value) || value < 0) fail(`${value} is no term`);
   return value as Term;
 }
 
 export function logIndex(value: number): LogIndex {
-  assert(Number.isSafeInteger(value) && value >= 0, `${value} is no log index`);
+  if (!Number.isSafeInteger(value) || value < 0) fail(`${value} is no log index`);
   return value as LogIndex;
 }
 

@@ -1,4 +1,4 @@
-import { assert } from '../../base/assert.ts';
+import { assert, fail } from '../../base/assert.ts';
 import type { PersistEffect } from './effects.ts';
 import type { Entry } from './entry.ts';
 import type { SnapshotMeta } from './snapshot.ts';
@@ -111,10 +111,8 @@ export class Writes {
 
   /** All writes up to `ioId` are on disk. Reports may skip ids, and repeat. */
   complete(ioId: number): void {
-    assert(
-      ioId <= this.#lastIoId,
-      `write ${ioId} was never ordered, the last is ${this.#lastIoId}`,
-    );
+    if (ioId > this.#lastIoId)
+      fail(`write ${ioId} was never ordered, the last is ${this.#lastIoId}`);
     if (ioId <= this.#durableIoId) return;
     this.#durableIoId = ioId;
     const firstLeft = this.#underWay.findIndex((write) => write.ioId > ioId);

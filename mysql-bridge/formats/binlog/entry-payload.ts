@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { assert, fail } from '../../../base/assert.ts';
 import {
   ByteReader,
   BytesError,
@@ -89,8 +89,8 @@ export function decodeEntryPayloadHeader(bytes: Uint8Array): EntryPayloadHeader 
 
 function writeHeader(writer: ByteWriter, header: EntryPayloadHeader): ByteWriter {
   const { gtid, fragment, isFinal, transactionBytes } = header;
-  assert(gtid.number >= 1n && gtid.number <= gtidNumberMax, `${gtid.number} is no gtid number`);
-  assert(Number.isSafeInteger(fragment) && fragment >= 0, `${fragment} is no fragment number`);
+  if (gtid.number < 1n || gtid.number > gtidNumberMax) fail(`${gtid.number} is no gtid number`);
+  if (!Number.isSafeInteger(fragment) || fragment < 0) fail(`${fragment} is no fragment number`);
   assert(transactionBytes > 0n, 'a transaction has bytes');
   const isTagged = gtid.tag !== '';
   writer

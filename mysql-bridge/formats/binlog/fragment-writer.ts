@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { assert, fail } from '../../../base/assert.ts';
 import type { PayloadEffect } from './assembler-effects.ts';
 import { encodeEntryPayloadHeader } from './entry-payload.ts';
 import type { Gtid } from './gtid.ts';
@@ -57,7 +57,7 @@ export class FragmentWriter {
 
   /** The last payload, once all bytes are here. */
   finish(): PayloadEffect {
-    assert(this.left === 0, `${this.left} bytes of the transaction are missing`);
+    if (this.left !== 0) fail(`${this.left} bytes of the transaction are missing`);
     return this.#payload(true);
   }
 

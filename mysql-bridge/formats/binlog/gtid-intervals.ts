@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 
 /** Transaction numbers from `first` to `last`, both included. */
 export interface GtidInterval {
@@ -46,7 +46,7 @@ export class GtidIntervals {
   }
 
   add(added: GtidInterval): void {
-    assert(added.first >= 1n && added.first <= added.last, `${added.first}-${added.last} is empty`);
+    if (added.first < 1n || added.first > added.last) fail(`${added.first}-${added.last} is empty`);
     const newest = this.#intervals.at(-1);
     if (newest === undefined || added.first > newest.last + 1n) {
       this.#intervals.push(added);

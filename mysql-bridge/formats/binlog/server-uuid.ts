@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 import { bytesEqual } from '../../../base/bytes.ts';
 import { isServerUuid } from './gtid.ts';
 
@@ -11,7 +11,7 @@ const hexOfByte: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
 const dashesBefore: ReadonlySet<number> = new Set([4, 6, 8, 10]);
 
 export function encodeServerUuid(uuid: string): Uint8Array {
-  assert(isServerUuid(uuid), `${JSON.stringify(uuid)} is no server uuid`);
+  if (!isServerUuid(uuid)) fail(`${JSON.stringify(uuid)} is no server uuid`);
   const bytes = new Uint8Array(serverUuidBytes);
   let at = 0;
   for (let index = 0; index < bytes.length; index += 1) {
@@ -29,7 +29,7 @@ let newest = {
 };
 
 export function decodeServerUuid(bytes: Uint8Array): string {
-  assert(bytes.length === serverUuidBytes, `${bytes.length} bytes are no server uuid`);
+  if (bytes.length !== serverUuidBytes) fail(`${bytes.length} bytes are no server uuid`);
   if (!bytesEqual(bytes, newest.bytes))
     newest = { bytes: new Uint8Array(bytes), text: textOf(bytes) };
   return newest.text;

@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 import { codeOf } from '../../../base/errors.ts';
 import type { LogIndex, Term } from '../../../raft/core/types.ts';
 import type { ProposalReceipt, Raft } from '../../../raft/raft-api.ts';
@@ -137,7 +137,7 @@ export class ProposalOutbox {
    */
   #checkContiguous({ firstIndex, count }: ProposalReceipt, hasMore: boolean): void {
     const expected = this.#nextIndex ?? firstIndex;
-    assert(firstIndex === expected, `a fragment stands at index ${firstIndex}, not ${expected}`);
+    if (firstIndex !== expected) fail(`a fragment stands at index ${firstIndex}, not ${expected}`);
     this.#nextIndex = hasMore ? firstIndex + count : null;
   }
 

@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 import type { Entry } from '../../../raft/core/entry.ts';
 import { type LogIndex, logIndex, type Term, term } from '../../../raft/core/types.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
@@ -133,10 +133,8 @@ export class LedgerState {
   #commit(transaction: LoggedTransaction): void {
     const { gtid, finalIndex } = transaction;
     // Invariant (HAZARDS G6): a GTID names one transaction for ever, so it commits once.
-    assert(
-      !this.#committed.has(gtid),
-      `transaction ${formatGtid(gtid)} is committed a second time at log index ${finalIndex}`,
-    );
+    if (this.#committed.has(gtid))
+      fail(`transaction ${formatGtid(gtid)} is committed a second time at log index ${finalIndex}`);
     this.#committed.add(gtid);
     this.#transactionCount += 1;
     this.#lastTransaction = transaction;

@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import type { LogIndex, Term } from '../../../raft/core/types.ts';
 import {
@@ -47,7 +47,8 @@ export class TransactionScan {
    * The transaction that this entry completes. Throws `BinlogError` MYSQL_ENTRY_PAYLOAD_MALFORMED.
    */
   take(entry: Entry): LoggedTransaction | null {
-    assert(entry.index === this.#index + 1, `entry ${entry.index} does not follow ${this.#index}`);
+    if (entry.index !== this.#index + 1)
+      fail(`entry ${entry.index} does not follow ${this.#index}`);
     this.#index = entry.index;
     if (entry.kind !== EntryKind.data) {
       this.#open = null;

@@ -1,4 +1,4 @@
-import { assert } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 import { ByteReader, BytesError, ByteWriter, fromUtf8, utf8 } from '../../../base/bytes.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
 import { semisyncMagic } from './semisync-header.ts';
@@ -17,7 +17,8 @@ const fileNameBytesMax = 512;
 
 export function encodeSemisyncAck({ file, offset }: BinlogPosition): Uint8Array {
   const name = utf8(file);
-  assert(name.length > 0 && name.length < fileNameBytesMax, `${name.length} bytes of file name`);
+  if (name.length <= 0 || name.length >= fileNameBytesMax)
+    fail(`${name.length} bytes of file name`);
   return new ByteWriter(9 + name.length).u8(semisyncMagic).u64(offset).bytes(name).finish();
 }
 
