@@ -7,9 +7,14 @@ const numberBits = 39n;
 /** A set of one server without tags: the digits of the UUID, and the highest number. */
 const plainSet = /^([\da-f]{6})[\da-f-]{30}(?:[:-](\d+))+$/;
 
+/** Caches the upper bits, because consecutive transactions nearly always have the same UUID. */
+let newest = { serverUuid: '', bits: 0n };
+
 export function ackMarkOf({ serverUuid, tag, number }: Gtid): bigint {
   if (tag !== '' || number >> numberBits !== 0n) return 0n;
-  return (BigInt(`0x${serverUuid.slice(0, 6)}`) << numberBits) | number;
+  if (serverUuid !== newest.serverUuid)
+    newest = { serverUuid, bits: BigInt(`0x${serverUuid.slice(0, 6)}`) << numberBits };
+  return newest.bits | number;
 }
 
 /** A server numbers its transactions in the order of its binlog. False means "not known". */

@@ -1,4 +1,4 @@
-import { ByteWriter } from '../../../base/bytes.ts';
+import { ByteWriter, setU32, u32At } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import {
   EventFlag,
@@ -20,8 +20,9 @@ const flagsOffset = 17;
 
 /** Computes the checksum of an event whose last four bytes are reserved for it. */
 export function eventChecksum(event: Uint8Array): number {
-  const covered = event.subarray(0, event.length - eventChecksumBytes);
-  if (event[typeOffset] !== EventType.formatDescription) return crc32(covered);
+  const end = event.length - eventChecksumBytes;
+  if (event[typeOffset] !== EventType.formatDescription) return crc32(event, 0, end);
+  const covered = event.subarray(0, end);
   // MySQL computes it with the in-use flag cleared, so that closing a file does not change it.
   const flags = (event[flagsOffset] ?? 0) & ~EventFlag.binlogInUse;
   const untilFlags = crc32(covered.subarray(0, flagsOffset));
@@ -31,8 +32,7 @@ export function eventChecksum(event: Uint8Array): number {
 
 /** Reads the checksum from the last four bytes of an event. */
 export function storedChecksum(event: Uint8Array): number {
-  const at = event.length - eventChecksumBytes;
-  return new DataView(event.buffer, event.byteOffset, event.byteLength).getUint32(at, true);
+  return u32At(event, event.length - eventChecksumBytes);
 }
 
 export function isChecksumRight(event: Uint8Array): boolean {
@@ -47,7 +47,6 @@ export function buildEvent(
   const eventSize = eventHeaderBytes + body.length + eventChecksumBytes;
   const writer = writeEventHeader(new ByteWriter(eventSize), { ...header, eventSize });
   const event = writer.bytes(body).zeros(eventChecksumBytes).finish();
-  const view = new DataView(event.buffer, event.byteOffset, event.byteLength);
-  view.setUint32(eventSize - eventChecksumBytes, eventChecksum(event), true);
+  setU32(event, eventSize - eventChecksumBytes, eventChecksum(event));
   return event;
 }

@@ -9,7 +9,7 @@ import {
 } from '../../../base/bytes.ts';
 import { BinlogError, decodeWith } from './binlog-error.ts';
 import { type Gtid, gtidNumberMax, isGtidTag } from './gtid.ts';
-import { decodeServerUuid, encodeServerUuid, serverUuidBytes } from './server-uuid.ts';
+import { decodeServerUuid, serverUuidBytes, writeServerUuid } from './server-uuid.ts';
 
 /** Everything about an `EntryPayload` but its events. */
 export interface EntryPayloadHeader {
@@ -58,7 +58,7 @@ export const entryPayloadHeaderBytesMax: number = 18 + 3 * 9 + 1 + 32;
 
 /** Encodes only the header, for a caller that appends the events in place. */
 export function encodeEntryPayloadHeader(header: EntryPayloadHeader): Uint8Array {
-  return writeHeader(new ByteWriter(entryPayloadHeaderBytesMax), header).finish();
+  return writeHeader(new ByteWriter(), header).finish();
 }
 
 export function encodeEntryPayload(payload: EntryPayload): Uint8Array {
@@ -79,7 +79,8 @@ export function decodeEntryPayload(bytes: Uint8Array): EntryPayload {
     throw malformed(`${eventBytes} bytes of a transaction of ${header.transactionBytes}`);
   }
   if (events.length === 0) throw malformed('no events');
-  return { ...header, events };
+  const { gtid, fragment, isFinal, transactionBytes } = header;
+  return { gtid, fragment, isFinal, transactionBytes, events };
 }
 
 /** Decodes only the header, which is cheaper than `decodeEntryPayload`. */
@@ -93,10 +94,8 @@ function writeHeader(writer: ByteWriter, header: EntryPayloadHeader): ByteWriter
   if (!Number.isSafeInteger(fragment) || fragment < 0) fail(`${fragment} is no fragment number`);
   assert(transactionBytes > 0n, 'a transaction has bytes');
   const isTagged = gtid.tag !== '';
-  writer
-    .u8(version)
-    .u8((isFinal ? flag.final : 0) | (isTagged ? flag.tagged : 0))
-    .bytes(encodeServerUuid(gtid.serverUuid))
+  writer.u8(version).u8((isFinal ? flag.final : 0) | (isTagged ? flag.tagged : 0));
+  writeServerUuid(writer, gtid.serverUuid)
     .lengthEncodedInteger(gtid.number)
     .lengthEncodedInteger(transactionBytes)
     .lengthEncodedInteger(fragment);

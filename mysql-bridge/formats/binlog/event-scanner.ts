@@ -36,6 +36,7 @@ interface Current {
 }
 
 const flagsOffset = 17;
+const noBytes = new Uint8Array(0);
 
 /**
  * Cuts a stream of bytes into events, wherever the stream itself is cut, and checks each checksum
@@ -75,11 +76,11 @@ export class EventScanner {
 
   /** Most events come whole: nothing is copied, and the checksum is one call. */
   #takeWhole(header: EventHeader, bytes: Uint8Array): number {
-    const event = bytes.subarray(0, header.eventSize);
+    const event = prefixOf(bytes, header.eventSize);
     const headBytes = this.#sink.onEventStart(header);
     if (!isChecksumRight(event)) throw wrongChecksum(header);
     this.#sink.onEventBytes(event);
-    this.#sink.onEventEnd(header, event.subarray(0, headBytes));
+    this.#sink.onEventEnd(header, prefixOf(event, headBytes));
     return event.length;
   }
 
@@ -139,6 +140,12 @@ export class EventScanner {
     this.#current = null;
     this.#sink.onEventEnd(header, concatBytes(headParts));
   }
+}
+
+/** Avoids a new view where it can. */
+function prefixOf(bytes: Uint8Array, length: number): Uint8Array {
+  if (length === 0) return noBytes;
+  return length >= bytes.length ? bytes : bytes.subarray(0, length);
 }
 
 function readHeader(bytes: Uint8Array): EventHeader {

@@ -1,7 +1,11 @@
 import { assert, fail } from '../../../base/assert.ts';
+import { Slab } from '../../../base/slab.ts';
 import type { PayloadEffect } from './assembler-effects.ts';
-import { encodeEntryPayloadHeader } from './entry-payload.ts';
+import { type EntryPayloadHeader, encodeEntryPayloadHeader } from './entry-payload.ts';
 import type { Gtid } from './gtid.ts';
+
+/** Payloads stay in the log's cache, and leave it in the order of their arrival. */
+const payloads = new Slab(32 * 1024);
 
 /**
  * Splits one transaction into entry payloads of at most `fragmentBytesMax` event bytes. Each byte
@@ -47,7 +51,9 @@ export class FragmentWriter {
     let offset = 0;
     while (offset < bytes.length) {
       if (this.#filledTo === this.#encoded.length) this.#turn(emit);
-      const part = bytes.subarray(offset, offset + this.#encoded.length - this.#filledTo);
+      const free = this.#encoded.length - this.#filledTo;
+      const isWhole = offset === 0 && bytes.length <= free;
+      const part = isWhole ? bytes : bytes.subarray(offset, offset + free);
       this.#encoded.set(part, this.#filledTo);
       this.#filledTo += part.length;
       this.#written += part.length;
@@ -72,8 +78,8 @@ export class FragmentWriter {
 
   #open(): { readonly encoded: Uint8Array; readonly eventsAt: number } {
     const isFinal = this.left <= this.#fragmentBytesMax;
-    const header = encodeEntryPayloadHeader({ ...this.#header(), isFinal });
-    const encoded = new Uint8Array(header.length + Math.min(this.left, this.#fragmentBytesMax));
+    const header = encodeEntryPayloadHeader(this.#header(isFinal));
+    const encoded = payloads.allocate(header.length + Math.min(this.left, this.#fragmentBytesMax));
     encoded.set(header);
     return { encoded, eventsAt: header.length };
   }
@@ -81,17 +87,19 @@ export class FragmentWriter {
   #payload(isFinal: boolean): PayloadEffect {
     const encoded = this.#encoded;
     const events = encoded.subarray(this.#eventsAt);
-    return { kind: 'payload', payload: { ...this.#header(), isFinal, events }, encoded };
+    const { gtid, fragment, transactionBytes } = this.#header(isFinal);
+    return {
+      kind: 'payload',
+      payload: { gtid, fragment, isFinal, transactionBytes, events },
+      encoded,
+    };
   }
 
-  #header(): {
-    readonly gtid: Gtid;
-    readonly fragment: number;
-    readonly transactionBytes: bigint;
-  } {
+  #header(isFinal: boolean): EntryPayloadHeader {
     return {
       gtid: this.#gtid,
       fragment: this.#fragment,
+      isFinal,
       transactionBytes: BigInt(this.#transactionBytes),
     };
   }

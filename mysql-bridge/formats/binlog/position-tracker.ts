@@ -43,8 +43,9 @@ export class PositionTracker {
     const known = this.#position;
     if (known === null) throw malformed('an event before the name of its file');
     const expected = known.offset + BigInt(header.eventSize);
-    const end = atOrAfter(expected, BigInt(header.logPos));
-    if (end - expected >= (mayJump ? jumpBytesMax : 1n)) {
+    const logPos = BigInt(header.logPos);
+    const end = logPos === expected ? expected : atOrAfter(expected, logPos);
+    if (end !== expected && end - expected >= (mayJump ? jumpBytesMax : 1n)) {
       throw malformed(
         `an event that ends at ${header.logPos} where ${expected & low32} follows in ${known.file}`,
       );

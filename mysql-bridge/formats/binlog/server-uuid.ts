@@ -1,5 +1,5 @@
 import { fail } from '../../../base/assert.ts';
-import { bytesEqual } from '../../../base/bytes.ts';
+import { type ByteWriter, bytesEqual } from '../../../base/bytes.ts';
 import { isServerUuid } from './gtid.ts';
 
 /** Bytes of a server UUID on the wire and in files. */
@@ -27,6 +27,10 @@ let newest = {
   bytes: new Uint8Array(serverUuidBytes),
   text: textOf(new Uint8Array(serverUuidBytes)),
 };
+
+export function writeServerUuid(writer: ByteWriter, uuid: string): ByteWriter {
+  return writer.bytes(uuid === newest.text ? newest.bytes : encodeServerUuid(uuid));
+}
 
 export function decodeServerUuid(bytes: Uint8Array): string {
   if (bytes.length !== serverUuidBytes) fail(`${bytes.length} bytes are no server uuid`);

@@ -71,6 +71,15 @@ export function readQueryEvent(reader: ByteReader): QueryEvent {
   };
 }
 
+/** Skips to the statement of a QUERY event, without the views that `readQueryEvent` creates. */
+export function skipQueryHead(reader: ByteReader): void {
+  reader.skip(8);
+  const schemaBytes = reader.u8();
+  reader.skip(2);
+  reader.skip(reader.u16() + schemaBytes);
+  if (reader.u8() !== 0) throw new BytesError('no zero byte behind the schema name');
+}
+
 export function writeQueryEvent(writer: ByteWriter, event: QueryEvent): void {
   writer
     .u32(event.threadId)

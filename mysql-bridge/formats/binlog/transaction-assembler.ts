@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.ts';
-import { ByteReader } from '../../../base/bytes.ts';
+import { ByteReader, u32At } from '../../../base/bytes.ts';
 import type { PacketPiece } from '../protocol/packet-piece.ts';
 import type { AssemblerEffect } from './assembler-effects.ts';
 import { BinlogError, decodeWith } from './binlog-error.ts';
@@ -97,10 +97,10 @@ export class TransactionAssembler {
       throw malformed(piece.isFirst ? 'a packet begins inside another' : 'a packet without a head');
     }
     this.#packet ??= { prefixHeld: 0, needsAck: false, hasEvent: false };
-    let rest = piece.bytes.subarray(this.#takePrefix(piece.bytes));
-    while (rest.length > 0) {
-      if (this.#packet.hasEvent) throw malformed(`${rest.length} bytes behind the event`);
-      rest = rest.subarray(this.#scanner.push(rest));
+    const { bytes } = piece;
+    for (let at = this.#takePrefix(bytes); at < bytes.length; ) {
+      if (this.#packet.hasEvent) throw malformed(`${bytes.length - at} bytes behind the event`);
+      at += this.#scanner.push(bytes.subarray(at));
     }
     if (!piece.isLast) return;
     if (!this.#packet.hasEvent) throw malformed('a packet ends inside its event');
@@ -113,7 +113,8 @@ export class TransactionAssembler {
     assert(packet !== null, 'a prefix belongs to a packet');
     const prefixBytes = this.#hasSemisyncHeader ? 3 : 1;
     let taken = 0;
-    for (const byte of bytes.subarray(0, prefixBytes - packet.prefixHeld)) {
+    while (taken < bytes.length && packet.prefixHeld < prefixBytes) {
+      const byte = bytes[taken] ?? 0;
       checkPrefixByte(packet.prefixHeld, byte);
       if (packet.prefixHeld === 2) packet.needsAck = byte === 1;
       packet.prefixHeld += 1;
@@ -158,7 +159,7 @@ export class TransactionAssembler {
   #takeConnection(head: Uint8Array): void {
     const transaction = this.#transaction;
     if (transaction === null || transaction.connectionId !== 0) return;
-    transaction.connectionId = new ByteReader(head.subarray(eventHeaderBytes)).u32();
+    transaction.connectionId = u32At(head, eventHeaderBytes);
   }
 
   #begin(gtidEvent: GtidEvent, event: Uint8Array): void {
@@ -184,7 +185,8 @@ export class TransactionAssembler {
     const transaction = this.#transaction;
     const end = this.#tracker.position;
     assert(transaction !== null && end !== null, 'a transaction ends after it began, in a file');
-    const { writer, ...received } = transaction;
+    const { writer, gtid, transactionBytes, needsAck, commitTimestampUs, connectionId } =
+      transaction;
     if (writer.left > 0) {
       throw malformed(`the last event of a transaction leaves ${writer.left} of its bytes open`);
     }
@@ -193,7 +195,11 @@ export class TransactionAssembler {
     this.#effects.push(writer.finish());
     this.#effects.push({
       kind: 'transaction-received',
-      ...received,
+      gtid,
+      transactionBytes,
+      needsAck,
+      commitTimestampUs,
+      connectionId,
       fragments,
       end,
     });
@@ -244,8 +250,8 @@ export class TransactionAssembler {
 }
 
 function checkPrefixByte(index: number, byte: number): void {
-  const isRight = [byte === 0, byte === semisyncMagic, byte <= 1][index];
-  if (isRight !== true) {
+  const isRight = index === 2 ? byte <= 1 : byte === (index === 0 ? 0 : semisyncMagic);
+  if (!isRight) {
     const hex = byte.toString(16).padStart(2, '0');
     const what = index === 0 ? 'status byte of an event' : 'semisync header';
     throw malformed(`0x${hex} in the ${what}`);

@@ -1,4 +1,4 @@
-import { ByteReader, fromUtf8 } from '../../../base/bytes.ts';
+import { ByteReader, bytesEqual, fromUtf8, utf8 } from '../../../base/bytes.ts';
 import { BinlogError, decodeWith } from './binlog-error.ts';
 import {
   EventFlag,
@@ -8,7 +8,7 @@ import {
 } from './event-header.ts';
 import { EventType, eventTypeName } from './event-types.ts';
 import { type GtidEvent, readGtidEvent, readGtidTaggedEvent } from './gtid-event.ts';
-import { queryHeadBytesMax, readQueryEvent } from './statement-events.ts';
+import { queryHeadBytesMax, skipQueryHead } from './statement-events.ts';
 
 /** The position of an event relative to its transaction. */
 export type Boundary =
@@ -21,6 +21,8 @@ export type Boundary =
 export const controlEventBytesMax = 1024;
 /** Only the first words of a statement are needed. */
 const statementBytesMax = 32;
+/** Nearly every statement is this one, and needs no decoder. */
+const begin = utf8('BEGIN');
 
 const wholeTypes: ReadonlySet<number> = new Set([
   EventType.formatDescription,
@@ -151,8 +153,10 @@ function isIgnorable(header: EventHeader): boolean {
 
 function statementHead(head: Uint8Array): string {
   return decodeWith({ code: 'MYSQL_BINLOG_MALFORMED', what: 'query event' }, () => {
-    const { statement } = readQueryEvent(new ByteReader(head.subarray(eventHeaderBytes)));
-    return fromUtf8(statement.subarray(0, statementBytesMax));
+    const reader = new ByteReader(head, eventHeaderBytes);
+    skipQueryHead(reader);
+    const statement = reader.bytes(Math.min(reader.left, statementBytesMax));
+    return bytesEqual(statement, begin) ? 'BEGIN' : fromUtf8(statement);
   });
 }
 

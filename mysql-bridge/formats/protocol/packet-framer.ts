@@ -14,7 +14,8 @@ import type { PacketPiece } from './packet-piece.ts';
  */
 export class PacketFramer {
   readonly #packetBytesMax: number;
-  readonly #header: Uint8Array = new Uint8Array(wireHeaderBytes);
+  /** The bytes of the header so far, as a little-endian number. */
+  #header = 0;
   #headerLength = 0;
   /** Payload bytes of the current wire packet that have not arrived. */
   #wireLeft = 0;
@@ -51,16 +52,18 @@ export class PacketFramer {
   }
 
   #takeHeader(chunk: Uint8Array, offset: number, pieces: PacketPiece[]): number {
-    const taken = chunk.subarray(offset, offset + wireHeaderBytes - this.#headerLength);
-    this.#header.set(taken, this.#headerLength);
-    this.#headerLength += taken.length;
+    let at = offset;
+    for (; at < chunk.length && this.#headerLength < wireHeaderBytes; at += 1) {
+      this.#header |= (chunk[at] ?? 0) << (8 * this.#headerLength);
+      this.#headerLength += 1;
+    }
     if (this.#headerLength === wireHeaderBytes) this.#openWire(pieces);
-    return offset + taken.length;
+    return at;
   }
 
   #openWire(pieces: PacketPiece[]): void {
-    const [low = 0, middle = 0, high = 0, sequence = 0] = this.#header;
-    const length = low | (middle << 8) | (high << 16);
+    const length = this.#header & wirePayloadBytesMax;
+    const sequence = this.#header >>> 24;
     if (!this.#isPacketStart && sequence !== ((this.#sequence + 1) & 0xff)) {
       throw new MalformedPacketError(
         `sequence number ${sequence} where a packet goes on after ${this.#sequence}`,
@@ -69,12 +72,13 @@ export class PacketFramer {
     this.#packetBytes += length;
     if (this.#packetBytes > this.#packetBytesMax)
       throw new PacketTooLargeError(this.#packetBytesMax);
+    this.#header = 0;
     this.#headerLength = 0;
     this.#sequence = sequence;
     this.#wireLeft = length;
     this.#isWireOpen = true;
     this.#isContinued = length === wirePayloadBytesMax;
-    if (length === 0) this.#emit(this.#header.subarray(0, 0), pieces);
+    if (length === 0) this.#emit(new Uint8Array(0), pieces);
   }
 
   #takePayload(chunk: Uint8Array, offset: number, pieces: PacketPiece[]): number {

@@ -368,11 +368,11 @@ export class BinlogIntake implements Intake {
   }
 
   #proposed(acks: AckQueue, proposed: ProposedTransaction): void {
-    const { position, lastIndex, term, needsAck } = proposed;
+    const { position, lastIndex, term, needsAck, connectionId } = proposed;
     const { flow, timings } = this.#options;
     // A wait for flow control must not look like a slow disk or a slow network.
     const receivedAtMs = Math.max(proposed.receivedAtMs, flow?.delayedUntilMs ?? 0);
-    timings?.proposed({ ...proposed, receivedAtMs });
+    timings?.proposed({ lastIndex, needsAck, connectionId, receivedAtMs });
     this.#ack(acks.step({ kind: 'received', position, lastIndex, term, needsAck }));
   }
 

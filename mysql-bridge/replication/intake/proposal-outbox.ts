@@ -125,7 +125,15 @@ export class ProposalOutbox {
         this.#bytes -= each.encoded.length;
         if (each.end === null) return;
         const lastIndex = (receipt.firstIndex + offset) as LogIndex;
-        onProposed({ ...each.end, lastIndex, term: receipt.term });
+        const { position, needsAck, receivedAtMs, connectionId } = each.end;
+        onProposed({
+          position,
+          needsAck,
+          receivedAtMs,
+          connectionId,
+          lastIndex,
+          term: receipt.term,
+        });
       });
     }
     return { kind: 'empty' };
@@ -148,9 +156,9 @@ export class ProposalOutbox {
     let bytes = 0;
     let length = 0;
     let wholeLength = 0;
-    for (const each of this.#waiting.slice(0, batchPayloadsMax)) {
+    for (const each of this.#waiting) {
       bytes += each.encoded.length;
-      if (length > 0 && bytes > batchBytesMax) break;
+      if (length === batchPayloadsMax || (length > 0 && bytes > batchBytesMax)) break;
       if (each.mayGo?.() === false) break;
       each.mayGo = null;
       length += 1;
