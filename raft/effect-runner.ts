@@ -86,6 +86,8 @@ export class EffectRunner {
       if (this.#isStopped) return;
       this.#runOne(effect);
     }
+    // A follower has further to go than the local disk.
+    this.#options.transport.flush?.();
     this.#writes.start();
   }
 
@@ -192,12 +194,15 @@ export class EffectRunner {
       this.#cache.markDurable(durable);
       this.#options.observer?.durable(durable);
     }
-    const firstWaiting = this.#waitingSends.findIndex((waiting) => waiting.after > ioId);
-    const released = this.#waitingSends.splice(
-      0,
-      firstWaiting === -1 ? this.#waitingSends.length : firstWaiting,
-    );
-    for (const waiting of released) this.#send(waiting);
+    for (
+      let next = this.#waitingSends[0];
+      next && next.after <= ioId;
+      next = this.#waitingSends[0]
+    ) {
+      this.#waitingSends.shift();
+      this.#send(next);
+    }
+    this.#options.transport.flush?.();
     this.#options.onInput({ kind: 'persisted', ioId });
   }
 

@@ -18,7 +18,7 @@ import type { Machine } from './machine.ts';
 import { MembershipCallers } from './membership-callers.ts';
 import type { RaftNodeOptions } from './node-options.ts';
 import type { EntryRange } from './peer-outbox.ts';
-import type { ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
+import type { CommitListener, ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
 import { isSameStatus, isStatusOf, raftStatusOf } from './raft-status.ts';
 import { SnapshotExchange } from './snapshot-exchange.ts';
 import { Ticker } from './ticker.ts';
@@ -36,7 +36,7 @@ export function createRaftNode(
 
 const defaultTickMs = 25;
 const defaultDriftBound = 0.1;
-// Payloads are views of the messages they came in, so that memory is about twice this.
+// Large payloads are views of the messages they came in, so that memory is up to twice this.
 const defaultCacheBytesMax = 12 * 1024 * 1024;
 
 type Lifecycle = 'new' | 'open' | 'closed';
@@ -58,7 +58,9 @@ export class RaftNode implements Raft {
   readonly #memberships = new MembershipCallers();
   readonly #snapshots: SnapshotExchange;
   readonly #connected = new Set<NodeId>();
-  readonly #listeners = new Set<(status: RaftStatus) => void>();
+  // These two are replaced and never changed, so a listener may subscribe while it is called.
+  #listeners: readonly ((status: RaftStatus) => void)[] = [];
+  #commitListeners: readonly CommitListener[] = [];
   readonly #closing = new AbortController();
   #lifecycle: Lifecycle = 'new';
   #status: RaftStatus;
@@ -223,8 +225,17 @@ export class RaftNode implements Raft {
   }
 
   onChange(listener: (status: RaftStatus) => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    this.#listeners = [...this.#listeners, listener];
+    return () => {
+      this.#listeners = this.#listeners.filter((other) => other !== listener);
+    };
+  }
+
+  onCommit(listener: CommitListener): () => void {
+    this.#commitListeners = [...this.#commitListeners, listener];
+    return () => {
+      this.#commitListeners = this.#commitListeners.filter((other) => other !== listener);
+    };
   }
 
   #read(kind: ReadKind): Promise<LogIndex> {
@@ -264,8 +275,10 @@ export class RaftNode implements Raft {
       logger: options.logger,
       cacheBytesMax: options.cacheBytesMax ?? defaultCacheBytesMax,
       appendBytesMax: options.config.appendBytesMax,
-      isCurrent: ({ term }) => this.status.role === 'leader' && this.status.term === term,
-      onRoundSent: (round) => this.#lease.sending(round, options.clock.monotonicMs()),
+      isCurrent: ({ term }) => this.#machine.leadingTerm === term,
+      onRoundSent: (round) => {
+        if (options.isLeaseOn) this.#lease.sending(round, options.clock.monotonicMs());
+      },
       onInput: (input) => this.#loop.enqueue(input),
       onNotice: (notice) => this.#onNotice(notice),
       onFatal: (error) => this.#fail(error),
@@ -309,6 +322,7 @@ export class RaftNode implements Raft {
 
   /** Round numbers restart in each term, so the lease must forget the rounds of earlier terms. */
   #followLease(): void {
+    if (!this.#options.isLeaseOn) return;
     const { term, role, quorumRound } = this.#machine.status;
     if (role !== 'leader' || term !== this.#leaseTerm) this.#lease.reset();
     else this.#lease.confirmed(quorumRound);
@@ -320,7 +334,7 @@ export class RaftNode implements Raft {
     if (isSameStatus(status, this.#notified)) return;
     this.#logMajority(this.#notified, status);
     this.#notified = status;
-    for (const listener of [...this.#listeners]) {
+    for (const listener of this.#listeners) {
       if (this.#isOver) return;
       listener(status);
     }
@@ -362,14 +376,21 @@ export class RaftNode implements Raft {
       case 'membership-change-ended':
         this.#memberships.ended(notice.changeId, notice.end);
         return;
-      // The answer to `propose` was given in its step; the commit index is in the status.
+      case 'committed':
+        this.#onCommitted(notice.commitIndex);
+        return;
+      // The answer to `propose` was given in its step.
       case 'proposal-accepted':
       case 'proposal-rejected':
-      case 'committed':
         return;
       default:
         assertNever(notice);
     }
+  }
+
+  #onCommitted(commitIndex: LogIndex): void {
+    const term = this.#machine.leadingTerm;
+    if (term !== null) for (const listener of this.#commitListeners) listener(commitIndex, term);
   }
 
   #onMembership({ index, membership }: MembershipRecord): void {

@@ -107,4 +107,12 @@ export interface Raft {
    * unsubscribe.
    */
   onChange(listener: (status: RaftStatus) => void): () => void;
+  /**
+   * Calls back when the commit index advances while this node leads, ahead of every `onChange`. It
+   * is for what a client waits for, and must not call Raft. Returns the unsubscribe.
+   */
+  onCommit(listener: CommitListener): () => void;
 }
+
+/** `term` is the one in which this node leads. */
+export type CommitListener = (commitIndex: LogIndex, term: Term) => void;

@@ -4,7 +4,7 @@ import type { RaftStatus } from './raft-api.ts';
 
 /** Combines the state machine's status with the state of the connections. */
 export function raftStatusOf(machine: MachineStatus, connected: ReadonlySet<NodeId>): RaftStatus {
-  return {
+  const status = {
     id: machine.id,
     role: machine.role,
     term: machine.term,
@@ -33,8 +33,8 @@ export function raftStatusOf(machine: MachineStatus, connected: ReadonlySet<Node
     memberKind: machine.memberKind,
     waitsFor: machine.waitsFor,
     isRemoved: machine.isRemoved,
-    ...(machine.overload !== null && { overload: machine.overload }),
   };
+  return machine.overload === null ? status : { ...status, overload: machine.overload };
 }
 
 /** Whether `status` is still current. Most steps change nothing in it, and need no new object. */
@@ -84,7 +84,7 @@ function isSameView(left: MemberView, right: MemberView): boolean {
     left.installingIndex === right.installingIndex &&
     left.membership === right.membership &&
     left.memberKind === right.memberKind &&
-    String(left.waitsFor) === String(right.waitsFor) &&
+    left.waitsFor?.join() === right.waitsFor?.join() &&
     left.isRemoved === right.isRemoved &&
     left.peers.length === right.peers.length
   );

@@ -35,5 +35,7 @@ export interface Transport {
   setMembers(members: readonly TransportMember[], membershipIndex: LogIndex): void;
   /** Dropped silently when the peer is away or its queue is full: Raft sends again. */
   send(to: NodeId, message: Message): void;
+  /** Writes what `send` has gathered now, instead of after the running task. */
+  flush?(): void;
   close(): Promise<void>;
 }

@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { soon } from '../base/soon.ts';
 import type { Effect } from './core/effects.ts';
 import type { Input } from './core/inputs.ts';
 import type { Machine } from './machine.ts';
@@ -56,7 +57,7 @@ export class TurnLoop {
   wake(): void {
     if (this.#isTurnDue || this.#isStopped) return;
     this.#isTurnDue = true;
-    queueMicrotask(() => this.#turn());
+    soon(() => this.#turn());
   }
 
   /** Drops all waiting inputs and effects. No turn starts afterwards. */
@@ -100,7 +101,7 @@ export class TurnLoop {
     this.#isStepping = true;
     try {
       const effects = this.#options.machine.step(input);
-      this.#effects.push(...effects);
+      for (const effect of effects) this.#effects.push(effect);
       return effects;
     } catch (error) {
       this.#options.onFailure(error);

@@ -55,7 +55,7 @@ export class WriteQueue {
 
   /** Begins to write the queued effects, unless a write is in flight: its end begins the next. */
   start(): void {
-    const [oldest] = this.#waiting;
+    const oldest = this.#waiting[0];
     if (this.#isStopped || this.#inFlightSinceMs !== null || oldest === undefined) return;
     const { batch, ioId } = this.#takeBatch(oldest);
     this.#inFlightSinceMs = this.#options.clock.monotonicMs();
@@ -116,8 +116,10 @@ export class WriteQueue {
   #durableEntryIndex(batch: LogBatch): number | null {
     const last = batch.entries.at(-1)?.index;
     if (last === undefined) return null;
-    const cuts = this.#waiting.map((effect) => effect.truncateFrom ?? Infinity);
-    return Math.min(last, ...cuts.map((cut) => cut - 1));
+    return this.#waiting.reduce<number>(
+      (index, { truncateFrom }) => Math.min(index, (truncateFrom ?? Infinity) - 1),
+      last,
+    );
   }
 
   #fail(error: unknown): void {

@@ -50,7 +50,7 @@ import { becomeFollower } from './roles.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 import { RaftState } from './state.ts';
 import { type MachineStatus, statusOf } from './status.ts';
-import type { LogIndex, NodeId } from './types.ts';
+import type { LogIndex, NodeId, Term } from './types.ts';
 
 /**
  * One Raft member as a deterministic state machine: `step` takes an input and returns effects. It
@@ -77,6 +77,10 @@ export class RaftMachine {
   get status(): MachineStatus {
     this.#status ??= statusOf(this.#state);
     return this.#status;
+  }
+
+  get leadingTerm(): Term | null {
+    return this.#state.leader === null ? null : this.#state.term;
   }
 
   /** The metadata for a snapshot at `index`; null unless that is an applied entry of this log. */

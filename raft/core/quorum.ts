@@ -35,7 +35,13 @@ export function voteOutcome(sets: VoterSets, votes: ReadonlyMap<NodeId, boolean>
 }
 
 function majorityReached(voters: readonly NodeId[], reachedBy: (voter: NodeId) => number): number {
-  const ascending = voters.map(reachedBy).sort((left, right) => left - right);
-  // With n values in ascending order, a majority is at or above the one at index ⌈n/2⌉-1.
-  return ascending[Math.ceil(ascending.length / 2) - 1] ?? 0;
+  const values = voters.map(reachedBy);
+  let highest = 0;
+  // For a few voters, counting costs less than sorting.
+  for (const value of values) {
+    let count = 0;
+    for (const other of values) if (other >= value) count += 1;
+    if (2 * count > values.length && value > highest) highest = value;
+  }
+  return highest;
 }

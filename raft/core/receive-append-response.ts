@@ -29,7 +29,8 @@ export function receiveAppendResponse(
     return;
   }
   const progress = progressOf(leader, from);
-  progress.responded({ tick: state.tick, ...message });
+  const { readRound, appliedIndex } = message;
+  progress.responded({ tick: state.tick, readRound, appliedIndex });
   if (message.result.kind === 'matched') progress.matched(message.result.matchIndex);
   else backUp(state, progress, message.result);
   measureCatchUp(state, leader, from);

@@ -106,7 +106,8 @@ export class Writes {
     this.#draft = null;
     this.#lastIoId += 1;
     this.#underWay.push({ ioId: this.#lastIoId, durableIndex: lastIndex });
-    return { kind: 'persist', ioId: this.#lastIoId, ...draft };
+    const { hardState, truncateFrom, snapshot, entries } = draft;
+    return { kind: 'persist', ioId: this.#lastIoId, hardState, truncateFrom, snapshot, entries };
   }
 
   /** All writes up to `ioId` are on disk. Reports may skip ids, and repeat. */

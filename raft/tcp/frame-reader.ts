@@ -92,5 +92,7 @@ export class FrameReader {
 }
 
 function lengthAt(bytes: Uint8Array, offset: number): number {
-  return new DataView(bytes.buffer, bytes.byteOffset + offset).getUint32(0);
+  let length = 0;
+  for (let at = offset; at < offset + 4; at += 1) length = length * 256 + (bytes[at] ?? 0);
+  return length;
 }

@@ -78,6 +78,10 @@ export class PeerLink {
     else this.#queue?.push(message);
   }
 
+  flush(): void {
+    this.#queue?.flush();
+  }
+
   /** Whether the link is plaintext although that is no longer allowed. */
   get #isOutdated(): boolean {
     const { security } = this.#options;

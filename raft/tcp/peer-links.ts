@@ -60,6 +60,10 @@ export class PeerLinks {
     this.#links.get(to)?.link.send(message);
   }
 
+  flush(): void {
+    for (const { link } of this.#links.values()) link.flush();
+  }
+
   /** Connects to the peers in the settings. */
   open(): void {
     for (const { id, host, port } of this.#options.known) this.#connect(id, { host, port });

@@ -1,4 +1,5 @@
 import { totalLength } from '../../base/bytes.ts';
+import { soon } from '../../base/soon.ts';
 import type { Message } from '../core/messages.ts';
 import type { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
@@ -65,7 +66,7 @@ export class SendQueue {
   /** Called when the socket has drained. */
   resume(): void {
     this.#isBlocked = false;
-    this.#flush();
+    this.flush();
   }
 
   close(): void {
@@ -77,16 +78,15 @@ export class SendQueue {
   #flushSoon(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    queueMicrotask(() => {
+    soon(() => {
       this.#isFlushDue = false;
-      this.#flush();
+      this.flush();
     });
   }
 
-  #flush(): void {
-    while (!this.#isClosed && !this.#isBlocked) {
+  flush(): void {
+    while (this.#waiting.length > 0 && !this.#isBlocked) {
       const messages = this.#takeBatch();
-      if (messages.length === 0) return;
       const frame = encodeFrame(messages);
       const bytes = totalLength(frame);
       if (bytes > this.#options.limits.frameBytesMax) {
@@ -106,8 +106,8 @@ export class SendQueue {
       bytes += waiting.bytes;
       count += 1;
     }
-    const batch = this.#waiting.slice(0, count);
-    this.#waiting = this.#waiting.slice(count);
+    const batch = this.#waiting;
+    this.#waiting = count === batch.length ? [] : batch.splice(count);
     this.#bytes -= bytes;
     return batch.map(({ message }) => message);
   }

@@ -120,6 +120,10 @@ export class TcpTransport implements Transport {
     this.#links?.send(to, message);
   }
 
+  flush(): void {
+    this.#links?.flush();
+  }
+
   /**
    * Makes all members refuse plaintext links permanently. It is safe to repeat, and members also
    * pass the rule on to each other.

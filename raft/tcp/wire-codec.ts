@@ -1,4 +1,5 @@
 import { assertNever } from '../../base/assert.ts';
+import { Slab } from '../../base/slab.ts';
 import { isDiskId } from '../core/disk.ts';
 import { type Entry, EntryKind } from '../core/entry.ts';
 import type { Membership } from '../core/membership.ts';
@@ -74,6 +75,10 @@ const Tag = {
  */
 const positionMax = 2 ** 52;
 
+const entryKinds = Object.values(EntryKind);
+/** Payloads stay in the log's cache, where a small view would keep other frames alive. */
+const payloads = new Slab(32 * 1024);
+
 export type DecodedFrame =
   | { readonly kind: 'messages'; readonly messages: readonly Message[] }
   | { readonly kind: 'malformed'; readonly reason: string };
@@ -131,9 +136,15 @@ function tupleOf(message: Message): readonly unknown[] {
       return [Tag.voteResponse, message.term, message.granted];
     case 'append-request': {
       const { previous, commitIndex, readRound } = message;
-      const entries = message.entries.flatMap((entry) => [entry.term, entry.kind, entry.payload]);
+      const entries: unknown[] = [];
+      for (const entry of message.entries) entries.push(entry.term, entry.kind, entry.payload);
       return [
-        ...[Tag.appendRequest, message.term, previous.term, previous.index, commitIndex, readRound],
+        Tag.appendRequest,
+        message.term,
+        previous.term,
+        previous.index,
+        commitIndex,
+        readRound,
         entries,
       ];
     }
@@ -171,11 +182,19 @@ function introductionTuple(message: Introduction): readonly unknown[] {
 }
 
 function appendResponseTuple(message: AppendResponse): readonly unknown[] {
-  const { result, readRound, appliedIndex } = message;
-  const head = [message.term, readRound, appliedIndex];
-  if (result.kind === 'matched') return [Tag.appendMatched, ...head, result.matchIndex];
+  const { term: sent, result, readRound, appliedIndex } = message;
+  if (result.kind === 'matched')
+    return [Tag.appendMatched, sent, readRound, appliedIndex, result.matchIndex];
   const { previousIndex, conflict } = result;
-  return [Tag.appendConflict, ...head, previousIndex, conflict.term, conflict.index];
+  return [
+    Tag.appendConflict,
+    sent,
+    readRound,
+    appliedIndex,
+    previousIndex,
+    conflict.term,
+    conflict.index,
+  ];
 }
 
 function installSnapshotTuple({ term: sent, meta }: InstallSnapshot): readonly unknown[] {
@@ -354,16 +373,21 @@ function takeEntries(tuple: TupleReader, previous: EntryId, sent: Term): readonl
     }
     if (last.index >= positionMax) throw new WireFault('an index past the last one');
     const index = logIndex(last.index + 1);
-    const entry = { term: entryTerm, index, kind: takeKind(tuple), payload: tuple.bytes() };
+    const entry = { term: entryTerm, index, kind: takeKind(tuple), payload: takePayload(tuple) };
     entries.push(entry);
     last = entry;
   }
   return entries;
 }
 
+function takePayload(tuple: TupleReader): Uint8Array {
+  const bytes = tuple.bytes();
+  return payloads.holds(bytes.length) ? payloads.copy(bytes) : bytes;
+}
+
 function takeKind(tuple: TupleReader): EntryKind {
   const value = tuple.natural();
-  const kind = Object.values(EntryKind).find((known) => known === value);
+  const kind = entryKinds.find((known) => known === value);
   if (kind === undefined) throw new WireFault(`entry kind ${value}`);
   return kind;
 }

@@ -167,14 +167,12 @@ const Type = {
  */
 class Cursor {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
   readonly #valuesMax: number;
   #offset = 0;
   #values = 0;
 
   constructor(bytes: Uint8Array, valuesMax: number) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#valuesMax = valuesMax;
   }
 
@@ -190,13 +188,16 @@ class Cursor {
   type(): number {
     this.#values += 1;
     if (this.#values > this.#valuesMax) throw new WireFault(`more than ${this.#valuesMax} values`);
-    return this.#view.getUint8(this.#advance(1));
+    return this.#unsigned(1);
   }
 
   number(): number | null {
     const type = this.type();
     if (type < 0x80) return type;
-    if (type === Type.double) return this.#view.getFloat64(this.#advance(8));
+    if (type === Type.double) {
+      const { buffer, byteOffset } = this.#bytes;
+      return new DataView(buffer).getFloat64(byteOffset + this.#advance(8));
+    }
     return this.#length(type, Type.natural8);
   }
 
@@ -231,16 +232,14 @@ class Cursor {
 
   /** Reads an integer of 8, 16 or 32 bits, for the three consecutive types from `first` on. */
   #length(type: number, first: number): number | null {
-    switch (type - first) {
-      case 0:
-        return this.#view.getUint8(this.#advance(1));
-      case 1:
-        return this.#view.getUint16(this.#advance(2));
-      case 2:
-        return this.#view.getUint32(this.#advance(4));
-      default:
-        return null;
-    }
+    return type < first || type > first + 2 ? null : this.#unsigned(1 << (type - first));
+  }
+
+  #unsigned(bytes: number): number {
+    let value = 0;
+    for (let at = this.#advance(bytes); at < this.#offset; at += 1)
+      value = value * 256 + (this.#bytes[at] ?? 0);
+    return value;
   }
 
   /** Consumes `count` bytes, and returns their offset. */

@@ -191,6 +191,10 @@ export class ScriptedMachine implements Machine {
     }
   }
 
+  get leadingTerm(): Machine['leadingTerm'] {
+    return this.status.role === 'leader' ? this.status.term : null;
+  }
+
   describeSnapshot(): SnapshotMeta | null {
     return null;
   }

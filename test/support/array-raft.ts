@@ -4,12 +4,13 @@ import { EntryKind } from '../../raft/core/entry.ts';
 import { emptyMembership } from '../../raft/core/membership.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { type LogIndex, logIndex, nodeId, type Term, term } from '../../raft/core/types.ts';
-import type { ProposalReceipt, Raft, RaftStatus } from '../../raft/raft-api.ts';
+import type { CommitListener, ProposalReceipt, Raft, RaftStatus } from '../../raft/raft-api.ts';
 
 /** A Raft member without consensus: an array of entries and a commit index that a test moves. */
 export class ArrayRaft implements Raft {
   readonly #entries: Entry[] = [];
   readonly #listeners = new Set<(status: RaftStatus) => void>();
+  readonly #commitListeners = new Set<CommitListener>();
   #status: RaftStatus;
   /** The number of entries that `read` has returned. */
   readCount = 0;
@@ -46,7 +47,7 @@ export class ArrayRaft implements Raft {
   }
 
   get listenerCount(): number {
-    return this.#listeners.size;
+    return this.#listeners.size + this.#commitListeners.size;
   }
 
   /** Appends a data entry, or a no-op without a payload; not committed yet. */
@@ -68,6 +69,8 @@ export class ArrayRaft implements Raft {
 
   change(fields: Partial<RaftStatus>): void {
     this.#status = { ...this.#status, ...fields };
+    if (fields.commitIndex !== undefined && this.#status.role === 'leader')
+      for (const listener of this.#commitListeners) listener(fields.commitIndex, this.#status.term);
     for (const listener of this.#listeners) listener(this.#status);
   }
 
@@ -97,6 +100,11 @@ export class ArrayRaft implements Raft {
   onChange(listener: (status: RaftStatus) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  onCommit(listener: CommitListener): () => void {
+    this.#commitListeners.add(listener);
+    return () => this.#commitListeners.delete(listener);
   }
 
   propose(payloads: readonly Uint8Array[]): ProposalReceipt {

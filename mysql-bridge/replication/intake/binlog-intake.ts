@@ -32,7 +32,7 @@ export interface BinlogIntakeOptions {
   /** These two must differ from the id and the UUID of every server. */
   readonly serverId: number;
   readonly replicaUuid: string;
-  readonly raft: Pick<Raft, 'propose' | 'onChange' | 'status'>;
+  readonly raft: Pick<Raft, 'propose' | 'onChange' | 'onCommit' | 'status'>;
   /** Whether the committed log holds this transaction. */
   readonly isLogged: (gtid: Gtid) => boolean;
   readonly clock: Clock;
@@ -120,7 +120,7 @@ export class BinlogIntake implements Intake {
   #formatDescription: Uint8Array | null = null;
   #isClosed = false;
   #hasErrantWrite = false;
-  #unsubscribe: () => void = () => undefined;
+  #subscriptions: readonly (() => void)[] = [];
   #onLost: (reason: string) => void = () => undefined;
   #onErrant: (gtid: Gtid) => void = () => undefined;
   #onReused: (gtid: Gtid) => void = () => undefined;
@@ -216,7 +216,10 @@ export class BinlogIntake implements Intake {
       return;
     }
     this.#client = client;
-    this.#unsubscribe = raft.onChange((status) => this.#onRaft(status));
+    this.#subscriptions = [
+      raft.onCommit((commitIndex, term) => this.#onCommit(commitIndex, term)),
+      raft.onChange((status) => this.#onRaft(status)),
+    ];
     client.start(exclude.encode(), {
       onPieces: (pieces) => this.#receive(pieces),
       onEnd: (error) => this.#lose(error === null ? 'closed' : messageOf(error)),
@@ -239,6 +242,7 @@ export class BinlogIntake implements Intake {
       }),
     };
     this.#onRaft(raft.status);
+    this.#onCommit(raft.status.commitIndex, inTerm);
     return true;
   }
 
@@ -253,7 +257,7 @@ export class BinlogIntake implements Intake {
   close(): void {
     this.#isClosed = true;
     this.#mode = { kind: 'shut' };
-    this.#unsubscribe();
+    for (const unsubscribe of this.#subscriptions) unsubscribe();
     this.#client?.close().catch(() => undefined);
     this.#client = null;
   }
@@ -323,16 +327,17 @@ export class BinlogIntake implements Intake {
   #onRaft(status: RaftStatus): void {
     const mode = this.#mode;
     if (mode.kind !== 'propose') return;
-    if (status.role !== 'leader' || status.term !== mode.term) {
-      this.#endLeadership();
-      return;
-    }
-    const { commitIndex, term } = status;
+    if (status.role !== 'leader' || status.term !== mode.term) this.#endLeadership();
+    else this.#flush();
+  }
+
+  #onCommit(commitIndex: LogIndex, term: Term): void {
+    const mode = this.#mode;
+    if (mode.kind !== 'propose' || term !== mode.term) return;
     this.#options.commitRounds?.committed(commitIndex, term);
     const acks = mode.acks.step({ kind: 'committed', commitIndex, term });
     if (acks.length > 0) this.#options.timings?.acking(commitIndex);
     this.#ack(acks);
-    this.#flush();
   }
 
   #endLeadership(): void {

@@ -37,6 +37,10 @@ export class ObservedMachine implements Machine, RaftView {
     return this.#machine.status;
   }
 
+  get leadingTerm(): Machine['leadingTerm'] {
+    return this.#machine.leadingTerm;
+  }
+
   describeSnapshot(index: LogIndex): SnapshotMeta | null {
     return this.#machine.describeSnapshot(index);
   }
