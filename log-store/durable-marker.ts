@@ -1,4 +1,6 @@
+import { write } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { ByteWriter } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
 import { replaceFile } from '../base/durable-files.ts';
 import { codeOf } from '../base/errors.ts';
@@ -30,6 +32,7 @@ const syncIntervalMs = 1000;
  */
 export class DurableMarker {
   readonly #file: FileHandle;
+  readonly #encoded = new Uint8Array(new ArrayBuffer(durableMarkLength));
   #isDirty = false;
   #syncing: Promise<void> | null = null;
   #stopTimer: (() => void) | null = null;
@@ -63,11 +66,20 @@ export class DurableMarker {
     return { marker: new DurableMarker(file), mark };
   }
 
-  /** It only changes a cached page, but even that blocks while the file system is frozen. */
-  async write(mark: DurableMark): Promise<void> {
+  /**
+   * It only changes a cached page, but even that blocks while the file system is frozen. One call
+   * at a time.
+   */
+  write(mark: DurableMark): Promise<void> {
     const position = (mark.sequence % slotCount) * slotDistance;
-    await this.#file.write(encodeDurableMark(mark), 0, durableMarkLength, position);
-    this.#isDirty = true;
+    const bytes = encodeDurableMark(mark, new ByteWriter(this.#encoded));
+    return new Promise((resolve, reject) => {
+      write(this.#file.fd, bytes, 0, durableMarkLength, position, (error) => {
+        if (error !== null) return reject(error);
+        this.#isDirty = true;
+        resolve();
+      });
+    });
   }
 
   /**

@@ -1,4 +1,4 @@
-import { ByteReader, BytesError, ByteWriter, fromUtf8, utf8 } from '../base/bytes.ts';
+import { ByteReader, BytesError, ByteWriter, fromUtf8, setU32, utf8 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 
 /**
@@ -19,12 +19,16 @@ export const frameKind = {
 } as const;
 type FrameKind = (typeof frameKind)[keyof typeof frameKind];
 
-export function frame(kind: FrameKind, write: (body: ByteWriter) => unknown): Uint8Array {
-  const writer = new ByteWriter().u32(0).u8(kind);
-  write(writer);
+/** Returns all bytes of the writer, which end with the frame. */
+export function frame(
+  kind: FrameKind,
+  write: (body: ByteWriter) => unknown,
+  writer: ByteWriter = new ByteWriter(),
+): Uint8Array {
+  const start = writer.length;
+  write(writer.u32(0).u8(kind));
   const bytes = writer.finish();
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  view.setUint32(0, crc32c(bytes.subarray(4)), true);
+  setU32(bytes, start, crc32c(bytes, 0, start + 4));
   return bytes;
 }
 

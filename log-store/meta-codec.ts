@@ -199,9 +199,12 @@ export function readSnapshot(body: ByteReader): StoredSnapshot {
   return { meta: { last, membership: { index, membership: decoded.membership } }, checksum };
 }
 
-export function encodeDurableMark(mark: DurableMark): Uint8Array {
-  return frame(frameKind.durableMark, (body) =>
-    writeInteger(writeInteger(writeInteger(body, mark.sequence), mark.term), mark.lastIndex),
+export function encodeDurableMark(mark: DurableMark, writer?: ByteWriter): Uint8Array {
+  return frame(
+    frameKind.durableMark,
+    (body) =>
+      writeInteger(writeInteger(writeInteger(body, mark.sequence), mark.term), mark.lastIndex),
+    writer,
   );
 }
 

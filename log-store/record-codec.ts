@@ -1,3 +1,4 @@
+import { setU32 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import { type LogIndex, logIndex, term } from '../raft/core/types.ts';
@@ -49,16 +50,13 @@ export function encodeRecord(entry: Entry, previousChecksum: number): EncodedRec
   const { payload } = entry;
   const isCopied = payload.length <= copiedBytesMax;
   const bytes = Buffer.allocUnsafe(headerLength + (isCopied ? payload.length : 0));
-  const view = new DataView(bytes.buffer, bytes.byteOffset, headerLength);
-  view.setUint8(0, recordVersion);
-  view.setUint8(1, entry.kind);
-  view.setUint16(2, 0);
-  view.setUint32(4, payload.length, true);
-  setSafeInteger(view, 8, entry.term);
-  setSafeInteger(view, indexOffset, entry.index);
-  view.setUint32(previousOffset, previousChecksum, true);
+  setU32(bytes, 0, recordVersion | (entry.kind << 8));
+  setU32(bytes, 4, payload.length);
+  setSafeInteger(bytes, 8, entry.term);
+  setSafeInteger(bytes, indexOffset, entry.index);
+  setU32(bytes, previousOffset, previousChecksum);
   const checksum = checksumOf(bytes, payload);
-  view.setUint32(checksumOffset, checksum, true);
+  setU32(bytes, checksumOffset, checksum);
   if (isCopied) bytes.set(payload, headerLength);
   return { buffers: isCopied ? [bytes] : [bytes, payload], checksum };
 }
@@ -146,7 +144,7 @@ function plainBytes(bytes: Uint8Array, offset: number): Uint8Array {
 }
 
 function checksumOf(header: Uint8Array, payload: Uint8Array): number {
-  return crc32c(payload, crc32c(header.subarray(0, checksumOffset)));
+  return crc32c(payload, crc32c(header, 0, 0, checksumOffset));
 }
 
 function damaged(reason: string): RecordResult {
@@ -157,9 +155,9 @@ function hex(checksum: number): string {
   return `0x${checksum.toString(16).padStart(8, '0')}`;
 }
 
-function setSafeInteger(view: DataView, offset: number, value: number): void {
-  view.setUint32(offset, value >>> 0, true);
-  view.setUint32(offset + 4, Math.floor(value / 2 ** 32), true);
+function setSafeInteger(bytes: Uint8Array, offset: number, value: number): void {
+  setU32(bytes, offset, value >>> 0);
+  setU32(bytes, offset + 4, Math.floor(value / 2 ** 32));
 }
 
 function getSafeInteger(view: DataView, offset: number): number {

@@ -1,3 +1,5 @@
+import { ByteWriter, setU32 } from '../../base/bytes.ts';
+import { Slab } from '../../base/slab.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { frame, frameKind, readInteger, unframe, writeInteger } from '../frame-codec.ts';
 import {
@@ -28,6 +30,9 @@ import {
 const headerTag = 2;
 const prefixBytes = 8;
 const saltOffset = 13;
+/** Only a header with a snapshot is longer. */
+const usualBytesMax = 176;
+const headers = new Slab(8 * 1024);
 
 export interface BatchHeader {
   readonly entryCount: number;
@@ -40,15 +45,14 @@ export interface BatchHeader {
 }
 
 export function encodeBatchHeader(header: BatchHeader, salt: number): Uint8Array {
-  const body = frame(frameKind.batch, (writer) => {
-    writeInteger(writer.u32(salt).u32(header.entryCount), header.truncateFrom ?? 0);
-    writeState(writer, header.state);
-    if (header.snapshot !== null) writeSnapshot(writer, header.snapshot);
-  });
-  const bytes = Buffer.allocUnsafe(prefixBytes + body.length);
-  bytes.writeUInt32LE(headerTag, 0);
-  bytes.writeUInt32LE(body.length, 4);
-  bytes.set(body, prefixBytes);
+  const write = (body: ByteWriter): void => {
+    writeInteger(body.u32(salt).u32(header.entryCount), header.truncateFrom ?? 0);
+    writeState(body, header.state);
+    if (header.snapshot !== null) writeSnapshot(body, header.snapshot);
+  };
+  const prefix = new ByteWriter(headers.allocate(usualBytesMax)).u32(headerTag).u32(0);
+  const bytes = frame(frameKind.batch, write, prefix);
+  setU32(bytes, 4, bytes.length - prefixBytes);
   return bytes;
 }
 

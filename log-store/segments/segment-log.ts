@@ -89,7 +89,8 @@ export class SegmentLog {
   async write({ truncateFrom, snapshot, entries, records, state }: WritePlan): Promise<void> {
     const header = { entryCount: entries.length, truncateFrom, state, snapshot };
     const encoded = encodeBatchHeader(header, this.contents.salt);
-    const buffers = [encoded, ...records.flat()];
+    const buffers = [encoded];
+    for (const record of records) for (const buffer of record) buffers.push(buffer);
     try {
       await this.#append(buffers);
     } catch (thrown) {
