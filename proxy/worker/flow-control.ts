@@ -1,3 +1,4 @@
+import type { SessionEffect } from '../core/session-types.ts';
 import type { SessionSocket } from './session-socket.ts';
 
 /** Reads each side of a session only while its machine wants that and the other side keeps up. */
@@ -12,4 +13,11 @@ export class FlowControl {
     if (this.mayReadServer && !client.writableNeedDrain) server?.resume();
     else server?.pause();
   }
+}
+
+/** Only then is a cork worth its cost: a single write can bypass the socket's stream. */
+export function hasSeveralWrites(effects: readonly SessionEffect[]): boolean {
+  let count = 0;
+  for (const { kind } of effects) if (kind === 'to-client' || kind === 'to-server') count += 1;
+  return count > 1;
 }

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { SystemClock } from '../../base/clock.ts';
 import { CoalescingClock } from '../../base/coalescing-clock.ts';
+import { bypassStreams } from '../../base/direct-socket.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
@@ -95,7 +96,10 @@ export class NodeLinks {
     socket.setNoDelay(true);
     socket.write(writeProxyHeader(origin));
     const link = new SessionLink(socket);
-    socket.once('secureConnect', () => this.#watch(link, socket, nodeId));
+    socket.once('secureConnect', () => {
+      bypassStreams(socket);
+      this.#watch(link, socket, nodeId);
+    });
     return link;
   }
 
@@ -104,6 +108,7 @@ export class NodeLinks {
     const tls = { ...dialOptions(this.#credentials, nodeId), ...allProtocols };
     const socket = connect({ ...address, ...tls }, () => {
       if (socket.alpnProtocol !== probeProtocol) socket.end();
+      else bypassStreams(socket);
     });
     return socket.setNoDelay(true);
   }
@@ -138,6 +143,7 @@ export class NodeLinks {
       this.#acceptor.accept(socket, (secured) => {
         secured.on('error', () => secured.destroy());
         if (!this.#admit(secured)) return;
+        bypassStreams(secured);
         if (secured.alpnProtocol === probeProtocol)
           settle({ socket: secured, origin: null, isForProbes: true });
         else readHeader(secured, (origin) => settle(this.#sessionOn(secured, origin)));

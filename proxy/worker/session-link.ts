@@ -27,7 +27,7 @@ export class SessionLink extends Duplex implements SessionSocket {
   constructor(socket: Socket) {
     super({ allowHalfOpen: false });
     this.#socket = socket;
-    socket.on('data', (bytes: Buffer) => this.#receive(bytes));
+    socket.on('data', (bytes: Uint8Array) => this.#receive(bytes));
     socket.on('drain', () => this.#continueWriting());
     socket.on('end', () => (this.#heartbeats === null ? this.#endReading() : this.#fail()));
     socket.on('error', (error) => this.#fail(error));
@@ -87,7 +87,7 @@ export class SessionLink extends Duplex implements SessionSocket {
     done(error);
   }
 
-  #receive(bytes: Buffer): void {
+  #receive(bytes: Uint8Array): void {
     if (this.#hasEnded || this.destroyed) return;
     if (this.#heartbeats === null) {
       if (!this.push(bytes)) this.#socket.pause();

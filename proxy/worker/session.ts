@@ -11,7 +11,7 @@ import type { ListedSession } from '../proxy-api.ts';
 import { Backend } from './backend.ts';
 import { accessOf, type Binding, forwardedTlsOf, isForwarding } from './binding.ts';
 import { Confirmation } from './confirmation.ts';
-import { FlowControl } from './flow-control.ts';
+import { FlowControl, hasSeveralWrites } from './flow-control.ts';
 import { Frontend } from './frontend.ts';
 import { gateView, strictView } from './gate-views.ts';
 import { LeaderChange, type LeaderChangeSession } from './leader-change.ts';
@@ -361,7 +361,7 @@ export class Session {
   #step(input: SessionInput, view: GateView): void {
     const effects = this.#machine.step(input, view);
     // Several writes to one socket become one system call.
-    const isCorked = effects.length > 2;
+    const isCorked = hasSeveralWrites(effects);
     const server = this.#server?.socket;
     if (isCorked) {
       this.#client.socket.cork();

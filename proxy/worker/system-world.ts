@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { SystemClock } from '../../base/clock.ts';
+import { bypassStreams } from '../../base/direct-socket.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { LearnedForecast } from '../core/commit-forecast.ts';
 import type { SessionWorld } from './session-socket.ts';
@@ -14,6 +15,7 @@ export const systemWorld: SessionWorld = {
   connect: (address) => {
     const socket = connect({ ...address, noDelay: true });
     socket.setKeepAlive(true, keepAliveMs);
+    bypassStreams(socket);
     return socket;
   },
   ownAddresses,

@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import { assertNever } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { type CertificateNames, namesOf } from '../../base/certificate-names.ts';
+import { bypassStreams } from '../../base/direct-socket.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import { clientPortOptions, TlsAcceptor } from '../../base/tls-acceptor.ts';
@@ -158,6 +159,7 @@ export class TlsClient extends LayeredSocket implements SessionSocket {
       packetBytesMax: this.#packetBytesMax,
       seal: sealOrNull,
     });
+    bypassStreams(secured);
     this.secure(secured);
     const shown = secured.getPeerX509Certificate();
     if (shown !== undefined && !secured.authorized) {

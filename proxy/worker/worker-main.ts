@@ -2,6 +2,7 @@ import { createServer, type Socket } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { SystemClock } from '../../base/clock.ts';
+import { bypassStreams, enableDirectSockets } from '../../base/direct-socket.ts';
 import { plainAddress } from '../../base/ip-address.ts';
 import { defaultPendingLimits, PendingLogins } from '../../base/pending-logins.ts';
 import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
@@ -134,6 +135,7 @@ class ProxyWorker {
   }
 
   #client(socket: Socket): SessionSocket {
+    bypassStreams(socket);
     if (this.#tls === null) return socket;
     return new TlsClient(socket, this.#tls, this.#settings.limits.preAuthPacketBytesMax);
   }
@@ -158,6 +160,7 @@ function originOf({ remoteAddress = '', remotePort = 0 }: Socket): ClientOrigin 
 
 const port = parentPort;
 assert(port !== null, 'this file is run as a worker thread');
+await enableDirectSockets();
 // The main thread is the only one that starts this file, with settings of this type.
 // A message wakes it as soon as `Atomics.waitAsync` would, which needs more care.
 const worker = new ProxyWorker(workerData as WorkerStart, (message) => port.postMessage(message));

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { concatBytes, totalLength, utf8 } from '../../base/bytes.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { bypassStreams } from '../../base/direct-socket.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FrameKind, FrameReader, frameHeader, frameOf } from './frame-reader.ts';
 
@@ -44,7 +45,7 @@ export class FrameConnection {
     this.#options = options;
     this.#reader = new FrameReader(options.contentBytesMax);
     const { socket, onDrain } = options;
-    socket.on('data', (bytes: Buffer) => this.#receive(bytes));
+    socket.on('data', (bytes: Uint8Array) => this.#receive(bytes));
     socket.on('error', (error) => this.destroy(messageOf(error) || `${codeOf(error)}`));
     socket.on('end', () => this.destroy('ended by the peer'));
     socket.on('close', () => {
@@ -67,6 +68,7 @@ export class FrameConnection {
   /** Raises the limit on incoming frames, once the peer has identified itself. */
   allow(contentBytesMax: number): void {
     this.#reader.contentBytesMax = contentBytesMax;
+    bypassStreams(this.#options.socket, 32 * 1024);
   }
 
   /**

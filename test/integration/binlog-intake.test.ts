@@ -248,6 +248,12 @@ class CommittingRaft implements Pick<Raft, 'propose' | 'onChange' | 'status'> {
     return () => this.#listeners.delete(listener);
   }
 
+  onCommit(listener: Parameters<Raft['onCommit']>[0]): () => void {
+    return this.onChange((status) => {
+      if (status.role === 'leader') listener(status.commitIndex, status.term);
+    });
+  }
+
   #take(encoded: Uint8Array): void {
     const { events, ...header } = decodeEntryPayload(encoded);
     this.#openBytes += events.length;

@@ -5,6 +5,7 @@ import { aborted } from '../../base/aborted.ts';
 import type { Clock } from '../../base/clock.ts';
 import { CoalescingClock } from '../../base/coalescing-clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { enableDirectSockets } from '../../base/direct-socket.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { whileProgressing } from '../../base/progress-deadline.ts';
@@ -100,6 +101,7 @@ class StopTimeoutError extends OperationalError {
  */
 export async function runNode(options: RunNodeOptions, signal: AbortSignal): Promise<void> {
   boundHeapGrowth();
+  await enableDirectSockets();
   const { config, clock } = options;
   const self = config.node;
   const timeline = new EventTimeline({ self, run: randomBytes(5).toString('hex'), clock });

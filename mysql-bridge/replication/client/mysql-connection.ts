@@ -2,6 +2,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { assert } from '../../../base/assert.ts';
 import type { Clock } from '../../../base/clock.ts';
+import { bypassStreams } from '../../../base/direct-socket.ts';
 import { OperationalError } from '../../../base/errors.ts';
 import { lookupHost } from '../../../base/host-resolver.ts';
 import { type Command, writeCommand } from '../../formats/protocol/commands.ts';
@@ -151,6 +152,7 @@ export class MySqlConnection implements AsyncDisposable {
   startStream(command: Command, listener: StreamListener): void {
     this.#begin(command);
     this.#stream = listener;
+    bypassStreams(this.#socket, 32 * 1024);
   }
 
   /**
