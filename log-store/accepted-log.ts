@@ -29,6 +29,17 @@ export interface AcceptedBatch {
   readonly begunRuns: readonly TermRun[];
 }
 
+/** Reports the end of a write, with null or its error. It is never called before `write` returns. */
+export type Done = (error: unknown) => void;
+
+interface QueuedWrite {
+  readonly accepted: AcceptedBatch;
+  readonly bytes: number;
+  readonly lastIndexAfter: LogIndex;
+  readonly resolve: () => void;
+  readonly reject: (cause: OperationalError) => void;
+}
+
 /**
  * The write queue that every log store shares. It decides which calls are accepted and when a read
  * may start, and describes the log as it will be once all accepted batches are durable.
@@ -38,7 +49,9 @@ export interface AcceptedBatch {
  */
 export class AcceptedLog {
   readonly #outline: LogOutline;
-  readonly #carryOut: (accepted: AcceptedBatch) => Promise<void>;
+  readonly #carryOut: (accepted: AcceptedBatch, done: Done) => void;
+  /** The first one is being written. */
+  readonly #queue: QueuedWrite[] = [];
   #latestWrite: Promise<void> = Promise.resolve();
   #bytesAccepted = 0;
   #truncationsWaiting = 0;
@@ -46,8 +59,8 @@ export class AcceptedLog {
   #failure: OperationalError | null = null;
   #isClosed = false;
 
-  /** `carryOut` persists a batch atomically, one call at a time. A rejection fails the store. */
-  constructor(opened: LogStoreState, carryOut: (accepted: AcceptedBatch) => Promise<void>) {
+  /** `carryOut` persists a batch atomically, one call at a time. An error fails the store. */
+  constructor(opened: LogStoreState, carryOut: (accepted: AcceptedBatch, done: Done) => void) {
     this.#outline = new LogOutline(opened);
     this.#durableLastIndex = opened.lastIndex;
     this.#carryOut = carryOut;
@@ -68,23 +81,26 @@ export class AcceptedLog {
   }
 
   /** A refused batch changes nothing. An accepted batch is written after all earlier ones. */
-  async write(batch: LogBatch): Promise<void> {
+  write(batch: LogBatch): Promise<void> {
     const bytes = payloadBytesOf(batch);
     const refusal = oversized(batch) ?? this.refusal ?? this.#full(bytes);
-    if (refusal !== null) throw refusal;
-    const accepted = this.#accept(batch);
-    const lastIndexAfter = this.#outline.lastIndex;
-    if (truncates(accepted)) this.#truncationsWaiting += 1;
-    this.#bytesAccepted += bytes;
-    const written = this.#latestWrite.then(async () => {
-      await this.#makeDurable(accepted);
-      this.#bytesAccepted -= bytes;
-      this.#durableLastIndex = lastIndexAfter;
-      if (truncates(accepted)) this.#truncationsWaiting -= 1;
+    if (refusal !== null) return Promise.reject(refusal);
+    const ahead = this.#queue.length;
+    const written = new Promise<void>((resolve, reject) => {
+      const accepted = this.#accept(batch);
+      if (truncates(accepted)) this.#truncationsWaiting += 1;
+      this.#bytesAccepted += bytes;
+      this.#queue.push({
+        accepted,
+        bytes,
+        lastIndexAfter: this.#outline.lastIndex,
+        resolve,
+        reject,
+      });
     });
-    // The next write and readers wait for this one, and learn of a failure from `refusal`.
-    this.#latestWrite = written.catch(() => {});
-    await written;
+    if (this.#queue.length > ahead) this.#latestWrite = written;
+    if (ahead === 0) this.#writeNext();
+    return written;
   }
 
   /**
@@ -108,7 +124,7 @@ export class AcceptedLog {
     );
     this.#checkHeld(range.first);
     while (this.#isBeingWritten(range)) {
-      await this.#latestWrite;
+      await this.written();
       if (this.refusal !== null) throw this.refusal;
       this.#checkHeld(range.first);
     }
@@ -117,7 +133,7 @@ export class AcceptedLog {
 
   /** Resolves when the batches that are accepted by now are durable or have failed. */
   written(): Promise<void> {
-    return this.#latestWrite;
+    return this.#latestWrite.catch(() => undefined);
   }
 
   /** Fails the store: waiting calls are rejected with the cause, and later calls are refused. */
@@ -128,7 +144,7 @@ export class AcceptedLog {
   /** Refuses further calls, and waits until the accepted batches are written. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#latestWrite;
+    await this.written();
   }
 
   #isBeingWritten(range: ReadRange): boolean {
@@ -137,16 +153,32 @@ export class AcceptedLog {
     return this.#truncationsWaiting > 0 || this.#durableLastIndex < this.#outlineLast(range);
   }
 
-  async #makeDurable(accepted: AcceptedBatch): Promise<void> {
-    if (this.#failure !== null) throw this.#failure;
+  #writeNext(): void {
+    const next = this.#queue[0];
+    if (next === undefined) return;
     try {
-      await this.#carryOut(accepted);
+      if (this.#failure === null) this.#carryOut(next.accepted, this.#onWritten);
+      else for (const { reject } of this.#queue.splice(0)) reject(this.#failure);
     } catch (thrown) {
-      const failure = writeFailure(thrown);
-      this.fail(failure);
-      throw failure;
+      this.#onWritten(thrown);
     }
   }
+
+  readonly #onWritten: Done = (error) => {
+    const write = this.#queue.shift();
+    assert(write !== undefined, 'a write ends once');
+    if (error === null) {
+      this.#bytesAccepted -= write.bytes;
+      this.#durableLastIndex = write.lastIndexAfter;
+      if (truncates(write.accepted)) this.#truncationsWaiting -= 1;
+      write.resolve();
+    } else {
+      const failure = writeFailure(error);
+      this.fail(failure);
+      write.reject(failure);
+    }
+    this.#writeNext();
+  };
 
   /** An empty queue accepts a batch above the maximum, which could otherwise never be written. */
   #full(bytes: number): OperationalError | null {

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
-import type { AcceptedBatch } from './accepted-log.ts';
+import type { AcceptedBatch, Done } from './accepted-log.ts';
 import { removeJournal } from './earlier-formats/journal.ts';
 import { readLevelRecords } from './earlier-formats/level-records.ts';
 import { readLevelLog } from './earlier-formats/level-state.ts';
@@ -21,7 +21,7 @@ import type { RecordRange } from './record-reader.ts';
 import { LogReserve } from './segments/log-reserve.ts';
 import { SegmentFiles } from './segments/segment-files.ts';
 import { SegmentLog, type SegmentLogOptions, type SegmentSizes } from './segments/segment-log.ts';
-import { planWrite, type WritePlanContext } from './write-plan.ts';
+import { type Checksums, planRemovals, planWrite, type Removals } from './write-plan.ts';
 
 export interface DurableLogOptions {
   readonly directory: string;
@@ -102,23 +102,40 @@ export class DurableLog {
     this.#areSegmentsWanted = true;
   }
 
-  /** Resolves when the batch is durable. One call at a time. */
-  async write(accepted: AcceptedBatch, checksumAt: WritePlanContext['checksumAt']): Promise<void> {
+  /** Calls back when the batch is durable. One call at a time. */
+  write(accepted: AcceptedBatch, checksums: Checksums, done: Done): void {
+    const { truncateFrom, snapshot } = accepted.batch;
+    if (truncateFrom === null && snapshot === null && this.#segments !== null)
+      this.#append(accepted, { truncateFrom, snapshot, state: this.#state }, done);
+    else
+      this.#prepare(accepted, checksums)
+        .then((removals) => this.#append(accepted, removals, done))
+        .catch(done);
+  }
+
+  /** The rare steps that need the disk before a batch can be encoded. */
+  async #prepare(accepted: AcceptedBatch, checksums: Checksums): Promise<Removals> {
     if (this.#areSegmentsWanted && this.#segments === null)
       this.#segments = await this.#beginSegments();
-    const plan = await planWrite(accepted, {
+    return await planRemovals(accepted, {
       state: this.#state,
       snapshot: this.#snapshot,
-      checksumAt,
+      checksums,
     });
-    if (this.#segments === null) this.#state = await this.#levelWriter.write(accepted, plan);
-    else {
-      await this.#segments.write(plan);
-      this.#state = plan.state;
-    }
-    if (plan.snapshot === null) return;
-    this.#snapshot = plan.snapshot;
-    this.#sweeper.sweepTo(plan.state.firstIndex);
+  }
+
+  #append(accepted: AcceptedBatch, removals: Removals, done: Done): void {
+    const plan = planWrite(accepted.batch, removals);
+    const finish = (state: StoredState): void => {
+      this.#state = state;
+      if (plan.snapshot !== null) {
+        this.#snapshot = plan.snapshot;
+        this.#sweeper.sweepTo(plan.state.firstIndex);
+      }
+      done(null);
+    };
+    if (this.#segments === null) this.#levelWriter.write(accepted, plan).then(finish, done);
+    else this.#segments.write(plan, (error) => (error === null ? finish(plan.state) : done(error)));
   }
 
   /** A `RecordSource`. */

@@ -4,6 +4,7 @@ import { ByteWriter } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
 import { replaceFile } from '../base/durable-files.ts';
 import { codeOf } from '../base/errors.ts';
+import { type Done } from './accepted-log.ts';
 import { logStoreCorrupt } from './errors.ts';
 import {
   type DurableMark,
@@ -70,15 +71,12 @@ export class DurableMarker {
    * It only changes a cached page, but even that blocks while the file system is frozen. One call
    * at a time.
    */
-  write(mark: DurableMark): Promise<void> {
+  write(mark: DurableMark, done: Done): void {
     const position = (mark.sequence % slotCount) * slotDistance;
     const bytes = encodeDurableMark(mark, new ByteWriter(this.#encoded));
-    return new Promise((resolve, reject) => {
-      write(this.#file.fd, bytes, 0, durableMarkLength, position, (error) => {
-        if (error !== null) return reject(error);
-        this.#isDirty = true;
-        resolve();
-      });
+    write(this.#file.fd, bytes, 0, durableMarkLength, position, (error) => {
+      if (error === null) this.#isDirty = true;
+      done(error);
     });
   }
 

@@ -7,7 +7,13 @@ import type { Disk } from '../raft/core/disk.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
 import type { LogBatch, LogStore, LogStoreState } from '../raft/log-store.ts';
-import { type AcceptedBatch, AcceptedLog, payloadBytesOf, type ReadRange } from './accepted-log.ts';
+import {
+  type AcceptedBatch,
+  AcceptedLog,
+  type Done,
+  payloadBytesOf,
+  type ReadRange,
+} from './accepted-log.ts';
 import { DurableLog } from './durable-log.ts';
 import { defaultEngineOptions, type EngineOptions } from './engine.ts';
 import { writeFailure } from './errors.ts';
@@ -120,7 +126,7 @@ export class LevelLogStore implements LogStore {
     this.#opened = { hardState, ...files.outline.state(), membershipEntries: [] };
     this.disk = files.disk;
     this.checkedFrom = durable.recentFrom;
-    this.#log = new AcceptedLog(this.#opened, (accepted) => this.#carryOut(accepted));
+    this.#log = new AcceptedLog(this.#opened, (accepted, done) => this.#carryOut(accepted, done));
     this.#reader = new RecordReader((range) => durable.read(range), this.#log.outline);
     const log = {
       outline: this.#log.outline,
@@ -172,14 +178,16 @@ export class LevelLogStore implements LogStore {
     return this.close();
   }
 
-  async #carryOut(accepted: AcceptedBatch): Promise<void> {
-    this.#parts.onWrite?.(payloadBytesOf(accepted.batch));
-    await this.#durable.write(accepted, (index) => this.#reader.checksumAt(index));
-    if (accepted.batch.truncateFrom !== null)
-      this.repairer?.forgetFrom(accepted.batch.truncateFrom);
-    this.#wasWritten = true;
-    const { sequence, hardState, lastIndex } = this.#durable.state;
-    await this.#parts.files.marker.write({ sequence, term: hardState.term, lastIndex });
+  #carryOut(accepted: AcceptedBatch, done: Done): void {
+    const { batch } = accepted;
+    this.#parts.onWrite?.(payloadBytesOf(batch));
+    this.#durable.write(accepted, this.#reader, (error) => {
+      if (error !== null) return done(error);
+      if (batch.truncateFrom !== null) this.repairer?.forgetFrom(batch.truncateFrom);
+      this.#wasWritten = true;
+      const { sequence, hardState, lastIndex } = this.#durable.state;
+      this.#parts.files.marker.write({ sequence, term: hardState.term, lastIndex }, done);
+    });
   }
 
   #readRecords(range: ReadRange & { readonly countMin: number }): Promise<DecodedRecord[]> {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
 import { assert } from '../base/assert.ts';
 import { syncDirectory } from '../base/durable-files.ts';
 import { FatalError } from '../base/fatal.ts';
@@ -116,7 +117,7 @@ async function openBoth(options: OpenFilesOptions): Promise<OpenedFiles> {
     const disk = await readOrCreateDiskId(engine, found.state);
     marker ??= await makeMarker(markerPath, found.state);
     const { sequence, hardState, lastIndex } = found.state;
-    await marker.write({ sequence, term: hardState.term, lastIndex });
+    await promisify(marker.write.bind(marker))({ sequence, term: hardState.term, lastIndex });
     return { ...found, engine, marker, identity, disk, uncheckedTables };
   } catch (thrown) {
     // An error while closing must not hide the original error.

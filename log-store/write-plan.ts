@@ -17,25 +17,25 @@ export interface WritePlan {
   readonly state: StoredState;
 }
 
-export interface WritePlanContext {
-  readonly state: StoredState;
-  readonly snapshot: StoredSnapshot | null;
+/** The truncation and the compaction of a batch, with the state of the log after only these. */
+export type Removals = Pick<WritePlan, 'truncateFrom' | 'snapshot' | 'state'>;
+
+export interface Checksums {
   /** The checksum of a durable record. */
-  readonly checksumAt: (index: LogIndex) => Promise<number>;
+  checksumAt(index: LogIndex): Promise<number>;
 }
 
-/** Takes the parts of a batch in their order: truncation, compaction, entries. */
-export async function planWrite(
+/** The truncation comes first, and then the compaction. */
+export async function planRemovals(
   accepted: AcceptedBatch,
-  context: WritePlanContext,
-): Promise<WritePlan> {
+  context: Pick<WritePlan, 'state' | 'snapshot'> & { readonly checksums: Checksums },
+): Promise<Removals> {
   const { batch } = accepted;
-  const { entries } = batch;
   let { firstIndex, lastIndex, lastChecksum, recheckFrom, membershipIndexes } = context.state;
   const checksumAt = async (index: LogIndex): Promise<number> =>
     index < firstIndex
       ? (context.snapshot?.checksum ?? chainStart)
-      : await context.checksumAt(index);
+      : await context.checksums.checksumAt(index);
 
   const truncateFrom = truncates(accepted) ? batch.truncateFrom : null;
   if (truncateFrom !== null) {
@@ -54,6 +54,16 @@ export async function planWrite(
     if (!isHeld) [lastIndex, lastChecksum] = [index, chainStart];
   }
 
+  const changed = { firstIndex, lastIndex, lastChecksum, recheckFrom, membershipIndexes };
+  return { truncateFrom, snapshot, state: { ...context.state, ...changed } };
+}
+
+/** Encodes the entries, which follow the removals. */
+export function planWrite(batch: AcceptedBatch['batch'], removals: Removals): WritePlan {
+  const { entries } = batch;
+  const { truncateFrom, snapshot, state: before } = removals;
+  const { firstIndex, recheckFrom } = before;
+  let { lastIndex, lastChecksum, membershipIndexes } = before;
   const records = entries.map((entry) => {
     const { buffers, checksum } = encodeRecord(entry, lastChecksum);
     lastIndex = entry.index;
@@ -63,8 +73,8 @@ export async function planWrite(
     return buffers;
   });
 
-  const sequence = context.state.sequence + 1;
-  const hardState = batch.hardState ?? context.state.hardState;
+  const sequence = before.sequence + 1;
+  const hardState = batch.hardState ?? before.hardState;
   const state = {
     sequence,
     hardState,

@@ -1,7 +1,9 @@
 import { randomInt } from 'node:crypto';
+import { promisify } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { totalLength } from '../../base/bytes.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
+import { type Done } from '../accepted-log.ts';
 import type { BatchOperation, Engine } from '../engine.ts';
 import { isOutOfSpace } from '../errors.ts';
 import { checkpointKey, segmentKey } from '../keys.ts';
@@ -85,22 +87,24 @@ export class SegmentLog {
     return new SegmentLog({ contents, stored: { from: 1, to: 1 } }, options);
   }
 
-  /** Resolves when the batch is durable. One call at a time. */
-  async write({ truncateFrom, snapshot, entries, records, state }: WritePlan): Promise<void> {
+  /** Calls back when the batch is durable. One call at a time. */
+  write({ truncateFrom, snapshot, entries, records, state }: WritePlan, done: Done): void {
     const header = { entryCount: entries.length, truncateFrom, state, snapshot };
     const encoded = encodeBatchHeader(header, this.contents.salt);
     const buffers = [encoded];
     for (const record of records) for (const buffer of record) buffers.push(buffer);
-    try {
-      await this.#append(buffers);
-    } catch (thrown) {
-      if (!isOutOfSpace(thrown)) throw thrown;
-      await this.#appendInReserve(buffers, thrown);
-    }
-    this.contents.apply({ header, headerBytes: encoded.length, entries });
-    this.#bytesSinceCheckpoint += totalLength(buffers);
-    if (snapshot !== null || this.#bytesSinceCheckpoint >= this.#options.sizes.checkpointBytes)
-      this.checkpoint();
+    const finish = (): void => {
+      this.contents.apply({ header, headerBytes: encoded.length, entries });
+      this.#bytesSinceCheckpoint += totalLength(buffers);
+      if (snapshot !== null || this.#bytesSinceCheckpoint >= this.#options.sizes.checkpointBytes)
+        this.checkpoint();
+      done(null);
+    };
+    this.#append(buffers, (error) => {
+      if (error === null) finish();
+      else if (isOutOfSpace(error)) this.#appendInReserve(buffers, error).then(finish, done);
+      else done(error);
+    });
   }
 
   /** The stored records of the range, unchecked. Later writes do not change what it yields. */
@@ -145,13 +149,12 @@ export class SegmentLog {
     await this.#writer?.close();
   }
 
-  async #append(buffers: readonly Uint8Array[]): Promise<void> {
+  #append(buffers: readonly Uint8Array[], done: Done): void {
     const { index } = this.contents;
-    if (this.#writer === null || index.active.bytes >= this.#fullAtBytes) {
-      await this.#writer?.close();
-      this.#writer = await this.#openWriter();
-    }
-    await this.#writer.write(buffers, index.active.bytes);
+    if (this.#writer !== null && index.active.bytes < this.#fullAtBytes)
+      this.#writer.write(buffers, index.active.bytes, done);
+    else
+      this.#replaceWriter().then((writer) => writer.write(buffers, index.active.bytes, done), done);
   }
 
   /**
@@ -170,9 +173,10 @@ export class SegmentLog {
     const path = files.pathOf(index.active.number);
     if (!(await reserve.moveTo(path))) throw cause;
     this.#writer = await SegmentWriter.open(path, { isEmpty: false });
+    const write = promisify(this.#writer.write.bind(this.#writer));
     for (;;) {
       try {
-        return await this.#writer.write(buffers, 0);
+        return await write(buffers, 0);
       } catch (thrown) {
         // The batch is larger than the file, or the file system does not overwrite in place.
         if (!isOutOfSpace(thrown) || !(await reserve.release())) throw thrown;
@@ -180,7 +184,8 @@ export class SegmentLog {
     }
   }
 
-  async #openWriter(): Promise<SegmentWriter> {
+  async #replaceWriter(): Promise<SegmentWriter> {
+    await this.#writer?.close();
     const { index } = this.contents;
     const { segmentBytesMin, segmentBytesMax } = this.#options.sizes;
     const share = index.bytesFrom(this.contents.state.firstIndex) / 8;
@@ -188,7 +193,9 @@ export class SegmentLog {
     const isFull = this.#writer !== null || index.active.bytes >= this.#fullAtBytes;
     if (isFull) index.beginSegment();
     const { number, bytes } = index.active;
-    return await SegmentWriter.open(this.#options.files.pathOf(number), { isEmpty: bytes === 0 });
+    const path = this.#options.files.pathOf(number);
+    this.#writer = await SegmentWriter.open(path, { isEmpty: bytes === 0 });
+    return this.#writer;
   }
 
   async #writeCheckpoint(): Promise<void> {

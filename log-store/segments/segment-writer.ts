@@ -1,8 +1,10 @@
 import { constants, writev } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { promisify } from 'node:util';
 import { totalLength } from '../../base/bytes.ts';
 import { syncDirectory } from '../../base/durable-files.ts';
+import { type Done } from '../accepted-log.ts';
 
 /** For a larger batch, the time to transfer its bytes outweighs the cost of growing the file. */
 const smallBatchBytesMax = 64 * 1024;
@@ -56,13 +58,22 @@ export class SegmentWriter {
     }
   }
 
-  /** Resolves when the buffers are durable. One call at a time. */
-  async write(buffers: readonly Uint8Array[], start: number): Promise<void> {
+  /** Calls back when the buffers are durable. One call at a time. */
+  write(buffers: readonly Uint8Array[], start: number, done: Done): void {
     const bytes = totalLength(buffers);
     const end = start + bytes;
     // The zeros must not land on top of the batch.
-    if (end > this.#size && this.#preallocation !== null) await this.#preallocation;
-    await writeAll(this.#file, buffers, { start, bytes });
+    if (end > this.#size && this.#preallocation !== null) {
+      this.#preallocation.then(() => this.write(buffers, start, done), done);
+      return;
+    }
+    writeAll(this.#file, buffers, start, (error) => {
+      if (error === null) this.#wrote(bytes, end);
+      done(error);
+    });
+  }
+
+  #wrote(bytes: number, end: number): void {
     this.#size = Math.max(this.#size, end);
     this.#smallBatches = bytes <= smallBatchBytesMax ? this.#smallBatches + 1 : 0;
     const isDue = this.#smallBatches >= smallBatchesMin && this.#size - end < preallocatedBytes / 2;
@@ -83,7 +94,7 @@ export class SegmentWriter {
   async #preallocate(): Promise<void> {
     await using file = await open(this.#path, constants.O_WRONLY);
     const writes = Array.from({ length: preallocatedBytes / zeros.length }, (_, at) =>
-      writeAll(file, [zeros], { start: this.#size + at * zeros.length, bytes: zeros.length }),
+      promisify(writeAll)(file, [zeros], this.#size + at * zeros.length),
     );
     await Promise.allSettled(writes);
     await Promise.all(writes);
@@ -96,12 +107,12 @@ export class SegmentWriter {
 function writeAll(
   file: FileHandle,
   buffers: readonly Uint8Array[],
-  { start, bytes }: { readonly start: number; readonly bytes: number },
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    writev(file.fd, buffers, start, (error, written) => {
-      if (error === null && written === bytes) resolve();
-      else reject(error ?? new Error(`no space left: ${written} of ${bytes} bytes were written`));
-    });
+  start: number,
+  done: Done,
+): void {
+  const bytes = totalLength(buffers);
+  writev(file.fd, buffers, start, (error, written) => {
+    if (error !== null || written === bytes) done(error);
+    else done(new Error(`no space left: ${written} of ${bytes} bytes were written`));
   });
 }

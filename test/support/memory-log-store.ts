@@ -76,7 +76,9 @@ export class MemoryLogStore implements LogStore {
   constructor(disk: MemoryLogDisk = new MemoryLogDisk()) {
     this.#disk = disk;
     this.opened = disk.state();
-    this.#log = new AcceptedLog(this.opened, (accepted) => this.#carryOut(accepted));
+    this.#log = new AcceptedLog(this.opened, (accepted, done) => {
+      this.#carryOut(accepted).then(() => done(null), done);
+    });
   }
 
   get disk(): MemoryLogDisk {

@@ -45,7 +45,9 @@ export class SimLogStore implements LogStore {
       throw logStoreCorrupt({ index: null, reason: 'the log is older than its durable mark' });
     }
     this.opened = disk.content.state();
-    this.#log = new AcceptedLog(this.opened, (accepted) => this.#carryOut(accepted));
+    this.#log = new AcceptedLog(this.opened, (accepted, done) => {
+      this.#carryOut(accepted).then(() => done(null), done);
+    });
     process.onDeath(() => disk.tear());
     this.repairer = options?.peers && this.#startRepairs(options.peers, options.logger);
   }
