@@ -114,7 +114,7 @@ export class RaftNode implements Raft {
       onPeer: (peer, state) => this.#onPeer(peer, state),
       onNotListening: (peer) => this.#loop.enqueue({ kind: 'peer-not-listening', peer }),
     });
-    if (this.#isOver) return;
+    if (this.#isOver()) return;
     this.#updateTransportMembers(
       this.#machine.status.membershipIndex,
       this.#machine.status.membership,
@@ -145,7 +145,7 @@ export class RaftNode implements Raft {
   }
 
   propose(payloads: readonly Uint8Array[], { hasMore = false } = {}): ProposalReceipt {
-    if (this.#isOver) throw new ShuttingDownError();
+    if (this.#isOver()) throw new ShuttingDownError();
     const answer = this.#loop
       .stepNow({ kind: 'propose', payloads, hasMore })
       .find(isProposalAnswer);
@@ -164,25 +164,25 @@ export class RaftNode implements Raft {
 
   leaseUntilMs(): number {
     const { isLeaseOn = false } = this.#options;
-    if (!isLeaseOn || this.#isOver) return 0;
+    if (!isLeaseOn || this.#isOver()) return 0;
     const { leaderReadyIndex, isTransferring, isLeaseSafe } = this.#machine.status;
     return leaderReadyIndex !== null && !isTransferring && isLeaseSafe ? this.#lease.untilMs : 0;
   }
 
   transferLeadership(target: NodeId | null): Promise<void> {
-    if (this.#isOver) return Promise.reject(new ShuttingDownError());
+    if (this.#isOver()) return Promise.reject(new ShuttingDownError());
     return this.#handOver.transfer(target);
   }
 
   changeMembership(changes: readonly MemberChange[]): Promise<LogIndex> {
-    if (this.#isOver) return Promise.reject(new ShuttingDownError());
+    if (this.#isOver()) return Promise.reject(new ShuttingDownError());
     const { promise, changeId } = this.#memberships.join();
     this.#loop.enqueue({ kind: 'change-membership', changeId, changes });
     return promise;
   }
 
   abdicate(reason: string, successor?: NodeId): void {
-    if (!this.#isOver) this.#handOver.abdicate(reason, successor);
+    if (!this.#isOver()) this.#handOver.abdicate(reason, successor);
   }
 
   setApplied(index: LogIndex, options?: { readonly isLagging: boolean }): void {
@@ -218,7 +218,7 @@ export class RaftNode implements Raft {
   }
 
   async read(range: EntryRange): Promise<readonly Entry[]> {
-    if (this.#isOver) throw new ShuttingDownError();
+    if (this.#isOver()) throw new ShuttingDownError();
     // The disk may still hold what a snapshot has replaced, and that was perhaps never committed.
     if (range.first < this.status.firstIndex) throw compacted(range.first, this.status.firstIndex);
     return await this.#runner.read(range);
@@ -239,13 +239,13 @@ export class RaftNode implements Raft {
   }
 
   #read(kind: ReadKind): Promise<LogIndex> {
-    if (this.#isOver) return Promise.reject(new ShuttingDownError());
+    if (this.#isOver()) return Promise.reject(new ShuttingDownError());
     const { promise, opened } = this.#reads.join(kind);
     if (opened !== null) this.#loop.enqueue({ kind, readId: opened });
     return promise;
   }
 
-  get #isOver(): boolean {
+  #isOver(): boolean {
     return this.#lifecycle === 'closed';
   }
 
@@ -335,7 +335,7 @@ export class RaftNode implements Raft {
     this.#logMajority(this.#notified, status);
     this.#notified = status;
     for (const listener of this.#listeners) {
-      if (this.#isOver) return;
+      if (this.#isOver()) return;
       listener(status);
     }
   }
@@ -409,7 +409,7 @@ export class RaftNode implements Raft {
   }
 
   #onPeer(peer: NodeId, state: 'up' | 'down'): void {
-    if (this.#isOver) return;
+    if (this.#isOver()) return;
     this.#isStatusOld = true;
     if (state === 'up') {
       this.#connected.add(peer);
@@ -421,14 +421,14 @@ export class RaftNode implements Raft {
   }
 
   #fail(error: unknown): void {
-    if (this.#isOver) return;
+    if (this.#isOver()) return;
     this.#options.logger.error('raft-failed', { error });
     this.#end();
     this.#options.onFatal(error);
   }
 
   #end(): void {
-    if (this.#isOver) return;
+    if (this.#isOver()) return;
     this.#lifecycle = 'closed';
     this.#loop.stop();
     this.#ticker.stop();

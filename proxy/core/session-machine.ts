@@ -75,7 +75,7 @@ export class SessionMachine {
       guard: this.#guard,
       commands: this.#commands,
       server: () => this.#server,
-      turn: () => this.#turn,
+      turn: () => this.#turn(),
       emit: (effect) => this.#effects.push(effect),
       enter: (phase) => {
         this.#phase = phase;
@@ -95,11 +95,11 @@ export class SessionMachine {
    * The current response may already be sent, so the caller need not compute `GateView.mayLeave`.
    */
   get isReleased(): boolean {
-    return this.#response.isReleased;
+    return this.#response().isReleased;
   }
 
   get inTransaction(): boolean {
-    return this.#response.inTransaction;
+    return this.#response().inTransaction;
   }
 
   /** Work of this session would be lost or left unknown if the server went away now. */
@@ -130,7 +130,7 @@ export class SessionMachine {
   /** It is outside a transaction, and idle or waiting with a command that can be sent elsewhere. */
   get isAtMovablePoint(): boolean {
     if (!this.#isLoggedIn || this.inTransaction) return false;
-    const isWaiting = this.#phase === 'turn' && !this.#response.isLogin && !this.isReleased;
+    const isWaiting = this.#phase === 'turn' && !this.#response().isLogin && !this.isReleased;
     return this.#phase === 'idle' || (isWaiting && this.#client.stream.hasCommand);
   }
 
@@ -169,7 +169,7 @@ export class SessionMachine {
         this.#end.serverLost();
         break;
       case 'kill-notice':
-        this.#response.expectKill(input.notice);
+        this.#response().expectKill(input.notice);
         break;
       case 'left':
         this.#leave();
@@ -190,7 +190,7 @@ export class SessionMachine {
     return this.#effects;
   }
 
-  get #response(): ResponseStream {
+  #response(): ResponseStream {
     return this.#server.response;
   }
 
@@ -213,20 +213,20 @@ export class SessionMachine {
       return;
     }
     const mayEndSilently = !this.inTransaction;
-    const bytes = this.#response.follow(received);
+    const bytes = this.#response().follow(received);
     const isAsked = this.#phase === 'turn';
     if (bytes === null)
       this.#end.abort(isAsked ? 'the response breaks the protocol' : 'the server speaks unasked');
     else if (bytes.length === 0) return;
     else if (mayEndSilently && this.#end.endsSilently(bytes)) return;
     else if (!isAsked) this.#pass(bytes);
-    else if (this.#response.hasAbortError) this.#end.report('server-lost');
+    else if (this.#response().hasAbortError) this.#end.report('server-lost');
     else this.#answered(bytes, gate);
   }
 
   /** A part of a response has come: to the client's command, or to a statement of a script. */
   #answered(bytes: Uint8Array, gate: GateView): void {
-    const { hasFailed, isAnswered } = this.#response;
+    const { hasFailed, isAnswered } = this.#response();
     if (this.#own.isRunning) {
       this.#own.take(bytes, gate);
       return;
@@ -251,7 +251,7 @@ export class SessionMachine {
 
   /** Sends or holds a part of the response to the client's command. */
   #respond(followed: Uint8Array, gate: GateView): void {
-    const response = this.#response;
+    const response = this.#response();
     this.#guard.answer(followed);
     const bytes = response.numbered(followed, this.#client.nextSequence);
     const needsRound =
@@ -266,30 +266,30 @@ export class SessionMachine {
   }
 
   #releaseHeld(gate: GateView): void {
-    if (this.#response.heldBytes === 0 || this.#options.commits?.()?.isPending) return;
+    if (this.#response().heldBytes === 0 || this.#options.commits?.()?.isPending) return;
     this.#server.release(this.#pass);
     this.#afterPassing(gate);
   }
 
-  readonly #pass = (bytes: Uint8Array): void => this.#client.send(bytes, this.#response.sequence);
+  readonly #pass = (bytes: Uint8Array): void => this.#client.send(bytes, this.#response().sequence);
 
   #afterPassing(gate: GateView): void {
-    const response = this.#response;
+    const response = this.#response();
     if (response.isAnswered && !this.#isSending) this.#endTurn(gate);
     else if (response.wantsFile || response.isLogin) this.#takeClientBytes(gate);
   }
 
   #endTurn(gate: GateView): void {
     this.#phase = 'idle';
-    this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response));
-    this.#server.cursors.answered(this.#response);
-    this.#commands.answered(this.#response, this.#client.stream.copyCommand);
+    this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response()));
+    this.#server.cursors.answered(this.#response());
+    this.#commands.answered(this.#response(), this.#client.stream.copyCommand);
     this.#client.stream.forgetCommand();
-    this.#options.admission?.answered(this.#response, this.#commands.latest.kind);
+    this.#options.admission?.answered(this.#response(), this.#commands.latest.kind);
     const isLoginEnd = this.#rule === null || this.#rule.shape === 'login';
     // The server closes the connection after a failed login, so the proxy does too.
-    const hasEnded = this.#server.isGone || this.#response.hasSessionEndError;
-    if (hasEnded || (isLoginEnd && this.#response.hasFailed)) {
+    const hasEnded = this.#server.isGone || this.#response().hasSessionEndError;
+    if (hasEnded || (isLoginEnd && this.#response().hasFailed)) {
       this.#end.close();
       return;
     }
@@ -300,11 +300,11 @@ export class SessionMachine {
     this.#takeClientBytes(gate);
   }
 
-  get #turn(): Turn {
+  #turn(): Turn {
     return {
       phase: this.#phase,
       client: this.#client.stream,
-      response: this.#response,
+      response: this.#response(),
       isLoggedIn: this.#isLoggedIn,
       isSending: this.#isSending,
       isCheck: this.#rule === checkRule,
@@ -314,13 +314,13 @@ export class SessionMachine {
 
   /** Processes the client's queued bytes until the session must wait. */
   #takeClientBytes(gate: GateView): void {
-    while (mayTake(this.#turn, gate)) {
+    while (mayTake(this.#turn(), gate)) {
       const run = this.#client.next(this.#phase === 'idle' ? this.#admit : null);
       if (run === null) break;
       this.#takeRun(run, gate);
       // A server may answer before it has read all, to say that the command is too large.
       const isEarlyAnswer =
-        this.#phase === 'turn' && this.#response.isReleased && this.#response.isAnswered;
+        this.#phase === 'turn' && this.#response().isReleased && this.#response().isAnswered;
       if (isEarlyAnswer && !this.#isSending) {
         this.#endTurn(gate);
         return;
@@ -385,12 +385,12 @@ export class SessionMachine {
     this.#phase = 'turn';
     this.#rule = rule;
     this.#isSending = false;
-    this.#response.begin(rule?.shape ?? 'login');
-    this.#effects.push({ kind: 'turn-started', head, isLogin: this.#response.isLogin, isStep });
+    this.#response().begin(rule?.shape ?? 'login');
+    this.#effects.push({ kind: 'turn-started', head, isLogin: this.#response().isLogin, isStep });
   }
 
   #beginCommand(run: Run, gate: GateView): void {
-    const { endCode, hasEscapes } = this.#response;
+    const { endCode, hasEscapes } = this.#response();
     const { prepared } = this.#commands;
     if (endCode !== null || prepared.isLostFor(run)) {
       this.#end.fail({ code: endCode ?? 'PROXY_NOT_EXECUTED' });
@@ -417,7 +417,7 @@ export class SessionMachine {
   /** Begins a command that the server answers. */
   #beginAnswered(run: Run, rule: CommandRule, gate: GateView): void {
     const text = this.#guard.textOf(run);
-    const isStep = this.#commands.begin(run, text, this.#response);
+    const isStep = this.#commands.begin(run, text, this.#response());
     if (this.#guard.needsScript) this.#commands.prepared.recordScripted();
     if (this.#commands.needsFormerServer(run)) {
       this.#end.fail({ code: 'PROXY_NOT_EXECUTED' });
@@ -451,14 +451,14 @@ export class SessionMachine {
     this.#own.cancel();
     this.#client.stream.rewindCommand();
     this.#guard.answered({ hasFailed: true, preparedId: 0 });
-    this.#response.begin('none');
+    this.#response().begin('none');
     this.#isSending = false;
     this.#phase = 'idle';
   }
 
   #arrive(arrival: SessionArrival, gate: GateView): void {
     this.#server.cursors.clear();
-    this.#response.offsetStatementIds(this.#commands.moved(arrival));
+    this.#response().offsetStatementIds(this.#commands.moved(arrival));
     this.#takeClientBytes(gate);
   }
 
@@ -486,16 +486,16 @@ export class SessionMachine {
       this.#end.fail(refusal);
       return;
     }
-    const isLoginPacket = this.#response.isLogin && !this.#isLoggedIn;
+    const isLoginPacket = this.#response().isLogin && !this.#isLoggedIn;
     if (isLoginPacket && run.length > this.#options.preAuthPacketBytesMax) {
       this.#end.fail({ code: 'PROXY_PACKET_TOO_LARGE' });
       return;
     }
-    if (this.#isSending && this.#server.cursors.take(run)) this.#response.expectOkAfterColumns();
+    if (this.#isSending && this.#server.cursors.take(run)) this.#response().expectOkAfterColumns();
     this.#server.send(run.bytes);
     if (!run.isLast) return;
     this.#isSending = false;
     // An empty packet ends the file that the server asked for.
-    if (this.#response.wantsFile && run.isFirst && run.length === 0) this.#response.fileSent();
+    if (this.#response().wantsFile && run.isFirst && run.length === 0) this.#response().fileSent();
   }
 }

@@ -115,14 +115,14 @@ export class TransactionSteps {
     this.#confirmed = 'nothing';
   }
 
-  get #confirming(): Confirming {
+  #confirming(): Confirming {
     if (this.#choice === true) return 'once';
     const ofAccount = this.#ofAccount();
     return this.#choice === false && ofAccount === 'once' ? 'each' : ofAccount;
   }
 
   #maySkipRound({ code, kind }: StepCommand, isAutocommit: boolean): boolean {
-    const confirming = this.#confirming;
+    const confirming = this.#confirming();
     const inTransaction = this.#wasInTransaction;
     if (confirming === 'each') return false;
     if (kind === 'begin') return !inTransaction;
@@ -142,7 +142,7 @@ export class TransactionSteps {
   #readSettings({ code, kind, text }: StepCommand): void {
     if (text === null) return;
     const isSet = kind === 'set';
-    if (!isSet && !(this.#confirming === 'once' && text.includes(atSign))) return;
+    if (!isSet && !(this.#confirming() === 'once' && text.includes(atSign))) return;
     const sql = fromUtf8(text);
     if (choiceName.test(sql)) this.#choice = code === CommandCode.query && choiceOn.test(sql);
     if (!isSet || !isolation.test(sql)) return;

@@ -68,7 +68,7 @@ export class LeaderChange {
 
   /** The work that must not begin now, because the session is leaving its server or has left it. */
   get hold(): Hold {
-    if (!this.#isOnPrimary) return this.#wait === null ? 'nothing' : 'statements';
+    if (!this.#isOnPrimary()) return this.#wait === null ? 'nothing' : 'statements';
     // The main thread may close the gate and lift its hold just after the session found it open.
     return this.#host.isHandingOver ? 'statements' : this.#host.gate.hold;
   }
@@ -131,7 +131,7 @@ export class LeaderChange {
   part(poll: 'first' | 'next' | 'last'): void {
     const { machine } = this.#session;
     if (poll === 'first') this.#latest = 'nothing';
-    if (!this.#isOnPrimary || (poll !== 'last' && this.#latest === 'nothing')) return;
+    if (!this.#isOnPrimary() || (poll !== 'last' && this.#latest === 'nothing')) return;
     if (poll === 'last') this.#announceSwitchover();
     if (!machine.mayPart || this.#mayMove) return;
     if (poll === 'last' || this.#latest === 'pause') this.#giveUp(this.#whyNotMovable);
@@ -143,7 +143,7 @@ export class LeaderChange {
    * out of the pause.
    */
   announceEarly(): void {
-    const isDue = this.#isAnnouncementDue && this.#latest === 'nothing' && this.#isOnPrimary;
+    const isDue = this.#isAnnouncementDue() && this.#latest === 'nothing' && this.#isOnPrimary();
     if (isDue && this.#mayMove) this.#announce();
   }
 
@@ -211,7 +211,7 @@ export class LeaderChange {
     if (this.#postponed !== null && nowMs >= this.#postponed.untilMs)
       this.#runMove(this.#postponed.from);
     this.#move?.reconsider();
-    if (this.#move !== null && this.#isAnnouncementDue) this.#announce();
+    if (this.#move !== null && this.#isAnnouncementDue()) this.#announce();
     const isOverdue =
       this.#dueMs !== null && nowMs >= Math.max(this.#dueMs, this.#switchoverUntilMs);
     if (isOverdue && this.#wait !== 'last-word') this.#reportEnd('its client has waited too long');
@@ -234,12 +234,12 @@ export class LeaderChange {
     this.#forgetMovedId = null;
   }
 
-  get #isOnPrimary(): boolean {
+  #isOnPrimary(): boolean {
     return this.#session.server()?.isLocalPrimary === true;
   }
 
   get #mayMove(): boolean {
-    const isServed = this.#isOnPrimary || this.#session.server()?.isFramed === true;
+    const isServed = this.#isOnPrimary() || this.#session.server()?.isFramed === true;
     return isServed && this.#session.machine.isAtMovablePoint && this.obstacle === null;
   }
 
@@ -247,19 +247,19 @@ export class LeaderChange {
     return this.obstacle ?? 'it was in the middle of a command that cannot be sent again';
   }
 
-  get #isClientWaiting(): boolean {
+  #isClientWaiting(): boolean {
     const { isClientSilent, phase } = this.#session.machine;
     return !isClientSilent || phase === 'turn';
   }
 
   /** An announcement is repeated well before it expires. */
-  get #isAnnouncementDue(): boolean {
+  #isAnnouncementDue(): boolean {
     const { limits, nowMs } = this.#host;
     return this.#session.isForwarded && nowMs - this.#announcedAtMs >= limits.failoverWaitMs / 4;
   }
 
   #announceSwitchover(): void {
-    if (this.#host.isHandingOver && this.#isAnnouncementDue && this.#mayMove) this.#announce();
+    if (this.#host.isHandingOver && this.#isAnnouncementDue() && this.#mayMove) this.#announce();
   }
 
   /** Makes the node that has forwarded the session wait for its state. */
@@ -275,7 +275,7 @@ export class LeaderChange {
   }
 
   #hurryIfClientWaits(): void {
-    if (this.#dueMs !== null || !this.#isClientWaiting) return;
+    if (this.#dueMs !== null || !this.#isClientWaiting()) return;
     const { limits, nowMs } = this.#host;
     this.#dueMs = nowMs + (this.#wait === 'move' ? limits.failoverWaitMs : finalResponseMs);
     if (this.#postponed !== null) this.#runMove(this.#postponed.from);

@@ -43,7 +43,7 @@ export class RoundQueue {
       if (this.#waiting.size === 0) return;
       this.#gate.announceWaiting(this.#worker);
       // As in `add`, a missed confirmation would leave the last response waiting forever.
-    } while (this.#hasConfirmed);
+    } while (this.#hasConfirmed());
   }
 
   #release(): void {
@@ -54,7 +54,7 @@ export class RoundQueue {
     }
   }
 
-  get #hasConfirmed(): boolean {
+  #hasConfirmed(): boolean {
     for (const round of this.#waiting.keys()) if (this.#gate.isConfirmed(round)) return true;
     return false;
   }

@@ -78,7 +78,7 @@ export class Session {
 
   /** The session runs a statement on the local primary, or has a transaction open there. */
   get isBusyOnPrimary(): boolean {
-    return this.#isOnPrimary && this.#state === 'open' && this.#machine.isBusy;
+    return this.#isOnPrimary() && this.#state === 'open' && this.#machine.isBusy;
   }
 
   get isGreeted(): boolean {
@@ -90,7 +90,7 @@ export class Session {
   }
 
   get isLoggingInOnPrimary(): boolean {
-    return this.#isOnPrimary && !this.#machine.isLoggedIn;
+    return this.#isOnPrimary() && !this.#machine.isLoggedIn;
   }
 
   /** The entry for the list of sessions; null unless it is logged in at the local server. */
@@ -99,7 +99,7 @@ export class Session {
     const isLocal = this.#state === 'open' && this.#server?.isLocal === true;
     if (!isLocal || !this.#machine.isLoggedIn || connectionId === null) return null;
     const who = { connectionId, user, client: this.#client.peer, isSecure: this.#tls !== null };
-    const fate = this.#isOnPrimary ? this.leaderChange.forecast : {};
+    const fate = this.#isOnPrimary() ? this.leaderChange.forecast : {};
     return { ...who, ...fate, busyMs: this.#times.busyMs, port: accessOf(this.port) };
   }
 
@@ -222,7 +222,7 @@ export class Session {
     return { origin: this.#client.origin, tls: () => this.#tls };
   }
 
-  get #isOnPrimary(): boolean {
+  #isOnPrimary(): boolean {
     return this.#server?.isLocalPrimary === true;
   }
 
@@ -231,7 +231,7 @@ export class Session {
       ...machineSettings(this.port, this.#host, () => this.#server),
       inquirer: () => this.leaderChange.inquirer,
       admission: this.#admission,
-      commits: () => (this.#isOnPrimary ? this.#confirmation.commits : null),
+      commits: () => (this.#isOnPrimary() ? this.#confirmation.commits : null),
       hasCapacityFor,
       forwardedTls: () => forwardedTlsOf(this.binding, this.#tls),
     });
@@ -354,7 +354,7 @@ export class Session {
   }
 
   #view(): GateView {
-    const mayLeave = !this.#isOnPrimary || this.#machine.isReleased || this.#confirmation.isGiven;
+    const mayLeave = !this.#isOnPrimary() || this.#machine.isReleased || this.#confirmation.isGiven;
     return gateView(this.leaderChange.hold, mayLeave);
   }
 
@@ -442,7 +442,7 @@ export class Session {
     this.leaderChange.commandBegun();
     this.#host.idleWatch.commandBegun(this);
     this.#server?.beginCommand();
-    if (this.#isOnPrimary) this.#confirmation.begin(head, { isStep });
+    if (this.#isOnPrimary()) this.#confirmation.begin(head, { isStep });
     if (this.#machine.isLoggedIn) this.#times.commandBegun();
   }
 
@@ -450,7 +450,7 @@ export class Session {
     this.#server?.endCommand();
     this.#confirmation.end();
     const { connectionId } = this.#machine.login;
-    if (this.#isOnPrimary && connectionId !== null) this.#confirmation.learn(connectionId);
+    if (this.#isOnPrimary() && connectionId !== null) this.#confirmation.learn(connectionId);
     this.#times.turnEnded(this.#machine);
     this.#host.settled();
   }

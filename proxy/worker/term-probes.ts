@@ -87,7 +87,7 @@ export class TermProbes {
   #agreed(link: ProbeLink): void {
     const round = this.#rounds.agreed(link);
     if (round === null) return;
-    if (!this.#isQuorumCurrent) {
+    if (!this.#isQuorumCurrent()) {
       this.#fallBack();
       return;
     }
@@ -97,7 +97,7 @@ export class TermProbes {
   }
 
   /** The leader counts itself. Its view comes by a message, so only shared memory is current. */
-  get #isQuorumCurrent(): boolean {
+  #isQuorumCurrent(): boolean {
     const { gate } = this.#options;
     const { term, membershipIndex } = gate.raftPosition;
     const isSameTerm = term === this.quorum.term && gate.term === this.quorum.term;

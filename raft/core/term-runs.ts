@@ -36,7 +36,7 @@ export class TermRuns {
   }
 
   get last(): EntryId {
-    return { term: this.#newest.term, index: this.#lastIndex };
+    return { term: this.#newest().term, index: this.#lastIndex };
   }
 
   /** The term at `index`, from the base on; null before it and past the last. */
@@ -47,9 +47,9 @@ export class TermRuns {
 
   /** Appends entries of one term, up to `lastIndex`. */
   extend(runTerm: Term, lastIndex: LogIndex): void {
-    if (runTerm < this.#newest.term) fail(`term ${runTerm} behind term ${this.#newest.term}`);
+    if (runTerm < this.#newest().term) fail(`term ${runTerm} behind term ${this.#newest().term}`);
     if (lastIndex <= this.#lastIndex) fail(`index ${lastIndex} behind index ${this.#lastIndex}`);
-    if (runTerm > this.#newest.term) {
+    if (runTerm > this.#newest().term) {
       this.#runs.push({ term: runTerm, firstIndex: logIndex(this.#lastIndex + 1) });
     }
     this.#lastIndex = lastIndex;
@@ -58,7 +58,7 @@ export class TermRuns {
   /** Forgets everything from `index` on. */
   truncateFrom(index: LogIndex): void {
     assert(index > this.base.index && index <= this.#lastIndex, `no entry ${index} to truncate`);
-    while (this.#newest.firstIndex >= index) this.#runs.pop();
+    while (this.#newest().firstIndex >= index) this.#runs.pop();
     this.#lastIndex = logIndex(index - 1);
   }
 
@@ -93,7 +93,7 @@ export class TermRuns {
     return { term: this.#at(position).term, index: logIndex(at) };
   }
 
-  get #newest(): TermRun {
+  #newest(): TermRun {
     return this.#at(this.#runs.length - 1);
   }
 

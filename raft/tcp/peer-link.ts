@@ -74,7 +74,7 @@ export class PeerLink {
 
   /** The message is dropped if the link is down or its queue is full. */
   send(message: Message): void {
-    if (this.#isOutdated) this.#stream?.close('nodes speak TLS alone');
+    if (this.#isOutdated()) this.#stream?.close('nodes speak TLS alone');
     else this.#queue?.push(message);
   }
 
@@ -83,7 +83,7 @@ export class PeerLink {
   }
 
   /** Whether the link is plaintext although that is no longer allowed. */
-  get #isOutdated(): boolean {
+  #isOutdated(): boolean {
     const { security } = this.#options;
     return this.#channel === 'plain' && security !== null && security.plainLinks.rule !== 'allowed';
   }

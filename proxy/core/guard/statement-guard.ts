@@ -234,7 +234,7 @@ export class StatementGuard {
     if (this.#tokens.length === 0 && this.#program === null) this.#statements += 1;
     this.#tokens.push(token);
     this.#spans.push(span);
-    if (this.#isFull) this.#checkEarly();
+    if (this.#isFull()) this.#checkEarly();
     const [first] = this.#tokens;
     if (first === undefined || this.#program !== null) return;
     const isInsert = first.text === 'insert' || first.text === 'replace';
@@ -242,7 +242,7 @@ export class StatementGuard {
     else if (isInsert && token.kind !== 'name' && rowWords.has(token.text)) this.#checkEarly();
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return (
       this.#tokens.length >= (this.#tokens[0]?.text === 'create' ? createTokensMax : tokensMax)
     );
@@ -273,14 +273,14 @@ export class StatementGuard {
 
   /** Parses a text in this session's dialect, without checking it. */
   parse(sql: string): Statement {
-    return new Statement(tokensOf(sql, this.#known), this.#context);
+    return new Statement(tokensOf(sql, this.#known), this.#context());
   }
 
   #statement(from = 0): Statement {
-    return new Statement(from === 0 ? this.#tokens : this.#tokens.slice(from), this.#context);
+    return new Statement(from === 0 ? this.#tokens : this.#tokens.slice(from), this.#context());
   }
 
-  get #context(): GuardContext {
+  #context(): GuardContext {
     const { access, ordinaryUser, reservedUsers, serverSettings } = this.#options;
     return {
       access,
@@ -319,7 +319,7 @@ export class StatementGuard {
 
   /** Whether the statement changes cluster-wide settings, and a script can take its place. */
   #recordSettings(statement: Statement): boolean {
-    if (!this.#isWhole || this.#statements > 1 || this.#isFull) return false;
+    if (!this.#isWhole || this.#statements > 1 || this.#isFull()) return false;
     this.#settings = clusterAssignments(statement).map(({ name, valueAt }) => ({
       name,
       start: this.#spans[valueAt.first]?.start ?? 0,

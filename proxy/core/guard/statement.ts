@@ -47,7 +47,7 @@ export class Statement {
 
   /** The index of the keyword that names the kind of object in a CREATE, ALTER or DROP. */
   get kindAt(): number {
-    return this.#head?.kindAt ?? 1;
+    return this.#head()?.kindAt ?? 1;
   }
 
   /** The kind of object, such as `table`. */
@@ -57,10 +57,10 @@ export class Statement {
 
   /** The index after the name of the object that is created, altered or dropped. */
   get afterObject(): number {
-    return this.afterName(this.#head?.nameAt ?? 2);
+    return this.afterName(this.#head()?.nameAt ?? 2);
   }
 
-  get #head(): DdlHead | null {
+  #head(): DdlHead | null {
     return readDdlHead((at) => this.word(at) || this.mark(at));
   }
 
