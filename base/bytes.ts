@@ -33,6 +33,8 @@ export function fromUtf8(bytes: Uint8Array): string {
 
 /** One character for each byte, whatever character set the bytes are in. */
 export function fromLatin1(bytes: Uint8Array): string {
+  // One call makes a flat string, where the loop makes a chain of pieces.
+  if (bytes.length <= 256) return Reflect.apply(String.fromCharCode, null, bytes);
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);
   return text;

@@ -25,6 +25,8 @@ interface OnReadKeys {
 const trialMs = 2000;
 /** All sockets of a thread read into this buffer, and each read is copied out at once. */
 const readBuffer = new Uint8Array(64 * 1024);
+/** V8 would give a small array memory outside its heap before a system call can read it. */
+const smallWrite = new Uint8Array(128);
 /** Null until the trial has passed in this thread. */
 let provenKeys: OnReadKeys | null = null;
 
@@ -83,7 +85,9 @@ function writeDirectly(socket: Socket, fd: number): void {
 /** The stream waits for a full socket, and reports a broken one. */
 function tryWrite(fd: number, bytes: Uint8Array): number {
   try {
-    return writeSync(fd, bytes);
+    if (bytes.length > smallWrite.length) return writeSync(fd, bytes);
+    smallWrite.set(bytes);
+    return writeSync(fd, smallWrite, 0, bytes.length);
   } catch {
     return 0;
   }

@@ -14,6 +14,7 @@ const textAt = 3;
 
 /** Whether the ERR reports a shutdown or a new primary. An idle client can simply be closed. */
 export function isShutdown(packet: Uint8Array): boolean {
+  if (packet[wireHeaderBytes] !== ResponseHeader.err) return false;
   return numberOf(packet.subarray(wireHeaderBytes)) === shutdown;
 }
 

@@ -1,4 +1,4 @@
-import { ByteReader } from '../../../base/bytes.ts';
+import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
 import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { decodeEntryPayload } from '../../formats/binlog/entry-payload.ts';
 import {
@@ -13,6 +13,7 @@ import {
   type QueryEvent,
   queryHeadBytesMax,
   readQueryEvent,
+  skipQueryHead,
 } from '../../formats/binlog/statement-events.ts';
 
 /** A statement follows the GTID event, or the BEGIN after that in `CREATE TABLE … SELECT`. */
@@ -28,16 +29,19 @@ export function readStatement(entry: Pick<Entry, 'kind' | 'payload'>): Replicate
   let at = 0;
   for (let count = 0; count < eventsMax && at + eventHeaderBytes <= events.length; count += 1) {
     const { type, eventSize } = decodeEventHeader(events, at);
-    const body = events.subarray(at + eventHeaderBytes, at + eventSize - eventChecksumBytes);
+    const bodyAt = at + eventHeaderBytes;
     at += eventSize;
     if (type !== EventType.query) continue;
+    const body = events.subarray(bodyAt, at - eventChecksumBytes);
     const isCut = at > events.length;
     if (isCut && body.length < queryHeadBytesMax) {
       return { schema: '', text: '', hasUndecoded: false, isCut };
     }
-    const query = readQueryEvent(new ByteReader(body));
-    const firstWord = String.fromCharCode(...query.statement.subarray(0, 10));
-    if (!transactionControl.test(firstWord)) return { ...textOf(query), isCut };
+    const reader = new ByteReader(body);
+    skipQueryHead(reader);
+    const firstWord = fromLatin1(reader.bytes(Math.min(reader.left, 10)));
+    if (!transactionControl.test(firstWord))
+      return { ...textOf(readQueryEvent(new ByteReader(body))), isCut };
   }
   return null;
 }

@@ -168,13 +168,15 @@ export class ResponseStream {
       if (!this.#takePacket()) return null;
       const replacement = this.#replacement();
       if (replacement === null) continue;
-      parts.push(walker.head.subarray(copiedTo, walker.headAt - wireHeaderBytes));
+      const packetAt = walker.headAt - wireHeaderBytes;
+      if (packetAt > copiedTo) parts.push(walker.head.subarray(copiedTo, packetAt));
       parts.push(encodePacket(replacement, walker.sequence));
       copiedTo = walker.headAt + walker.length;
     }
-    return copiedTo === 0
-      ? walker.walked
-      : concatBytes([...parts, walker.walked.subarray(copiedTo)]);
+    const { walked } = walker;
+    if (copiedTo === 0) return walked;
+    if (copiedTo < walked.length) parts.push(walked.subarray(copiedTo));
+    return concatBytes(parts);
   }
 
   #takePacket(): boolean {
