@@ -29,7 +29,7 @@ export interface AcceptedBatch {
   readonly begunRuns: readonly TermRun[];
 }
 
-/** Reports the end of a write, with null or its error. It is never called before `write` returns. */
+/** Reports the end of a write, with null or its error. It is always called later. */
 export type Done = (error: unknown) => void;
 
 interface QueuedWrite {

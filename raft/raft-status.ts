@@ -84,7 +84,7 @@ function isSameView(left: MemberView, right: MemberView): boolean {
     left.installingIndex === right.installingIndex &&
     left.membership === right.membership &&
     left.memberKind === right.memberKind &&
-    left.waitsFor?.join() === right.waitsFor?.join() &&
+    (left.waitsFor === right.waitsFor || String(left.waitsFor) === String(right.waitsFor)) &&
     left.isRemoved === right.isRemoved &&
     left.peers.length === right.peers.length
   );

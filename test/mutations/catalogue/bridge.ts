@@ -222,8 +222,9 @@ export const bridgeMutations: readonly Mutation[] = [
       },
       {
         file: 'mysql-bridge/replication/intake/binlog-intake.ts',
-        find: "if (status.role !== 'leader' || status.term !== mode.term) {",
-        replace: "if (status.role !== 'leader' && status.term < mode.term) {",
+        find: "if (status.role !== 'leader' || status.term !== mode.term) this.#endLeadership();",
+        replace:
+          "if (status.role !== 'leader' || status.term !== mode.term) this.#onCommit(status.commitIndex, mode.term);",
       },
     ],
     scenario: 'cluster',

@@ -20,7 +20,7 @@ export const proxyMutations: readonly Mutation[] = [
     edits: [
       {
         file: sessionFile,
-        find: 'const mayLeave = !this.#isOnPrimary || this.#machine.isReleased || this.#confirmation.isGiven;',
+        find: 'const mayLeave = !this.#isOnPrimary() || this.#machine.isReleased || this.#confirmation.isGiven;',
         replace: 'const mayLeave = true;',
       },
     ],
@@ -122,7 +122,7 @@ export const proxyMutations: readonly Mutation[] = [
         file: sessionFile,
         find: 'if (this.#hasPermission() && this.#host.isStillWanted(binding, this.port, isNew)) return;',
         replace:
-          'if (this.#isOnPrimary || (this.#hasPermission() && this.#host.isStillWanted(binding, this.port, isNew))) return;',
+          'if (this.#isOnPrimary() || (this.#hasPermission() && this.#host.isStillWanted(binding, this.port, isNew))) return;',
       },
       {
         file: 'proxy/worker/session-table.ts',

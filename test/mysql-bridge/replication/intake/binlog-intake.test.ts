@@ -150,13 +150,7 @@ test('a commit confirms leadership before its ack is sent, and only while this n
 
   node.commitTransaction(1n);
   node.raft.commit();
-  expect(node.rounds).toEqual([
-    'proposing',
-    // The status has changed: there is an entry more.
-    'committed 0 in 2 after 0 acks',
-    'proposed 1',
-    'committed 1 in 2 after 0 acks',
-  ]);
+  expect(node.rounds).toEqual(['proposing', 'proposed 1', 'committed 1 in 2 after 0 acks']);
   expect(node.acks).toHaveLength(1);
 
   node.commitTransaction(2n);
