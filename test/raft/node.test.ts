@@ -84,6 +84,29 @@ test('a proposal is answered at once, after everything that arrived before it', 
   expect(kindsOf(machine.inputs)).toEqual(['message', 'propose']);
 });
 
+test('a commit is reported ahead of the status, and not once the same turn has deposed the leader', async () => {
+  const { node, machine } = await open();
+  const calls: string[] = [];
+  node.onChange(({ commitIndex }) => calls.push(`status ${commitIndex}`));
+  node.onCommit((index, inTerm) => calls.push(`commit ${index} in ${inTerm}`));
+  machine.onStep = (input) => {
+    if (input.kind !== 'applied') {
+      machine.become({ role: 'follower' });
+      return [];
+    }
+    machine.become({ commitIndex: input.index });
+    return [{ kind: 'committed', commitIndex: input.index }];
+  };
+
+  node.setApplied(logIndex(7));
+  await settled();
+  node.setApplied(logIndex(8));
+  node.setElectable(false);
+  await settled();
+
+  expect(calls).toEqual([`commit 7 in ${leaderStatus.term}`, 'status 7', 'status 8']);
+});
+
 test('a refused proposal says why and who leads', async () => {
   const { node, machine } = await open();
   const refuse = (reason: 'not-leader' | 'transferring' | 'too-many-in-flight'): void => {
