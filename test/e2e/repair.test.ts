@@ -100,8 +100,9 @@ test('replicas that stop at a row which the primary has lost keep it until an op
 
 test('the table of a retried transaction is compared, and the server that ran the original is right', async () => {
   await run(
-    'CREATE TABLE bank.gauge (n INT)',
-    'INSERT INTO bank.gauge VALUES (-1), (0)',
+    // Without the unique index, replicas on MySQL 8 get inserts and deletes, which need no retry.
+    'CREATE TABLE bank.gauge (n INT, code INT UNIQUE)',
+    'INSERT INTO bank.gauge (n) VALUES (-1), (0)',
     `CREATE FUNCTION bank.put(v INT) RETURNS INT DETERMINISTIC
        BEGIN UPDATE bank.gauge SET n = v WHERE n >= 0; RETURN 1; END`,
   );
