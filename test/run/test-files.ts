@@ -51,6 +51,7 @@ const longest: readonly string[] = [
   'released-upgrade',
   'released-data',
   'released-backups',
+  'slow-copies',
   'clones',
   'check',
   'faults-mixed',
