@@ -4,7 +4,7 @@ import { ByteWriter } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
 import { replaceFile } from '../base/durable-files.ts';
 import { codeOf } from '../base/errors.ts';
-import { type Done } from './accepted-log.ts';
+import type { Done } from './accepted-log.ts';
 import { logStoreCorrupt } from './errors.ts';
 import {
   type DurableMark,

@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { totalLength } from '../../base/bytes.ts';
 import type { LogIndex } from '../../raft/core/types.ts';
-import { type Done } from '../accepted-log.ts';
+import type { Done } from '../accepted-log.ts';
 import type { BatchOperation, Engine } from '../engine.ts';
 import { isOutOfSpace } from '../errors.ts';
 import { checkpointKey, segmentKey } from '../keys.ts';

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { totalLength } from '../../base/bytes.ts';
 import { syncDirectory } from '../../base/durable-files.ts';
-import { type Done } from '../accepted-log.ts';
+import type { Done } from '../accepted-log.ts';
 
 /** For a larger batch, the time to transfer its bytes outweighs the cost of growing the file. */
 const smallBatchBytesMax = 64 * 1024;
