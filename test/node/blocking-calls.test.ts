@@ -27,7 +27,10 @@ const allowed = {
     'mysql-bridge/replication/space/server-inspection.ts',
     'node/ports.ts',
   ],
-  'for a descriptor that does not block, or at the exit': ['base/queued-output.ts'],
+  'for a descriptor that does not block, or at the exit': [
+    'base/direct-socket.ts',
+    'base/queued-output.ts',
+  ],
   'before Raft runs, or in a command': [
     'base/durable-files.ts',
     'base/file-reader.ts',
