@@ -286,7 +286,7 @@ export class ByteWriter {
   }
 
   lengthEncodedText(text: string): this {
-    return this.#shortAscii(text) ? this : this.lengthEncodedBytes(utf8(text));
+    return this.lengthEncodedBytes(utf8(text));
   }
 
   /** Returns the written bytes. The writer must not be used afterwards. */
@@ -296,27 +296,6 @@ export class ByteWriter {
     return this.#length <= inlineBytesMax
       ? this.#bytes.slice(0, this.#length)
       : this.#bytes.subarray(0, this.#length);
-  }
-
-  /**
-   * The fast path for short ASCII text, where a `TextEncoder` costs more than the encoding. Returns
-   * false, with nothing written, for any other text.
-   */
-  #shortAscii(text: string): boolean {
-    if (text.length > inlineBytesMax) return false;
-    const start = this.#length;
-    let at = this.#reserve(1 + text.length);
-    this.#bytes[at] = text.length;
-    for (let index = 0; index < text.length; index += 1) {
-      const code = text.charCodeAt(index);
-      if (code > 0x7f) {
-        this.#length = start;
-        return false;
-      }
-      at += 1;
-      this.#bytes[at] = code;
-    }
-    return true;
   }
 
   /** Returns the offset to write at. It may replace `#bytes`, so call it before reading that. */

@@ -1,4 +1,4 @@
-import { BytesError, concatBytes } from '../../../base/bytes.ts';
+import { BytesError, concatBytes, u32At } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { BinlogError } from './binlog-error.ts';
 import { isChecksumRight } from './checksum.ts';
@@ -134,9 +134,7 @@ export class EventScanner {
 
   #end(current: Current): void {
     const { header, headParts, crc } = current;
-    const [a = 0, b = 0, c = 0, d = 0] = this.#checksum;
-    const stored = (a | (b << 8) | (c << 16) | (d << 24)) >>> 0;
-    if (stored !== crc) throw wrongChecksum(header);
+    if (u32At(this.#checksum, 0) !== crc) throw wrongChecksum(header);
     this.#current = null;
     this.#sink.onEventEnd(header, concatBytes(headParts));
   }
