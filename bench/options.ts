@@ -57,7 +57,7 @@ How much:
   --threads 1,16,64       sessions of each load
   --clients 1,16,64,256   clients of each load on Raft alone
   --seconds 2             length of each load in each round
-  --warm-up 20            seconds for which binraft works in commit before it is measured
+  --warm-up 20            seconds of load before commit measures binraft; repeated while its rate rises
   --rounds 3              how often each contender is measured
   --faults 15             how often each kind of failover is measured, over all rounds
 

@@ -9,7 +9,7 @@ import {
   near,
   type Profile,
 } from '../core/profiles.ts';
-import { metric } from '../core/sample.ts';
+import { type Metric, metric, metricFormats } from '../core/sample.ts';
 import { inSlices, isSlowed, type Load, type LoadPlan, loadsOf } from '../slices/loads.ts';
 import type { SysbenchTest } from '../sysbench.ts';
 import { startLastRelease, startThreeNodes } from '../systems/binraft.ts';
@@ -31,7 +31,7 @@ const hopsTitle =
   'limit: one MySQL, acknowledged when two of three processes of Node have synced its binlog; no Raft, proxy or replica';
 const usualThreads = 16;
 /** The peers compile nothing while they run, and only have caches to fill. */
-const peerWarmUpSecondsMax = 2;
+const peerWarmUpSecondsMax = 6;
 
 /** Compares quorum commits with MySQL's own kinds of replication, and with a single server. */
 export function commitComparison(options: ComparisonOptions): Comparison {
@@ -47,7 +47,10 @@ export function commitComparison(options: ComparisonOptions): Comparison {
       ...bars(insert, near, group, { 1: 1.15, 16: 1.15, 64: 1.1 }),
       ...bars(insert, loopback, durable, { 1: 1.2, 16: 2, 64: 2.2 }),
       ...bars(readWrite, loopback, routed, { 1: 0.8, 16: 0.95, 64: 0.95 }),
-      ...bars(insert, loopback, lastRelease.name, { 1: 1, 16: 1, 64: 1 }),
+      ...bars(insert, loopback, lastRelease.name, { 1: 1.4, 16: 1.25, 64: 1 }),
+      ...bars(readWrite, loopback, lastRelease.name, { 16: 1.15 }),
+      ...[16, 64].map((x) => groupBar(x, 'sustained', { kind: 'at least', value: 1.1 })),
+      groupBar(1, 'medianMs', { kind: 'at most', value: 1 }),
       ...bars(readWrite, far, group, { 1: 0.65 }),
       ...bars(readWrite, farWithOwnDisk, group, { 1: 0.65 }),
     ],
@@ -191,4 +194,19 @@ function bars(
       unit: '',
     };
   });
+}
+
+/** A limit on another metric of inserts, divided by that of Group Replication. */
+function groupBar(x: number, name: Metric, limit: Bar['limit']): Bar {
+  return {
+    title: `${insert}, ${sessionsText(x)}: ${metricFormats[name].title}, to ${group}`,
+    subject: {
+      kind: 'ratio',
+      statistic: metric(name),
+      ours: { contender: ours, measure: insert, x },
+      theirs: { contender: group, measure: insert, x },
+    },
+    limit,
+    unit: '',
+  };
 }

@@ -55,6 +55,7 @@ export const metricNames = [
   'lagSeconds',
   'takeOverSeconds',
   'slowestMs',
+  'medianMs',
 ] as const;
 export type Metric = (typeof metricNames)[number];
 
@@ -106,6 +107,8 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   /** The best replica's estimate of the time that it needs to become the primary. */
   takeOverSeconds: { title: 'estimate to take over', unit: 's', digits: 1 },
   slowestMs: { title: 'slowest', unit: 'ms', digits: 0 },
+  /** Only slices have it, so that a ratio of latencies gets an interval. */
+  medianMs: { title: 'median latency', unit: 'ms', digits: 2 },
 };
 
 /** A sample with its contender and round. */

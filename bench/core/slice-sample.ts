@@ -1,4 +1,5 @@
 import { countOf, type Distribution, pooled } from '../../base/distribution.ts';
+import { nearestRank } from '../../base/nearest-rank.ts';
 import type { Sample } from './sample.ts';
 
 /** What was counted while one contender had its load for a moment. */
@@ -37,6 +38,10 @@ export function sampleOfSlices(slices: readonly Slice[]): Omit<Sample, 'measure'
     slices: slices.map((slice) => ({
       throughput: rounded(countOf(slice.latenciesMs) / slice.seconds),
       overhead: rounded(slice.hostMicroseconds / slice.serverMicroseconds),
+      sustained: rounded(
+        countOf(slice.latenciesMs) / (slice.seconds + (slice.catchUpMs ?? 0) / 1000),
+      ),
+      medianMs: rounded(nearestRank(slice.latenciesMs, 0.5) ?? 0),
     })),
   };
 }

@@ -8,6 +8,7 @@ import { loopback } from '../core/profiles.ts';
 import { idleMeasure, type TurnSample } from '../core/sample.ts';
 import type { Settings } from '../core/settings.ts';
 import { type Slice, sampleOfSlices } from '../core/slice-sample.ts';
+import { isSteady } from '../core/steady-rate.ts';
 import type { Turn } from '../environment.ts';
 import { failureText } from '../errors.ts';
 import { benchPorts } from '../ports.ts';
@@ -20,6 +21,7 @@ import { type SlicedLoad, WarmSystem } from './warm-system.ts';
 const sliceMs = 500;
 const warmUpThreads = 16;
 const warmUpSlices = 16;
+const warmUpPassesMax = 4;
 const idleSliceMs = 2000;
 const idleSlicesPerRound = 3;
 const stolenShareMax = 0.05;
@@ -120,25 +122,34 @@ export class SliceRun {
    * that is measured first comes last.
    */
   async #warmUp(): Promise<void> {
-    const testsOf = ({ slices }: Entrant): ReadonlySet<Load['test']> =>
-      new Set(slices.loads.map(({ test }) => test));
     const tests = new Set(this.#entrants.flatMap((entrant) => [...testsOf(entrant)]));
     for (const test of [...tests].reverse()) {
       await using opened = new AsyncDisposableStack();
       const entrants = this.#entrants.filter((entrant) => testsOf(entrant).has(test));
-      const sessions = await this.#open(
-        entrants,
-        { test, threads: warmUpThreads },
-        'warm up',
-        opened,
-      );
-      for (let slice = 0; slice < warmUpSlices; slice += 1) {
-        for (const [entrant, open] of shuffled([...sessions], this.#random)) {
-          const ms = (entrant.slices.warmUpSeconds * 1000) / testsOf(entrant).size / warmUpSlices;
-          await this.#attempt(entrant, 'warm up', () => open.slice(ms));
-        }
+      let rising = await this.#open(entrants, { test, threads: warmUpThreads }, 'warm up', opened);
+      for (let pass = 0; pass < warmUpPassesMax && rising.size > 0; pass += 1)
+        rising = await this.#warmUpPass(rising);
+      for (const { name } of rising.keys())
+        this.#notes.add(`${name}: the rate of ${test} was still rising after the warm-up`);
+    }
+  }
+
+  /** Returns the sessions whose rate still rises. */
+  async #warmUpPass(
+    sessions: ReadonlyMap<Entrant, SlicedLoad>,
+  ): Promise<ReadonlyMap<Entrant, SlicedLoad>> {
+    const arms = [...sessions].map(([entrant, open]) => ({ entrant, open, rates: [] as number[] }));
+    for (let slice = 0; slice < warmUpSlices; slice += 1) {
+      for (const { entrant, open, rates } of shuffled(arms, this.#random)) {
+        const ms = (entrant.slices.warmUpSeconds * 1000) / testsOf(entrant).size / warmUpSlices;
+        await this.#attempt(entrant, 'warm up', async () => {
+          const { latenciesMs, seconds } = await open.slice(ms);
+          rates.push(countOf(latenciesMs) / seconds);
+        });
       }
     }
+    const rising = arms.filter(({ rates }) => rates.length === warmUpSlices && !isSteady(rates));
+    return new Map(rising.map(({ entrant, open }) => [entrant, open]));
   }
 
   async #open(
@@ -271,6 +282,10 @@ export class SliceRun {
       secondsLeft: planned - passed,
     });
   }
+}
+
+function testsOf({ slices }: Entrant): ReadonlySet<Load['test']> {
+  return new Set(slices.loads.map(({ test }) => test));
 }
 
 function titleOf(load: Load): string {

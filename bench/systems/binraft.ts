@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { unlessAborted } from '../../base/unless-aborted.ts';
 import { newAuthority } from '../../base/x509.ts';
+import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { ReleasedProgram } from '../../test/support/released-program.ts';
 import { joined } from '../../tools/local/kept-settings.ts';
@@ -103,9 +104,11 @@ export async function startCluster(
       launcher: turn.launcher,
       signal: turn.signal,
       args: ['--reads', options.reads],
-      // Earlier releases do not turn the statistics on, and all versions must be comparable.
+      // The peers run with `defaultTuning`, and all systems must collect the same statistics.
       settings: stringify(
-        joined(parse(options.settings ?? '{}'), { mysql: { statistics: false } }),
+        joined(parse(options.settings ?? '{}'), {
+          mysql: { statistics: defaultTuning.performanceSchema },
+        }),
       ),
       ...(options.main !== undefined && { main: options.main }),
     });
