@@ -158,9 +158,11 @@ function headline(samples: Samples): Table {
   return {
     headers: ['load', 'sessions', 'binraft', 'Group Replication', 'the same behind MySQL Router'],
     rows: headlineLoads.map(([label, ours]) => {
-      const rates = [ours.contender, group, routed]
-        .map((contender) => medianText(samples, { ...ours, contender }, 'throughput'))
-        .map((text) => (text === '-' ? text : `${text}/s`));
+      const rates = [ours.contender, group, routed].map((contender) => {
+        const peak = medianText(samples, { ...ours, contender }, 'throughput');
+        const sustained = medianText(samples, { ...ours, contender }, 'sustained');
+        return peak === '-' ? peak : `${peak}/s (${sustained}/s)`;
+      });
       return [label, String(ours.x), ...rates];
     }),
   };
