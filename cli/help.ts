@@ -191,8 +191,8 @@ const examples: Readonly<Record<string, readonly Example[]>> = {
       'See where a restore would stop',
     ],
     [
-      "restore /backup/shop --into then --before 'DROP TABLE shop.orders' --copy-back shop.orders",
-      'Bring back a dropped table',
+      "restore /backup/shop --into then --to-time '2027-01-31 03:00' --copy-back shop.orders",
+      'Bring back a table as it was at that time',
     ],
     ['restore /backup/shop --into new --cluster', 'Make a new cluster from the backup'],
   ],
