@@ -30,6 +30,7 @@ export const longTierFiles: readonly string[] = [
   'test/e2e/installed.test.ts',
   'test/e2e/mysql-upgrade.test.ts',
   'test/e2e/oracle.test.ts',
+  'test/e2e/slow-jobs.test.ts',
   'test/e2e/upgrade.test.ts',
   'test/e2e/upgrade-0.1.0b.test.ts',
   'test/integration/bench.test.ts',
