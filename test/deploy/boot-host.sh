@@ -19,7 +19,7 @@ md5sum <<< "$name" | cut -c -32 > "$etc/machine-id"
 cp --remove-destination /etc/{hosts,resolv.conf} "$etc"
 # These would act on the whole machine, or look for the internet.
 for unit in {apt-daily,apt-daily-upgrade,fstrim,e2scrub_all}.timer \
-  {e2scrub_reap,haproxy,systemd-sysctl,systemd-binfmt}.service; do
+  {e2scrub_reap,haproxy,prometheus,prometheus-alertmanager,systemd-sysctl,systemd-binfmt}.service; do
   ln -sf /dev/null "$etc/systemd/system/$unit"
 done
 

@@ -50,4 +50,5 @@ cached debian unpack_debian containerd containernetworking-plugins docker.io run
 cached conda from_conda kubernetes-{server,node,client}=1.34.3 etcd=3.4.16 coredns=1.8.4 \
   kubernetes-helm=3.19.0 docker-compose minio-server
 cached mysql from_conda mysql-server=8.4.0 mysql-client=8.4.0
-cached root debian_root systemd,dbus,sudo,procps,iproute2,tzdata,haproxy
+cached root debian_root systemd,dbus,sudo,procps,iproute2,tzdata,haproxy,libaio1,libnuma1,libncurses6,\
+openssl,xz-utils,prometheus,prometheus-alertmanager

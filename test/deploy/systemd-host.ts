@@ -19,13 +19,13 @@ export class SystemdHost {
   }
 
   /** The host sees the directory `shared` as /srv. */
-  async boot(shared: string): Promise<void> {
+  async boot(shared: string, { hasMysql = true } = {}): Promise<void> {
     const npm = join(realpathSync(await run(['which', 'npm'])), '../..');
     const mounts = [
       `${npm}:/usr/local/lib/npm`,
       `${boxPaths.npmCache}:/var/cache/npm`,
       `${process.execPath}:/usr/local/bin/node`,
-      `${boxPaths.mysql}:/usr/local/mysql`,
+      ...(hasMysql ? [`${boxPaths.mysql}:/usr/local/mysql`] : []),
       `${shared}:/srv`,
     ];
     const command = [
@@ -49,12 +49,18 @@ export class SystemdHost {
     return this.shell(`cd /var/lib/binraft; sudo -u binraft -H sh -ec ${quoteForShell(script)}`);
   }
 
-  /** Installs a package from /srv, and creates the node's user. A box has no registry. */
-  async install(version: string): Promise<void> {
+  /** A box has no registry, so npm gets a filled cache. */
+  async installNpm(): Promise<void> {
     await this.shell(`
       ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm
       cp -r /var/cache/npm /root/.npm
-      printf 'offline=true\\nignore-scripts=true\\n' > /root/.npmrc
+      printf 'offline=true\\nignore-scripts=true\\n' > /root/.npmrc`);
+  }
+
+  /** Installs a package from /srv, and creates the node's user. */
+  async install(version: string): Promise<void> {
+    await this.installNpm();
+    await this.shell(`
       sudo npm install --global --prefix /usr/local /srv/binraft-${version}.tgz
       useradd --system --home-dir /var/lib/binraft --create-home binraft`);
   }

@@ -39,6 +39,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   compose: ['node', 'test/deploy/compose.ts'],
   systemd: ['node', 'test/deploy/systemd.ts'],
   manual: ['node', 'test/deploy/manual/run.ts'],
+  'production-page': ['node', 'test/deploy/manual/production.ts'],
   'two-sites': ['node', 'test/deploy/sites.ts'],
   alerts: script('test:alerts'),
   'kubernetes-faults': ['node', 'test/deploy/kubernetes/run.ts', 'faults'],

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { codeBlock } from './code-block.ts';
 import { deadlineScale } from './deadline-scale.ts';
 
 /** HAProxy checks each second, and needs this long to see that a node is back. */
@@ -14,23 +15,22 @@ export interface BalancerPlace {
   readonly isPatient?: boolean;
 }
 
-/** Starts HAProxy in front of three nodes, with the first example of the manual. */
+/** Starts HAProxy in front of three nodes, with the configuration of the manual. */
 export function startBalancer(
   { directory, port, isPatient }: BalancerPlace,
   nodes: readonly { readonly readWritePort: number; readonly adminPort: number }[],
 ): Disposable {
-  const manual = new URL('../../docs/operating/load-balancer.md', import.meta.url);
-  const [example = ''] = /^defaults\n[^`]+/m.exec(readFileSync(manual, 'utf8')) ?? [];
+  const example = codeBlock('operating/production.md', 'backend ready');
   const config = example
-    .replace('bind :3306', `bind 127.0.0.1:${port}`)
-    .replace('bind :3307', `bind 127.0.0.1:${port + 1}`)
+    .replace('bind 127.0.0.1:3306', `bind 127.0.0.1:${port}`)
+    .replace('bind 127.0.0.1:3307', `bind 127.0.0.1:${port + 1}`)
     .replaceAll('fall 3', `fall ${isPatient ? 3 * deadlineScale : 3}`)
     .replaceAll(/10\.0\.0\.(\d):(\d+)/g, (_, number: string, usualPort: string) => {
       const { readWritePort = 0, adminPort = 0 } = nodes[Number(number) - 1] ?? {};
       return `127.0.0.1:${readWritePort + Number(usualPort) - 7101} port ${adminPort}`;
     });
   const path = join(directory, 'haproxy.cfg');
-  writeFileSync(path, config);
+  writeFileSync(path, `${config}\n`);
   const child = spawn('haproxy', ['-db', '-n', '500', '-f', path], { stdio: 'ignore' });
   return { [Symbol.dispose]: () => void child.kill('SIGKILL') };
 }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { reachedOf } from '../../../cluster/status/node-status.ts';
 import { codeBlock } from '../../support/code-block.ts';
 import { eventually } from '../../support/eventually.ts';
-import { boxAddress, run, startDaemon } from '../box.ts';
+import { boxAddress, run } from '../box.ts';
+import { startMinio } from '../minio.ts';
 import { loseVolumes } from './fault-steps.ts';
 import { apply, fieldOf, kubectl } from './kubectl.ts';
 import { chart, Release } from './release.ts';
@@ -222,18 +223,8 @@ async function loseAllAndRestore({ db }: Site): Promise<void> {
 
 /** Starts MinIO with the bucket `backups`, and returns the argument of Helm that leads to it. */
 async function startS3(): Promise<string> {
-  const [address, password] = [`${boxAddress}:9000`, randomUUID()];
-  mkdirSync('/var/lib/minio/backups', { recursive: true });
-  const settings = [
-    'MINIO_UPDATE=off',
-    'MINIO_BROWSER=off',
-    'MINIO_ROOT_USER=binraft',
-    `MINIO_ROOT_PASSWORD=${password}`,
-  ];
-  startDaemon(
-    ['env', ...settings, 'minio', 'server', `--address=${address}`, '/var/lib/minio'],
-    'minio',
-  );
+  const address = `${boxAddress}:9000`;
+  const password = startMinio(address);
   await createSecret('s3', { AWS_ACCESS_KEY_ID: 'binraft', AWS_SECRET_ACCESS_KEY: password });
   await createSecret('backup-key', { 'backup.key': randomUUID() });
   return `--set=s3.existingSecret=s3,s3.endpoint=http://${address}`;
