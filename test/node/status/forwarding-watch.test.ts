@@ -1,5 +1,8 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { dialPort } from '../../../base/dial-port.ts';
 import { ForwardingWatch } from '../../../node/status/forwarding-watch.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -48,4 +51,13 @@ test('failures that do not follow each other are no fault', async () => {
 
 test.each(['open', 'down'] as const)('a fault ends as soon as the peer is %s', async (last) => {
   expect(await faultsAfter(['blocked', 'blocked', 'blocked', last])).toEqual([0, 0, 1, 0]);
+});
+
+// docs/known-issues.md, "Networks".
+test.fails('a port that accepts connections and drops their data does not count as open', async () => {
+  await using server = createServer((socket) => socket.on('error', () => undefined).resume());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+
+  expect((await dialPort({ host: '127.0.0.1', port }, 60_000)).kind).not.toBe('open');
 });
