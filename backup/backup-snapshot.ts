@@ -10,7 +10,7 @@ import {
   decodeManifest,
   encodeManifest,
 } from '../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import { PageScanner } from '../mysql-bridge/replication/server/page-check.ts';
+import { PageScanner } from '../mysql-bridge/replication/server/innodb/page-check.ts';
 import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import { labelOf } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import { SnapshotDamagedError } from '../raft/errors.ts';

@@ -3,7 +3,7 @@ import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
 import { type HostSystem, programsOnPath } from '../mysql-bridge/replication/server/machine.ts';
-import { runProgram } from '../mysql-bridge/replication/server/run-program.ts';
+import { runProgram } from '../mysql-bridge/replication/server/process/run-program.ts';
 import { treeLauncher } from '../tools/install/mysql-tree.ts';
 import {
   fetchOnce,

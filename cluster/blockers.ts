@@ -1,4 +1,4 @@
-import type { RunningWriter } from '../mysql-bridge/replication/server/running-writers.ts';
+import type { RunningWriter } from '../mysql-bridge/replication/server/sessions/running-writers.ts';
 import type { SessionList } from '../proxy/index.ts';
 
 // Finds the work on a primary that blocks a switchover, and that the proxy does not wait for. Pure.

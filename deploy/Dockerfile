@@ -14,7 +14,7 @@ RUN set -- /package/*.tgz \
  && { [ $# -eq 1 ] || { echo "The build context has several packages. Keep one of: $*" >&2; exit 1; }; } \
  && npm install --global --ignore-scripts --prefix /opt/binraft "$1"
 # The package may come from a machine without a compiler for this architecture.
-RUN cd /opt/binraft/lib/node_modules/binraft/dist/mysql-bridge/replication/server \
+RUN cd /opt/binraft/lib/node_modules/binraft/dist/mysql-bridge/replication/server/process \
  && library="client-address-$(node --print process.arch).so" \
  && { [ -e "$library" ] || cc -O2 -shared -fPIC -nostdlib -o "$library" client-address.c; }
 

@@ -14,13 +14,13 @@ import { CommitFinder } from '../mysql-bridge/replication/ledger/commit-finder.t
 import { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../mysql-bridge/replication/role/core/role-servers.ts';
 import { Freshness } from '../mysql-bridge/replication/role/freshness.ts';
-import { newAddressKey } from '../mysql-bridge/replication/server/client-address.ts';
+import { SqlConnection } from '../mysql-bridge/replication/server/connection/sql-connection.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
 } from '../mysql-bridge/replication/server/mysql-server.ts';
-import { SqlConnection } from '../mysql-bridge/replication/server/sql-connection.ts';
+import { newAddressKey } from '../mysql-bridge/replication/server/process/client-address.ts';
 import { LimitsManager } from '../mysql-bridge/replication/settings/limits-manager.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';

@@ -15,10 +15,10 @@ import { MySqlExaminer } from '../mysql-bridge/consistency/examine/mysql-examine
 import { DumpClient } from '../mysql-bridge/replication/client/dump-client.ts';
 import { EventManager } from '../mysql-bridge/replication/events/event-manager.ts';
 import { Replay } from '../mysql-bridge/replication/replay/replay.ts';
-import { keepPassword } from '../mysql-bridge/replication/server/account-mark.ts';
-import { bytesBelow, freeBytesOf } from '../mysql-bridge/replication/server/data-directory.ts';
-import { openMysql2Session } from '../mysql-bridge/replication/server/mysql2-session.ts';
-import { MysqldProcess } from '../mysql-bridge/replication/server/mysqld-process.ts';
+import { keepPassword } from '../mysql-bridge/replication/server/accounts/account-mark.ts';
+import { openMysql2Session } from '../mysql-bridge/replication/server/connection/mysql2-session.ts';
+import { bytesBelow, freeBytesOf } from '../mysql-bridge/replication/server/disk/data-directory.ts';
+import { MysqldProcess } from '../mysql-bridge/replication/server/process/mysqld-process.ts';
 import { SettingsManager } from '../mysql-bridge/replication/settings/settings-manager.ts';
 import { SnapshotDirectory } from '../mysql-bridge/replication/snapshot/snapshot-directory.ts';
 import { SourceServer } from '../mysql-bridge/replication/source/source-server.ts';

@@ -2,14 +2,14 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
+import { timeZoneRows } from '../mysql-bridge/replication/server/admin/time-zone-rows.ts';
+import { SqlConnection } from '../mysql-bridge/replication/server/connection/sql-connection.ts';
+import type { OpenSqlSession } from '../mysql-bridge/replication/server/connection/sql-session.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
 } from '../mysql-bridge/replication/server/mysql-server.ts';
-import { failureOf, runProgram } from '../mysql-bridge/replication/server/run-program.ts';
-import { SqlConnection } from '../mysql-bridge/replication/server/sql-connection.ts';
-import type { OpenSqlSession } from '../mysql-bridge/replication/server/sql-session.ts';
-import { timeZoneRows } from '../mysql-bridge/replication/server/time-zone-rows.ts';
+import { failureOf, runProgram } from '../mysql-bridge/replication/server/process/run-program.ts';
 
 const zoneDirectory = '/usr/share/zoneinfo';
 const printMs = 60_000;

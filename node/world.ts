@@ -23,10 +23,10 @@ import type { ReadableLog } from '../mysql-bridge/replication/ledger/log-reader.
 import type { ServerExaminer } from '../mysql-bridge/replication/repair/server-examiner.ts';
 import type { Replay, ReplayOptions } from '../mysql-bridge/replication/replay/replay.ts';
 import type { ScheduledEvents } from '../mysql-bridge/replication/role/bridge-parts.ts';
-import type { AppAccount } from '../mysql-bridge/replication/server/app-account.ts';
+import type { AppAccount } from '../mysql-bridge/replication/server/accounts/app-account.ts';
+import type { OpenSqlSession } from '../mysql-bridge/replication/server/connection/sql-session.ts';
 import type { MySqlServer } from '../mysql-bridge/replication/server/mysql-server.ts';
-import type { MysqldOptions } from '../mysql-bridge/replication/server/mysqld-options.ts';
-import type { OpenSqlSession } from '../mysql-bridge/replication/server/sql-session.ts';
+import type { MysqldOptions } from '../mysql-bridge/replication/server/options/mysqld-options.ts';
 import type { SettingsManagerOptions } from '../mysql-bridge/replication/settings/settings-manager.ts';
 import type { SnapshotDirectoryOptions } from '../mysql-bridge/replication/snapshot/snapshot-directory.ts';
 import type { SnapshotLimits } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';

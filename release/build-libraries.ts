@@ -7,7 +7,7 @@ import {
   compileLibrary,
   libraryName,
   librarySource,
-} from '../mysql-bridge/replication/server/client-address.ts';
+} from '../mysql-bridge/replication/server/process/client-address.ts';
 import { compilers } from './compilers.ts';
 
 const checkout = dirname(import.meta.dirname);

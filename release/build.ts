@@ -5,7 +5,10 @@ import { copyFile, glob, mkdir, readFile, rm, writeFile } from 'node:fs/promises
 import { dirname, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { OperationalError } from '../base/errors.ts';
-import { libraryName, librarySource } from '../mysql-bridge/replication/server/client-address.ts';
+import {
+  libraryName,
+  librarySource,
+} from '../mysql-bridge/replication/server/process/client-address.ts';
 import { packageVersion } from '../node/version.ts';
 import { compilers } from './compilers.ts';
 import { unlockedPackages, versionMismatches } from './versions.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { bytesOfTables } from '../../mysql-bridge/replication/server/data-directory.ts';
+import { bytesOfTables } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import { connectApp, runAsApp } from '../../test/support/app-connection.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { eventually } from '../../test/support/eventually.ts';

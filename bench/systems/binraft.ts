@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { unlessAborted } from '../../base/unless-aborted.ts';
 import { newAuthority } from '../../base/x509.ts';
-import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
+import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { ReleasedProgram } from '../../test/support/released-program.ts';
 import { joined } from '../../tools/local/kept-settings.ts';

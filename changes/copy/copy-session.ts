@@ -5,8 +5,8 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { lookupHost } from '../../base/host-resolver.ts';
 import { silentHosts } from '../../base/silent-hosts.ts';
+import { ownSessionSettings } from '../../mysql-bridge/replication/server/connection/session-settings.ts';
 import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { ownSessionSettings } from '../../mysql-bridge/replication/server/session-settings.ts';
 import { ChangesError } from '../errors.ts';
 import type { NodeEndpoint } from '../node-turns.ts';
 

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { poll } from '../../base/poll.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
-import type { AccountRow } from '../../mysql-bridge/replication/server/account-rows.ts';
+import type { AccountRow } from '../../mysql-bridge/replication/server/accounts/account-rows.ts';
 import { isOutOfReach, type SeenAddresses } from '../../proxy/core/login/source-host.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { NodeConfig } from '../config/config-schema.ts';

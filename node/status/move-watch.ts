@@ -17,7 +17,7 @@ import {
   wayBackSql,
   wayBackUser,
 } from '../../mysql-bridge/replication/consumers/way-back.ts';
-import type { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { WayBackLag } from './way-back-lag.ts';
 
 export interface MoveWatchOptions {

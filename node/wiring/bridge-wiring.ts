@@ -11,13 +11,13 @@ import { LogWalk } from '../../mysql-bridge/replication/ledger/log-walk.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { RepairRecords } from '../../mysql-bridge/replication/repair/repair-records.ts';
 import type { BridgeParts, ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/admin/mysql-admin.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
 } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';

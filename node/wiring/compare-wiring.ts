@@ -35,7 +35,7 @@ import type { CopySource } from '../../mysql-bridge/replication/repair/copy-sour
 import type { RebuildHistory } from '../../mysql-bridge/replication/repair/rebuild-history.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../../mysql-bridge/replication/role/core/role-servers.ts';
-import type { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import type { NodeConfig } from '../config/config-schema.ts';

@@ -10,7 +10,7 @@ import {
   readAccess,
 } from '../../mysql-bridge/replication/consumers/read-access.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
-import type { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { withCertificatePreamble } from '../../proxy/core/login/client-tls.ts';
 import { writeProxyHeader } from '../../proxy/core/login/proxy-header.ts';
 import type { NodeShell } from '../shell.ts';

@@ -13,12 +13,12 @@ import { hasSnapshotSpace } from '../../cluster/status/snapshot-space.ts';
 import type { TransactionLedgerOptions } from '../../mysql-bridge/replication/ledger/ledger-options.ts';
 import type { CopySource } from '../../mysql-bridge/replication/repair/copy-source.ts';
 import { distrustOf } from '../../mysql-bridge/replication/repair/core/data-states.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
 } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
 import type { SnapshotPeer } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { LogStart } from '../../mysql-bridge/replication/snapshot/log-start.ts';
 import type { SnapshotDirectoryOptions } from '../../mysql-bridge/replication/snapshot/snapshot-directory.ts';

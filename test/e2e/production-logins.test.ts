@@ -11,7 +11,7 @@ import {
   addressAnnouncement,
   announcerAddress,
 } from '../../mysql-bridge/formats/protocol/address-announcement.ts';
-import { newAddressKey } from '../../mysql-bridge/replication/server/client-address.ts';
+import { newAddressKey } from '../../mysql-bridge/replication/server/process/client-address.ts';
 import { joined } from '../../tools/local/kept-settings.ts';
 import { localPorts } from '../../tools/local/local-cluster.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';

@@ -6,7 +6,7 @@ import { quoteName } from '../../base/quote-name.ts';
 import { ConsumerLogins } from '../../mysql-bridge/replication/consumers/consumer-logins.ts';
 import { readAccess } from '../../mysql-bridge/replication/consumers/read-access.ts';
 import { testOfScope } from '../../mysql-bridge/replication/consumers/read-scope.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { lastResortMs } from '../support/eventually.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 

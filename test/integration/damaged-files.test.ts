@@ -9,9 +9,9 @@ import {
   crashReportOf,
 } from '../../mysql-bridge/replication/repair/core/server-exit.ts';
 import type { TableReader } from '../../mysql-bridge/replication/repair/server-examiner.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import type { SqlRow } from '../../mysql-bridge/replication/server/connection/sql-session.ts';
 import type { MySqlExit } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
-import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { kill } from '../support/processes.ts';
 

@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { ensureAppAccount } from '../../mysql-bridge/replication/server/app-account.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { ensureAppAccount } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { readClusterAccounts } from '../../tools/import/cluster-accounts.ts';
 import { planAccounts } from '../../tools/import/core/accounts.ts';
 import { readAccountStates } from '../../tools/import/move/login-check.ts';

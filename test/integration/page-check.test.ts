@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Connection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { PageScanner } from '../../mysql-bridge/replication/server/page-check.ts';
+import { PageScanner } from '../../mysql-bridge/replication/server/innodb/page-check.ts';
 import { verifyClone } from '../../mysql-bridge/replication/snapshot/write-copy.ts';
 import { findDamagedPages } from '../support/damaged-pages.ts';
 import { chosenMysqld } from '../support/mysql-server.ts';

@@ -7,7 +7,7 @@ import { checksumTable } from '../../mysql-bridge/consistency/compare/table-chec
 import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
 import { currentRowFormat } from '../../mysql-bridge/formats/sql/row-text.ts';
 import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
-import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
+import type { SqlRow } from '../../mysql-bridge/replication/server/connection/sql-session.ts';
 import { recordedOptions } from '../../node/config/recorded-options.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import type { ClusterChecksums } from '../../tools/backup/cluster-checksums.ts';

@@ -2,10 +2,13 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { initialOptionFaults } from '../../mysql-bridge/replication/server/initial-options.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
-import { tryAllOptions, tryOptions } from '../../mysql-bridge/replication/server/option-trial.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/admin/mysql-admin.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { initialOptionFaults } from '../../mysql-bridge/replication/server/options/initial-options.ts';
+import {
+  tryAllOptions,
+  tryOptions,
+} from '../../mysql-bridge/replication/server/options/option-trial.ts';
 import { cloneServer } from '../../mysql-bridge/replication/snapshot/clone-server.ts';
 import { startTestMySql, testAccount, testInstallation } from '../support/mysql-server.ts';
 import { unusualOptions } from '../support/unusual-options.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { inspectServer } from '../../mysql-bridge/replication/space/server-inspection.ts';
 import { SpaceGuard } from '../../mysql-bridge/replication/space/space-guard.ts';
 import { until } from '../support/eventually.ts';

@@ -22,8 +22,8 @@ const blockingImport =
 const allowed = {
   'for /proc, which is on no disk': [
     'base/memory-limit.ts',
-    'mysql-bridge/replication/server/activity-meter.ts',
-    'mysql-bridge/replication/server/is-ending.ts',
+    'mysql-bridge/replication/server/process/activity-meter.ts',
+    'mysql-bridge/replication/server/process/is-ending.ts',
     'mysql-bridge/replication/space/server-inspection.ts',
     'node/ports.ts',
   ],
@@ -35,7 +35,7 @@ const allowed = {
     'base/durable-files.ts',
     'base/file-reader.ts',
     'base/make-directory.ts',
-    'mysql-bridge/replication/server/plugin-options.ts',
+    'mysql-bridge/replication/server/options/plugin-options.ts',
     'node/config/config.ts',
     'node/config/members-file.ts',
     'node/config/own-node.ts',

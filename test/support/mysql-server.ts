@@ -10,19 +10,19 @@ import { type Logger, silentLogger } from '../../base/logger.ts';
 import {
   type AccountRow,
   readAccounts,
-} from '../../mysql-bridge/replication/server/account-rows.ts';
+} from '../../mysql-bridge/replication/server/accounts/account-rows.ts';
+import { readPasswordKey } from '../../mysql-bridge/replication/server/accounts/password-key.ts';
+import {
+  defaultTuning,
+  type ServerTuning,
+} from '../../mysql-bridge/replication/server/config/server-config.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { pathExists } from '../../mysql-bridge/replication/server/machine.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
 } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
-import { readPasswordKey } from '../../mysql-bridge/replication/server/password-key.ts';
-import {
-  defaultTuning,
-  type ServerTuning,
-} from '../../mysql-bridge/replication/server/server-config.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { MysqldProcess } from '../../mysql-bridge/replication/server/process/mysqld-process.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import { makeServerIdentity, type ServerIdentity } from '../../node/identity/server-identity.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
@@ -198,7 +198,7 @@ async function newServer(
  */
 async function initialisedTemplate(installation: MySqlInstallation): Promise<string> {
   const recipe = await readFile(
-    new URL('../../mysql-bridge/replication/server/data-directory.ts', import.meta.url),
+    new URL('../../mysql-bridge/replication/server/disk/data-directory.ts', import.meta.url),
   );
   const digest = hash('sha256', `${testAccount.password} ${recipe}`).slice(0, 12);
   const cache = join(homedir(), '.cache', 'binraft-tests');

@@ -2,7 +2,10 @@ import { join } from 'node:path';
 import { escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { isAtLeast } from '../../mysql-bridge/replication/client/ssl-mode.ts';
-import { bytesBelow, writeSecret } from '../../mysql-bridge/replication/server/data-directory.ts';
+import {
+  bytesBelow,
+  writeSecret,
+} from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import { limitClone, runClone } from '../../mysql-bridge/replication/snapshot/clone-server.ts';
 import { startRecipientServer } from '../../mysql-bridge/replication/snapshot/recipient-server.ts';
 import type { SourcePosition } from '../import/core/source-position.ts';

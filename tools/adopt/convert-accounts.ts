@@ -3,8 +3,8 @@ import type { Clock } from '../../base/clock.ts';
 import {
   type AppAccount,
   ensureAppAccount,
-} from '../../mysql-bridge/replication/server/app-account.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+} from '../../mysql-bridge/replication/server/accounts/app-account.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import { readClusterAccounts } from '../import/cluster-accounts.ts';
 import {

@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { basename, join } from 'node:path';
 import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { identifiedByHash } from '../../mysql-bridge/replication/server/accounts/stored-password.ts';
+import { openMysql2Session } from '../../mysql-bridge/replication/server/connection/mysql2-session.ts';
 import {
   dataDirectoryOf,
   rootPasswordName,
   writeSecret,
-} from '../../mysql-bridge/replication/server/data-directory.ts';
+} from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
-import { openMysql2Session } from '../../mysql-bridge/replication/server/mysql2-session.ts';
-import { identifiedByHash } from '../../mysql-bridge/replication/server/stored-password.ts';
 import { loadTimeZones } from '../../node/time-zones.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import { importedAccounts } from '../import/core/accounts.ts';

@@ -1,8 +1,8 @@
 import { messageOf } from '../../base/errors.ts';
+import { checkOption } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import { oldestSupportedVersion } from '../../mysql-bridge/replication/server/mysql-version.ts';
-import { chosenOptions } from '../../mysql-bridge/replication/server/option-names.ts';
-import { inDigits } from '../../mysql-bridge/replication/server/option-values.ts';
-import { checkOption } from '../../mysql-bridge/replication/server/server-config.ts';
+import { chosenOptions } from '../../mysql-bridge/replication/server/options/option-names.ts';
+import { inDigits } from '../../mysql-bridge/replication/server/options/option-values.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import type { MySqlOptions } from '../restore/restore-options.ts';
 

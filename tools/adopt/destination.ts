@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import type { AppAccount } from '../../mysql-bridge/replication/server/app-account.ts';
+import type { AppAccount } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { readExactPassword } from '../../node/config/secret-files.ts';
 import { isClaimed } from '../../node/directory/data-directory.ts';

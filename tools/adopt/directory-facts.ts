@@ -1,7 +1,10 @@
 import { open, readdir, readFile, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { exists } from '../../base/file-reader.ts';
-import { pageBytesMin, pageFormatOf } from '../../mysql-bridge/replication/server/innodb-page.ts';
+import {
+  pageBytesMin,
+  pageFormatOf,
+} from '../../mysql-bridge/replication/server/innodb/innodb-page.ts';
 import type { SourcePosition } from '../import/core/source-position.ts';
 import type { DataFiles } from './data-files.ts';
 import { encryptedFlag } from './objections.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-directory.ts';
-import { isSwitchedOn } from '../../mysql-bridge/replication/server/option-names.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
+import { isSwitchedOn } from '../../mysql-bridge/replication/server/options/option-names.ts';
 import {
   canGiveData,
   takersText,

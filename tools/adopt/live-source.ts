@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import { ownSessionSettings } from '../../mysql-bridge/replication/server/session-settings.ts';
+import { ownSessionSettings } from '../../mysql-bridge/replication/server/connection/session-settings.ts';
 import { canClone } from '../../mysql-bridge/replication/snapshot/core/data-versions.ts';
 import { grantablePrivileges } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';

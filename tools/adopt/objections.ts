@@ -1,5 +1,5 @@
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
-import { absentFrom } from '../../mysql-bridge/replication/server/missing-tablespaces.ts';
+import { absentFrom } from '../../mysql-bridge/replication/server/innodb/missing-tablespaces.ts';
 import { wireText } from '../import/cluster-connection.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema, objectLabel } from '../import/core/statement-target.ts';

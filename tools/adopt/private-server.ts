@@ -4,21 +4,21 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { exists } from '../../base/file-reader.ts';
-import { whileActive } from '../../mysql-bridge/replication/server/activity-meter.ts';
-import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-directory.ts';
-import { lastErrorsOf } from '../../mysql-bridge/replication/server/error-log.ts';
-import { deathLauncher } from '../../mysql-bridge/replication/server/launcher.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
+import { runAs } from '../../mysql-bridge/replication/server/machine.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { whileActive } from '../../mysql-bridge/replication/server/process/activity-meter.ts';
+import { lastErrorsOf } from '../../mysql-bridge/replication/server/process/error-log.ts';
+import { deathLauncher } from '../../mysql-bridge/replication/server/process/launcher.ts';
 import {
   dataDirectoryArgument,
   killLeftBehind,
-} from '../../mysql-bridge/replication/server/left-behind.ts';
-import { runAs } from '../../mysql-bridge/replication/server/machine.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+} from '../../mysql-bridge/replication/server/process/left-behind.ts';
 import {
   makeSocketDirectory,
   removeSocketFiles,
   socketPathFor,
-} from '../../mysql-bridge/replication/server/socket-path.ts';
+} from '../../mysql-bridge/replication/server/process/socket-path.ts';
 import { OldServer, type OldServerAddress } from '../import/old-server.ts';
 import type { MySqlOptions } from '../restore/restore-options.ts';
 

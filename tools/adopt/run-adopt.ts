@@ -7,7 +7,10 @@ import { messageOf } from '../../base/errors.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
 import { sizeText } from '../../base/size-text.ts';
 import { spanText } from '../../base/span-text.ts';
-import { bytesBelow, freeBytesOf } from '../../mysql-bridge/replication/server/data-directory.ts';
+import {
+  bytesBelow,
+  freeBytesOf,
+} from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { removeRecipientServer } from '../../mysql-bridge/replication/snapshot/recipient-server.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';

@@ -1,4 +1,4 @@
-import { administratorPrivileges } from '../../mysql-bridge/replication/server/app-account.ts';
+import { administratorPrivileges } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
 import { importedAccounts, planAccounts } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema } from '../import/core/statement-target.ts';

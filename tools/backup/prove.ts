@@ -13,7 +13,7 @@ import { CompareSession } from '../../mysql-bridge/consistency/compare/compare-s
 import { matchDefinitions } from '../../mysql-bridge/consistency/compare/core/match-definitions.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { nameOf } from '../../mysql-bridge/formats/sql/table-sql.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { logIndex } from '../../raft/core/types.ts';
 import type { Restoration, RestoreShell } from '../restore/restoration.ts';
 import { backupSource, restore } from '../restore/restoration.ts';

@@ -1,15 +1,15 @@
 import { dirname } from 'node:path';
 import { SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { newAddressKey } from '../../mysql-bridge/replication/server/client-address.ts';
-import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-directory.ts';
-import { initialOptionFaults } from '../../mysql-bridge/replication/server/initial-options.ts';
+import { checkOption } from '../../mysql-bridge/replication/server/config/server-config.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import {
   type MySqlVersion,
   oldestSupportedVersion,
 } from '../../mysql-bridge/replication/server/mysql-version.ts';
-import { tryAllOptions } from '../../mysql-bridge/replication/server/option-trial.ts';
-import { checkOption } from '../../mysql-bridge/replication/server/server-config.ts';
+import { initialOptionFaults } from '../../mysql-bridge/replication/server/options/initial-options.ts';
+import { tryAllOptions } from '../../mysql-bridge/replication/server/options/option-trial.ts';
+import { newAddressKey } from '../../mysql-bridge/replication/server/process/client-address.ts';
 import { validateNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { fileFaults } from '../../node/config/named-files.ts';

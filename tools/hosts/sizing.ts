@@ -1,6 +1,9 @@
 import { z } from 'zod';
 import { sizeText } from '../../base/size-text.ts';
-import { chosenOptions, isSwitchedOn } from '../../mysql-bridge/replication/server/option-names.ts';
+import {
+  chosenOptions,
+  isSwitchedOn,
+} from '../../mysql-bridge/replication/server/options/option-names.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { extraOptions } from '../../node/wiring/server-options.ts';
 

@@ -1,9 +1,9 @@
 import { escape as quote } from 'mysql2';
 import { stringify } from 'yaml';
-import { initialOptionNames } from '../../mysql-bridge/replication/server/initial-options.ts';
-import { secureTransport } from '../../mysql-bridge/replication/server/login-policy.ts';
+import { secureTransport } from '../../mysql-bridge/replication/server/config/login-policy.ts';
+import { checkOption } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import { oldestSupportedVersion } from '../../mysql-bridge/replication/server/mysql-version.ts';
-import { checkOption } from '../../mysql-bridge/replication/server/server-config.ts';
+import { initialOptionNames } from '../../mysql-bridge/replication/server/options/initial-options.ts';
 import { sessionsMaxOf } from '../../node/wiring/server-options.ts';
 import {
   nodeSettings,

@@ -4,7 +4,7 @@ import { readAddress } from '../../base/host.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { witnessRole } from '../../cluster/status/cluster-summary.ts';
 import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
-import { secureTransport } from '../../mysql-bridge/replication/server/login-policy.ts';
+import { secureTransport } from '../../mysql-bridge/replication/server/config/login-policy.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { readExactPassword } from '../../node/config/secret-files.ts';
 import type { AdminAddress } from '../client/admin-client.ts';

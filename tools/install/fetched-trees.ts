@@ -6,7 +6,7 @@ import {
   compareVersions,
   parseVersion,
 } from '../../mysql-bridge/replication/server/mysql-version.ts';
-import { runProgram } from '../../mysql-bridge/replication/server/run-program.ts';
+import { runProgram } from '../../mysql-bridge/replication/server/process/run-program.ts';
 import { installationOfTree } from './mysql-tree.ts';
 
 /**

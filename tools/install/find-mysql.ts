@@ -17,8 +17,11 @@ import {
   oldestSupportedVersion,
   parseServerProduct,
 } from '../../mysql-bridge/replication/server/mysql-version.ts';
-import { pluginOptions } from '../../mysql-bridge/replication/server/plugin-options.ts';
-import { failureOf, runProgram } from '../../mysql-bridge/replication/server/run-program.ts';
+import { pluginOptions } from '../../mysql-bridge/replication/server/options/plugin-options.ts';
+import {
+  failureOf,
+  runProgram,
+} from '../../mysql-bridge/replication/server/process/run-program.ts';
 import { type FetchProgress, fetchMySql } from './fetch-mysql.ts';
 import { newestFetchedTree } from './fetched-trees.ts';
 import { fetchableArchitectures } from './mysql-tree.ts';

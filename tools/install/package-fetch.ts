@@ -12,7 +12,7 @@ import {
   failureOf,
   type ProgramResult,
   runProgram,
-} from '../../mysql-bridge/replication/server/run-program.ts';
+} from '../../mysql-bridge/replication/server/process/run-program.ts';
 import {
   aptConfiguration,
   aptDirectories,

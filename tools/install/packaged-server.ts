@@ -1,7 +1,7 @@
 import { readFile, realpath } from 'node:fs/promises';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { pathExists } from '../../mysql-bridge/replication/server/machine.ts';
-import { runProgram } from '../../mysql-bridge/replication/server/run-program.ts';
+import { runProgram } from '../../mysql-bridge/replication/server/process/run-program.ts';
 
 // What the packages of distributions add to a mysqld: file capabilities and AppArmor profiles.
 

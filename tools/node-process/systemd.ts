@@ -5,7 +5,10 @@ import type { Logger } from '../../base/logger.ts';
 import { poll } from '../../base/poll.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import { startObstacle } from '../../cluster/status/readiness.ts';
-import { failureOf, runProgram } from '../../mysql-bridge/replication/server/run-program.ts';
+import {
+  failureOf,
+  runProgram,
+} from '../../mysql-bridge/replication/server/process/run-program.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { takeNotifySocket } from '../../node/config/environment.ts';
 import { adminAddressOf } from '../../node/config/own-node.ts';

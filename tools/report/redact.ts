@@ -1,6 +1,6 @@
 import { sentenceWithoutValues, withoutValues } from '../../cluster/status/private-values.ts';
 import { messageWithoutValues, removed } from '../../mysql-bridge/formats/sql/without-values.ts';
-import { isServersOwnLine } from '../../mysql-bridge/replication/server/error-log.ts';
+import { isServersOwnLine } from '../../mysql-bridge/replication/server/process/error-log.ts';
 
 // Removes secrets and the contents of rows from what goes into a bug report. Where it cannot tell
 // where a value ends, it removes the rest of the text.

@@ -22,7 +22,7 @@ import {
 import {
   dataDirectoryOf,
   rootPasswordName,
-} from '../../mysql-bridge/replication/server/data-directory.ts';
+} from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { encodeLogStarts, logStartOf } from '../../mysql-bridge/replication/snapshot/log-start.ts';
 import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';

@@ -10,7 +10,7 @@ import {
 import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import { bytesOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import { dataDirectoryOf } from '../../mysql-bridge/replication/server/data-directory.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import {
   canGiveData,
   takersText,

@@ -15,7 +15,10 @@ import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import { recordOf } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import { bytesBelow, freeBytesOf } from '../../mysql-bridge/replication/server/data-directory.ts';
+import {
+  bytesBelow,
+  freeBytesOf,
+} from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import {
   bytesForClone,
   spaceFault,

@@ -11,6 +11,8 @@ import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import type { SqlRow } from '../../mysql-bridge/replication/server/connection/sql-session.ts';
 import {
   bytesOf,
   recordOf,
@@ -20,9 +22,7 @@ import type {
   MySqlExit,
   MySqlInstallation,
 } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import type { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
-import type { SqlRow } from '../../mysql-bridge/replication/server/sql-session.ts';
+import type { MysqldProcess } from '../../mysql-bridge/replication/server/process/mysqld-process.ts';
 import { oldestStartFor } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
 import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';

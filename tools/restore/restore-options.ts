@@ -2,7 +2,10 @@ import { parseDocument } from 'yaml';
 import { BackupError } from '../../backup/errors.ts';
 import { optionsText } from '../../backup/server-settings.ts';
 import { replaceFileSync } from '../../base/durable-files.ts';
-import { chosenOptions, plainName } from '../../mysql-bridge/replication/server/option-names.ts';
+import {
+  chosenOptions,
+  plainName,
+} from '../../mysql-bridge/replication/server/options/option-names.ts';
 import { readConfigText, readNodeConfig } from '../../node/config/config.ts';
 import { recordedOptions } from '../../node/config/recorded-options.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';

@@ -1,4 +1,4 @@
-import type { ServerTuning } from '../../mysql-bridge/replication/server/server-config.ts';
+import type { ServerTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import { bufferPoolFor, redoLogFor, usualRedoLogMiB } from '../hosts/sizing.ts';
 
 const mebibyte = 1024 * 1024;

@@ -20,17 +20,17 @@ import {
   sortBufferTooSmall,
   statementRefused,
 } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
+import { identifiedByHash } from '../../mysql-bridge/replication/server/accounts/stored-password.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/admin/mysql-admin.ts';
+import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
+import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import {
   rootPasswordName,
   writeSecret,
-} from '../../mysql-bridge/replication/server/data-directory.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/mysql-admin.ts';
+} from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { MysqldProcess } from '../../mysql-bridge/replication/server/mysqld-process.ts';
-import { defaultTuning } from '../../mysql-bridge/replication/server/server-config.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/sql-connection.ts';
-import { identifiedByHash } from '../../mysql-bridge/replication/server/stored-password.ts';
+import { MysqldProcess } from '../../mysql-bridge/replication/server/process/mysqld-process.ts';
 import { SourceServer } from '../../mysql-bridge/replication/source/source-server.ts';
 import { deriveServerId, deriveUuid } from '../../node/identity/secrets.ts';
 import { checkPortsFree } from '../../node/ports.ts';

@@ -7,7 +7,7 @@ import { replaceFileSync } from '../../base/durable-files.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
 import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
-import { rootPasswordName } from '../../mysql-bridge/replication/server/data-directory.ts';
+import { rootPasswordName } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import { writeClientScript } from '../local/client-script.ts';
 import { shortPath } from '../text/shell-words.ts';
 import { type CopyBackTarget, copyBack } from './copy-back.ts';

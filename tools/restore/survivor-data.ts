@@ -16,9 +16,9 @@ import { emptyRecord } from '../../mysql-bridge/replication/ledger/ledger-state.
 import { wereGtidsReset } from '../../mysql-bridge/replication/repair/held-gtids.ts';
 import { storedCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import { bytesOfTables } from '../../mysql-bridge/replication/server/data-directory.ts';
-import { readRebuildMark } from '../../mysql-bridge/replication/server/rebuild-mark.ts';
-import { socketPathFor } from '../../mysql-bridge/replication/server/socket-path.ts';
+import { bytesOfTables } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
+import { readRebuildMark } from '../../mysql-bridge/replication/server/disk/rebuild-mark.ts';
+import { socketPathFor } from '../../mysql-bridge/replication/server/process/socket-path.ts';
 import { readRootPassword } from '../../mysql-bridge/replication/snapshot/write-copy.ts';
 import { seriesOfData } from '../../node/directory/data-series.ts';
 import { dataPath } from '../../node/directory/layout.ts';

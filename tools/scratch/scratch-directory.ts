@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
 import { programPath } from '../../base/program-path.ts';
-import { socketPathFor } from '../../mysql-bridge/replication/server/socket-path.ts';
+import { socketPathFor } from '../../mysql-bridge/replication/server/process/socket-path.ts';
 import { eventually } from './eventually.ts';
 import { isDead, kill, lifeOf, type ProcessLife, processesNaming } from './processes.ts';
 

@@ -21,10 +21,10 @@ import {
 } from '../../formats/sql/table-sql.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
+import { textOf } from '../../replication/server/admin/server-facts.ts';
+import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
+import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
 import { MySqlServerError } from '../../replication/server/errors.ts';
-import { textOf } from '../../replication/server/server-facts.ts';
-import type { SqlConnection } from '../../replication/server/sql-connection.ts';
-import type { SqlRow } from '../../replication/server/sql-session.ts';
 import type {
   CompareAnswers,
   ComparedTable,

@@ -5,7 +5,7 @@ import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { RowFormat } from '../../formats/sql/row-text.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { RoleState } from '../../replication/role/core/role-types.ts';
-import type { SqlConnection } from '../../replication/server/sql-connection.ts';
+import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
 import { awaitWriters } from './await-writers.ts';
 import { hashChosenRows } from './chosen-rows.ts';
 import {

@@ -2,14 +2,14 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
+import { textOf } from '../../replication/server/admin/server-facts.ts';
 import { PageDamagedError } from '../../replication/server/copy/file-sum.ts';
 import {
   isDamagedPage,
   isUnwritten,
   pageBytesMin,
   pageFormatOf,
-} from '../../replication/server/innodb-page.ts';
-import { textOf } from '../../replication/server/server-facts.ts';
+} from '../../replication/server/innodb/innodb-page.ts';
 import type { CompareAnswers, CompareRequest } from './compare-protocol.ts';
 import type { SqlAsk } from './table-shape.ts';
 import { isTablespaceOfSql } from './tablespace-ages.ts';

@@ -7,7 +7,7 @@ import type { CopySource } from '../../replication/repair/copy-source.ts';
 import type { RepairPeer } from '../../replication/repair/core/repair-types.ts';
 import type { RebuildHistory } from '../../replication/repair/rebuild-history.ts';
 import type { Bridge } from '../../replication/role/bridge.ts';
-import type { SqlConnection } from '../../replication/server/sql-connection.ts';
+import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
 import type { ComparedNode } from '../compare/compare-protocol.ts';
 import type { VerificationState } from './verification-state.ts';
 import type { VerifiedPeer } from './verification-status.ts';

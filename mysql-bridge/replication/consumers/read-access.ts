@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto';
 import { escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { textOf } from '../server/admin/server-facts.ts';
+import type { SqlConnection } from '../server/connection/sql-connection.ts';
+import type { SqlRow } from '../server/connection/sql-session.ts';
 import { MySqlServerError } from '../server/errors.ts';
-import { textOf } from '../server/server-facts.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
-import type { SqlRow } from '../server/sql-session.ts';
 import type { ConsumerAccess, ConsumerIdentity, UserAtHost } from './consumer-access.ts';
 import { parseGrants } from './grants.ts';
 import { parseWayBack, wayBackSql, wayBackUser } from './way-back.ts';

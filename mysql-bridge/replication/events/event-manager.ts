@@ -9,7 +9,7 @@ import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { readQueryStatus } from '../../formats/binlog/query-status.ts';
 import type { QueryEvent } from '../../formats/binlog/statement-events.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
+import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import { EventCatalog } from './event-catalog.ts';
 import { type EventStatement, type EventStatus, readEventStatement } from './event-statement.ts';
 import {

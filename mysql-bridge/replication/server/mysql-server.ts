@@ -1,7 +1,7 @@
 import type { MySqlExit } from '../role/core/role-servers.ts';
 import type { RebuildCause } from '../role/core/role-types.ts';
-import type { ProcessActivity } from './activity-meter.ts';
 import type { SnapshotCopy } from './copy/snapshot-files.ts';
+import type { ProcessActivity } from './process/activity-meter.ts';
 
 export type { MySqlExit };
 

@@ -6,8 +6,8 @@ import { EntryKind } from '../../../raft/core/entry.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import type { ReceivedTransaction } from '../intake/binlog-intake.ts';
 import { readStatement } from '../ledger/read-statement.ts';
-import { type AttributeRow, readAccounts } from '../server/account-rows.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
+import { type AttributeRow, readAccounts } from '../server/accounts/account-rows.ts';
+import type { SqlConnection } from '../server/connection/sql-connection.ts';
 
 const options = { timeoutMs: scaledDeadline(30_000) };
 const waitingMax = 1000;

@@ -9,7 +9,7 @@ import {
   requestPrefix,
   ticketForm,
 } from '../../formats/protocol/node-requests.ts';
-import type { SqlRow } from '../server/sql-session.ts';
+import type { SqlRow } from '../server/connection/sql-session.ts';
 import { readAllowedSenders } from './request-senders.ts';
 
 /** Further requests wait for a later poll. */

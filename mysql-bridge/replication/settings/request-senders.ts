@@ -1,5 +1,5 @@
 import { accountsFor } from '../../formats/protocol/account-hosts.ts';
-import type { SqlRow } from '../server/sql-session.ts';
+import type { SqlRow } from '../server/connection/sql-session.ts';
 
 /** Every account, and whether it may flush or manage accounts, itself, by a role or as a proxy. */
 const accountsSql = `

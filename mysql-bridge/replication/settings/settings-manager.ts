@@ -7,8 +7,8 @@ import type { Logger } from '../../../base/logger.ts';
 import { poll } from '../../../base/poll.ts';
 import { clusterSettings, settingsRole } from '../../formats/protocol/cluster-settings.ts';
 import { bellLock, receiptLock, ticketForm } from '../../formats/protocol/node-requests.ts';
+import { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { InternalAccount, MySqlServer } from '../server/mysql-server.ts';
-import { SqlConnection } from '../server/sql-connection.ts';
 import { NodeRequestHandler } from './node-request-handler.ts';
 
 const periodMs = 500;

@@ -1,9 +1,14 @@
 import { join } from 'node:path';
 import { type OnChunk, readFrom } from '../server/copy/snapshot-files.ts';
 import type { SnapshotFile } from '../server/copy/snapshot-manifest.ts';
-import type { BlankPages, DamagedPage } from '../server/page-check.ts';
-import { firstPageOfByte, pagesPerByte } from '../server/page-use.ts';
-import { type PageRecord, RedoScanner, redoHeaderBytes, redoPath } from '../server/redo-pages.ts';
+import type { BlankPages, DamagedPage } from '../server/innodb/page-check.ts';
+import { firstPageOfByte, pagesPerByte } from '../server/innodb/page-use.ts';
+import {
+  type PageRecord,
+  RedoScanner,
+  redoHeaderBytes,
+  redoPath,
+} from '../server/innodb/redo-pages.ts';
 
 /**
  * Returns a page that is in use, but that the copy has nowhere. Under load, a healthy clone has

@@ -3,7 +3,7 @@ import { endOnAssertion } from '../../../base/fatal.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import { isServerUp } from '../role/core/role-servers.ts';
 import { PageDamagedError } from '../server/copy/file-sum.ts';
-import type { DamagedPage } from '../server/page-check.ts';
+import type { DamagedPage } from '../server/innodb/page-check.ts';
 import { type CloneReply, type CloneRequest, cloneSilenceMs } from './clone-protocol.ts';
 import type { SnapshotMemory } from './snapshot-memory.ts';
 import type { SnapshotParts } from './snapshot-parts.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { absenceMsAfter } from '../../../base/absence.ts';
 import type { ManifestHead } from '../server/copy/snapshot-manifest.ts';
-import type { DamagedPage } from '../server/page-check.ts';
+import type { DamagedPage } from '../server/innodb/page-check.ts';
 
 // The messages between the recipient of a clone and its donor. The recipient repeats its current
 // step, so a lost message does no harm, and the donor notices a recipient that is gone.

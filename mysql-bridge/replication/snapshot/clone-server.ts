@@ -3,7 +3,7 @@ import { after, type Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { whileProgressing } from '../../../base/progress-deadline.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
+import type { SqlConnection } from '../server/connection/sql-connection.ts';
 
 const statementTimeoutMs = scaledDeadline(5000);
 /** A killed copy removes what it has written first. */

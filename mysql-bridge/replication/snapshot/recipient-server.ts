@@ -4,14 +4,14 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
-import { lastErrorsOf } from '../server/error-log.ts';
-import { deathLauncher } from '../server/launcher.ts';
-import { dataDirectoryArgument, killLeftBehind } from '../server/left-behind.ts';
+import { SqlConnection } from '../server/connection/sql-connection.ts';
 import { runAs } from '../server/machine.ts';
 import type { MySqlInstallation } from '../server/mysql-server.ts';
-import { failureOf, runProgram } from '../server/run-program.ts';
-import { makeSocketDirectory, socketPathFor } from '../server/socket-path.ts';
-import { SqlConnection } from '../server/sql-connection.ts';
+import { lastErrorsOf } from '../server/process/error-log.ts';
+import { deathLauncher } from '../server/process/launcher.ts';
+import { dataDirectoryArgument, killLeftBehind } from '../server/process/left-behind.ts';
+import { failureOf, runProgram } from '../server/process/run-program.ts';
+import { makeSocketDirectory, socketPathFor } from '../server/process/socket-path.ts';
 
 /** The server is empty, so its start does not depend on the size of any data. */
 const startTimeoutMs = 5 * 60_000;

@@ -12,9 +12,9 @@ import {
   deleteDataDirectory,
   freeBytesOf,
   setAsideDirectoryOf,
-} from '../server/data-directory.ts';
-import type { DamagedPage } from '../server/page-check.ts';
-import { hasDamage } from '../server/tablespace-files.ts';
+} from '../server/disk/data-directory.ts';
+import type { DamagedPage } from '../server/innodb/page-check.ts';
+import { hasDamage } from '../server/innodb/tablespace-files.ts';
 import type { SetAsideData } from './core/snapshot-status.ts';
 import type { CopyTask, ServerFiles } from './snapshot-storage.ts';
 import { type CopyOptions, readRootPassword, removeCopy, writeCopy } from './write-copy.ts';

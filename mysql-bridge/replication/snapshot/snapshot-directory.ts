@@ -9,7 +9,7 @@ import type { SnapshotCopy } from '../server/copy/snapshot-files.ts';
 import { receiveFiles, storedCopy, verifyFiles } from '../server/copy/snapshot-files.ts';
 import type { SnapshotManifest } from '../server/copy/snapshot-manifest.ts';
 import { decodeManifest, encodeManifest, manifestName } from '../server/copy/snapshot-manifest.ts';
-import { freeBytesOf } from '../server/data-directory.ts';
+import { freeBytesOf } from '../server/disk/data-directory.ts';
 import { isSameSnapshot } from './core/snapshot-status.ts';
 import { decodeLogStarts, encodeLogStarts, type LogStart, withLogStart } from './log-start.ts';
 import { ServerDirectory } from './server-directory.ts';

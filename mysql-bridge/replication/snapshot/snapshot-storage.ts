@@ -1,10 +1,10 @@
 import type { Duplex, Readable } from 'node:stream';
+import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SnapshotOrigin } from '../server/copy/install-snapshot.ts';
 import type { OnChunk, SnapshotCopy } from '../server/copy/snapshot-files.ts';
 import type { ManifestHead, SnapshotManifest } from '../server/copy/snapshot-manifest.ts';
+import type { DamagedPage } from '../server/innodb/page-check.ts';
 import type { MySqlInstallation } from '../server/mysql-server.ts';
-import type { DamagedPage } from '../server/page-check.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
 import type { CloneOffer } from './clone-protocol.ts';
 import type { SetAsideData } from './core/snapshot-status.ts';
 import type { LogStart } from './log-start.ts';

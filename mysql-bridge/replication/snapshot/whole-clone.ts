@@ -2,14 +2,14 @@ import { addAbortListener } from 'node:events';
 import { join } from 'node:path';
 import { messageOf } from '../../../base/errors.ts';
 import { exists } from '../../../base/file-reader.ts';
+import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import { PageDamagedError } from '../server/copy/file-sum.ts';
 import {
   absentFrom,
   listDiscarded,
   listTablespaces,
   type Tablespace,
-} from '../server/missing-tablespaces.ts';
-import type { SqlConnection } from '../server/sql-connection.ts';
+} from '../server/innodb/missing-tablespaces.ts';
 import type { CloneOptions } from './clone-server.ts';
 
 /** `CLONE` fails like this if a file was removed while its server runs. */

@@ -11,8 +11,8 @@ import {
   type SnapshotFile,
   type SnapshotManifest,
 } from '../server/copy/snapshot-manifest.ts';
-import { rootPasswordName } from '../server/data-directory.ts';
-import type { BlankPages } from '../server/page-check.ts';
+import { rootPasswordName } from '../server/disk/data-directory.ts';
+import type { BlankPages } from '../server/innodb/page-check.ts';
 import { findLostPage } from './blank-pages.ts';
 import { clonePeer } from './clone-peer.ts';
 import { cloneServer } from './clone-server.ts';

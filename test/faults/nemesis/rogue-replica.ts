@@ -5,7 +5,7 @@ import { SystemClock } from '../../../base/clock.ts';
 import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { DumpClient } from '../../../mysql-bridge/replication/client/dump-client.ts';
-import { socketPathFor } from '../../../mysql-bridge/replication/server/socket-path.ts';
+import { socketPathFor } from '../../../mysql-bridge/replication/server/process/socket-path.ts';
 import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';

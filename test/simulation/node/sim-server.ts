@@ -1,5 +1,7 @@
 import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { readVariables } from '../../../mysql-bridge/replication/server/admin/server-facts.ts';
+import { SqlConnection } from '../../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { originFrom } from '../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
@@ -10,8 +12,6 @@ import type {
   RebuildMark,
   ServerDiskFault,
 } from '../../../mysql-bridge/replication/server/mysql-server.ts';
-import { readVariables } from '../../../mysql-bridge/replication/server/server-facts.ts';
-import { SqlConnection } from '../../../mysql-bridge/replication/server/sql-connection.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { type AdminConnections, adminSessions } from './admin-port.ts';
 import type { MysqldHost } from './mysqld-host.ts';

@@ -1,8 +1,8 @@
 import { type Connection, format, type ResultSetHeader } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
+import { ownSessionSettings } from '../../../mysql-bridge/replication/server/connection/session-settings.ts';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
 import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
-import { ownSessionSettings } from '../../../mysql-bridge/replication/server/session-settings.ts';
-import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
 import {
   connectToCluster,
   errorNumber,

@@ -5,8 +5,8 @@ import {
   definitionSettingsSql,
   readDefinitions,
 } from '../../../mysql-bridge/consistency/compare/definitions.ts';
+import { ownSessionSettings } from '../../../mysql-bridge/replication/server/connection/session-settings.ts';
 import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
-import { ownSessionSettings } from '../../../mysql-bridge/replication/server/session-settings.ts';
 import { wireText } from '../cluster-connection.ts';
 import { decodeText } from '../core/parsed-sql.ts';
 import { neutralSchema } from '../core/planner.ts';

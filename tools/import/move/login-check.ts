@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { isLoopbackAddress, plainAddress } from '../../../base/ip-address.ts';
-import { isHashOf } from '../../../mysql-bridge/replication/server/stored-password.ts';
+import { isHashOf } from '../../../mysql-bridge/replication/server/accounts/stored-password.ts';
 import { isThisMachine } from '../../client/administrator.ts';
 import type { ImportTarget } from '../cluster-connection.ts';
 import { isServerAccount } from '../core/accounts.ts';

@@ -1,6 +1,6 @@
 import { escape as quote } from 'mysql2';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
 import { versionNumber } from '../../../mysql-bridge/replication/server/mysql-version.ts';
-import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
 import { grantablePrivileges } from '../core/accounts.ts';
 import type { SourceState } from '../core/cutover-checks.ts';
 import { type RunSql, readValue } from './sql.ts';

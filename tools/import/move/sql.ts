@@ -1,6 +1,6 @@
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { cutoverComment } from '../../../mysql-bridge/replication/consumers/way-back.ts';
-import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
 
 /** Runs one statement at the source or in the cluster. */
 export type RunSql = (sql: string) => Promise<readonly SqlRow[]>;

@@ -1,5 +1,5 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
-import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
 import { connectToCluster, type ImportTarget } from '../cluster-connection.ts';
 import { OldServer, type OldServerAddress } from '../old-server.ts';
 import { type MoveRecord, readMove } from './move-record.ts';

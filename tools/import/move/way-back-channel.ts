@@ -14,8 +14,8 @@ import {
   wayBackSql,
   wayBackUser,
 } from '../../../mysql-bridge/replication/consumers/way-back.ts';
-import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
-import { identifiedByHash } from '../../../mysql-bridge/replication/server/stored-password.ts';
+import { identifiedByHash } from '../../../mysql-bridge/replication/server/accounts/stored-password.ts';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
 import { checkFenced } from './source-fence.ts';
 import { executedGtids, type RunSql, readValue } from './sql.ts';
 

@@ -1,7 +1,7 @@
 import { escape as quote } from 'mysql2/promise';
 import { quoteName } from '../../../base/quote-name.ts';
 import { type TableName, tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
-import type { SqlRow } from '../../../mysql-bridge/replication/server/sql-session.ts';
+import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
 import { wireText } from '../cluster-connection.ts';
 import { isSystemSchema, targetOf } from '../core/statement-target.ts';
 import {

@@ -1,6 +1,6 @@
 import { crc32 } from '../../../../base/crc32.ts';
 import { OperationalError } from '../../../../base/errors.ts';
-import { type DamagedPage, PageScanner } from '../page-check.ts';
+import { type DamagedPage, PageScanner } from '../innodb/page-check.ts';
 import type { SnapshotFile } from './snapshot-manifest.ts';
 
 /** A server's own files have a damaged page or lack a table, so their copy is refused. */

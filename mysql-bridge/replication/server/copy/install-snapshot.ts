@@ -3,13 +3,13 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { syncDirectory } from '../../../../base/durable-files.ts';
 import { codeOf } from '../../../../base/errors.ts';
-import { writeAccountMark } from '../account-mark.ts';
+import { writeAccountMark } from '../accounts/account-mark.ts';
 import {
   dataDirectoryOf,
   draftDirectoryOf,
   rootPasswordName,
   writeSecret,
-} from '../data-directory.ts';
+} from '../disk/data-directory.ts';
 import type { InternalAccount } from '../mysql-server.ts';
 import type { OnChunk, SnapshotCopy } from './snapshot-files.ts';
 import { receiveFiles } from './snapshot-files.ts';

@@ -6,7 +6,7 @@ import { codeOf } from '../../../../base/errors.ts';
 import { exists } from '../../../../base/file-reader.ts';
 import { TaskWindow } from '../../../../base/task-window.ts';
 import { SnapshotDamagedError } from '../../../../raft/errors.ts';
-import type { BlankPages, DamagedPage } from '../page-check.ts';
+import type { BlankPages, DamagedPage } from '../innodb/page-check.ts';
 import { FileSum, PageDamagedError } from './file-sum.ts';
 import type { SnapshotFile, SnapshotManifest } from './snapshot-manifest.ts';
 

@@ -22,13 +22,13 @@ import type {
   Bypasses,
   RestoredSettings,
 } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
+import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/admin/server-admin.ts';
 import type {
   MySqlExit,
   MySqlServer,
   RebuildMark,
   ServerDiskFault,
 } from '../../../../mysql-bridge/replication/server/mysql-server.ts';
-import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/server-admin.ts';
 import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

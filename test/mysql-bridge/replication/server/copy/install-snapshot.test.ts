@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readAccountMark } from '../../../../../mysql-bridge/replication/server/account-mark.ts';
+import { readAccountMark } from '../../../../../mysql-bridge/replication/server/accounts/account-mark.ts';
 import {
   installSnapshot,
   originOf,
