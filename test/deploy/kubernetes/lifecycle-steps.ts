@@ -66,8 +66,9 @@ async function spread(): Promise<void> {
 }
 
 /** Runs the commands of the manual that contain this text. */
-function followManual(text: string): Promise<string> {
-  return run(['sh', '-ec', `cd /run\n${codeBlock('operating/kubernetes-operate.md', text)}`]);
+function followManual(text: string, gtid = ''): Promise<string> {
+  const commands = codeBlock('operating/kubernetes-operate.md', text).replace('GTID', gtid);
+  return run(['sh', '-ec', `cd /run\n${commands}`]);
 }
 
 async function importDump({ db }: Site): Promise<void> {
@@ -96,7 +97,8 @@ async function restoreTable(db: Release): Promise<void> {
   await db.query('CREATE TABLE shop.orders (id INT PRIMARY KEY)');
   await db.query('INSERT INTO shop.orders VALUES (7)');
   await db.query('DROP TABLE shop.orders');
-  await followManual('--copy-back');
+  const [, gtid] = /(\S+) +DROP TABLE/.exec(await followManual('backup log')) ?? [];
+  await followManual('--copy-back', gtid);
   assert.deepEqual(await db.query('SELECT id FROM shop.orders'), [{ id: 7 }]);
 }
 
