@@ -8,7 +8,7 @@ export type Settings = ReadonlyMap<string, string>;
  * server and are not settings. It also matches the `slave` aliases of `replica` variables.
  */
 const identity =
-  /^(gtid_(executed|purged)|.*uuid|.*port|.*socket|.*dir|.*(_basename|_index|_file|_error)|hostname|server_id|timestamp|.*slave.*|.*_address)$/;
+  /^(gtid_(executed|purged)|.*uuid|.*port|.*socket|.*dir|.*(_basename|_index|_file|_error)|hostname|server_id|timestamp|.*slave.*|.*_address|ssl_(ca|cert|key))$/;
 
 /**
  * Returns a row for each setting that all servers have, but with different values. Variables of a
