@@ -81,9 +81,8 @@ const issues = [
     title: 'a partition bound with an accent, from a latin1 session',
     statements: [
       'SET NAMES latin1',
-      `SET @s = CONCAT("CREATE TABLE t (v VARCHAR(4)) PARTITION BY LIST COLUMNS (v)",
-        " (PARTITION a VALUES IN ('", _latin1 0xE9, "')) SELECT _latin1 0xE9 AS v")`,
-      'PREPARE s FROM @s; EXECUTE s',
+      "CREATE TABLE t (v VARCHAR(40)) PARTITION BY LIST COLUMNS (v) (PARTITION a VALUES IN ('é'))",
+      "INSERT IGNORE INTO t VALUES ('é'), ('Ã©')",
     ],
   },
   {

@@ -8,6 +8,7 @@ let failedTest: string | null = null;
 beforeEach(({ skip, task, onTestFailed }) => {
   if (failedTest !== null) skip(`an earlier test of this file failed: ${failedTest}`);
   onTestFailed(() => {
-    failedTest = task.name;
+    // This hook also runs for a test that is expected to fail.
+    if (task.fails !== true) failedTest = task.name;
   });
 });
