@@ -51,6 +51,14 @@ export class SessionLink extends Duplex implements SessionSocket {
     this.#socket.once('close', stop);
   }
 
+  /** Bytes pass the stream's buffer only if they must wait. */
+  override write(bytes: Uint8Array): boolean {
+    const isIdle = this.writable && this.writableLength === 0 && this.writableCorked === 0;
+    if (!isIdle || this.#heartbeats?.maySend !== true) return super.write(bytes);
+    this.#send(Buffer.concat(this.#heartbeats.send(bytes)));
+    return true;
+  }
+
   destroySoon(): void {
     this.end(() => this.destroy());
   }
@@ -93,12 +101,18 @@ export class SessionLink extends Duplex implements SessionSocket {
       if (!this.push(bytes)) this.#socket.pause();
       return;
     }
-    for (const data of this.#heartbeats.receive(bytes)) this.push(data);
+    for (const data of this.#heartbeats.receive(bytes)) this.#deliver(data);
     if (this.#heartbeats.hasPeerLeft) {
       this.#endReading();
       this.#hangUp();
     }
     this.#continueWriting();
+  }
+
+  #deliver(data: Uint8Array): void {
+    const mayPass = this.readableFlowing === true && this.readableLength === 0 && !this.destroyed;
+    if (mayPass && this.emit('data', data)) this._read();
+    else this.push(data);
   }
 
   #send(bytes: Uint8Array): void {
