@@ -59,6 +59,8 @@ export const logEvents = {
     'account-settings-restored':
       'The limits of `account` were changed together with its password, and not by an administrator. The primary restored them.',
     'accounts-not-read': "The proxy could not read a user's accounts from MySQL during a login.",
+    'direct-sockets-off':
+      'The faster way to use sockets failed its test on this `version` of Node.js. The node works, but needs more processor time.',
     'administrator-locked':
       'The account `user` is locked or dropped in MySQL, so the admin, binlog and gRPC ports refuse its password.',
     'abandoned-statement-killed':

@@ -101,7 +101,7 @@ class StopTimeoutError extends OperationalError {
  */
 export async function runNode(options: RunNodeOptions, signal: AbortSignal): Promise<void> {
   boundHeapGrowth();
-  await enableDirectSockets();
+  const hasDirectSockets = await enableDirectSockets();
   const { config, clock } = options;
   const self = config.node;
   const timeline = new EventTimeline({ self, run: randomBytes(5).toString('hex'), clock });
@@ -112,6 +112,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     timeline,
     clock,
   });
+  if (!hasDirectSockets) logger.warn('direct-sockets-off', { version: process.version });
   const parent = new Parent();
   const context = { logger, parent, signal, timeline, timelineFile };
   // Logs a bug before it ends the process. The process must end, because an unforeseen state must
