@@ -1,6 +1,6 @@
+import { BufferedHistogram } from '../../../base/buffered-histogram.ts';
 import type { Clock } from '../../../base/clock.ts';
 import type { HistogramSnapshot } from '../../../base/histogram-snapshot.ts';
-import { LatencyHistogram } from '../../../base/latency-histogram.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import type { RaftObserver } from '../../../raft/raft-observer.ts';
 import { FineWallClock } from './fine-wall-clock.ts';
@@ -61,11 +61,11 @@ export class CommitTimings implements RaftObserver, IntakeTimings {
   readonly #clock: Clock;
   readonly #onAck: (connectionId: number) => void;
   readonly #wallClock: FineWallClock;
-  readonly #binlogToBridge = new LatencyHistogram();
-  readonly #proposeToDurable = new LatencyHistogram();
-  readonly #proposeToQuorum = new LatencyHistogram();
-  readonly #quorumToAck = new LatencyHistogram();
-  readonly #logWrite = new LatencyHistogram();
+  readonly #binlogToBridge = new BufferedHistogram();
+  readonly #proposeToDurable = new BufferedHistogram();
+  readonly #proposeToQuorum = new BufferedHistogram();
+  readonly #quorumToAck = new BufferedHistogram();
+  readonly #logWrite = new BufferedHistogram();
   readonly #mask: number;
   readonly #indexes: Float64Array;
   readonly #receivedAtMs: Float64Array;
