@@ -134,7 +134,7 @@ class IntakePair {
     const { node } = this.#step;
     const shouldWait = (): boolean =>
       node.intake === 'propose' &&
-      this.#gathering.shouldWait({ lastIndex: node.log.length, commitIndex: node.commitIndex });
+      this.#gathering.shouldWait({ lastIndex: node.log.length, commitIndex: node.commitIndex }, 0);
     if (shouldWait()) return;
     while (node.received < node.binlog.length) this.#step.receiveNext();
     // Raft tells the real intake of the longer log.

@@ -369,7 +369,11 @@ export class BinlogIntake implements Intake {
   }
 
   #isGathering(outbox: ProposalOutbox): boolean {
-    return this.#gathering.shouldWait(this.#options.raft.status) && outbox.bytes < gatheredBytesMax;
+    const { raft, clock } = this.#options;
+    return (
+      this.#gathering.shouldWait(raft.status, clock.monotonicMs()) &&
+      outbox.bytes < gatheredBytesMax
+    );
   }
 
   #proposed(acks: AckQueue, proposed: ProposedTransaction): void {
