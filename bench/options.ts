@@ -57,7 +57,7 @@ How much:
   --threads 1,16,64       sessions of each load
   --clients 1,16,64,256   clients of each load on Raft alone
   --seconds 2             length of each load in each round
-  --warm-up 20            seconds of load before commit measures binraft; repeated while its rate rises
+  --warm-up 90            seconds of load before commit measures binraft; repeated while its rate rises
   --rounds 3              how often each contender is measured
   --faults 15             how often each kind of failover is measured, over all rounds
 
@@ -104,7 +104,10 @@ export function readOptions(
       .split(',')
       .map((text) => wholeNumber('--clients', text, { min: 1, max: threadsMax })),
     seconds: wholeNumber('--seconds', values.seconds ?? usual.seconds, { min: 1, max: secondsMax }),
-    warmUpSeconds: wholeNumber('--warm-up', values['warm-up'], { min: 1, max: secondsMax }),
+    warmUpSeconds: wholeNumber('--warm-up', values['warm-up'] ?? usualWarmUp(values), {
+      min: 1,
+      max: secondsMax,
+    }),
     rounds: wholeNumber('--rounds', values.rounds ?? usual.rounds, { min: 1, max: roundsMax }),
     faults: wholeNumber('--faults', values.faults, { min: 1, max: faultsMax }),
     peers: values.peers?.split(',').filter((name) => name !== '') ?? usual.peers,
@@ -183,7 +186,7 @@ interface RawOptions {
     readonly threads?: string | undefined;
     readonly clients: string;
     readonly seconds?: string | undefined;
-    readonly 'warm-up': string;
+    readonly 'warm-up'?: string;
     readonly rounds?: string | undefined;
     readonly faults: string;
     readonly peers?: string | undefined;
@@ -209,7 +212,7 @@ function parse(args: readonly string[]): RawOptions {
       threads: { type: 'string' },
       clients: { type: 'string', default: '1,16,64,256' },
       seconds: { type: 'string' },
-      'warm-up': { type: 'string', default: '20' },
+      'warm-up': { type: 'string' },
       rounds: { type: 'string' },
       faults: { type: 'string', default: '15' },
       peers: { type: 'string' },
@@ -231,4 +234,9 @@ function wholeNumber(
   if (value >= allowed.min && value <= allowed.max) return value;
   const range = `whole numbers from ${allowed.min} to ${allowed.max}`;
   throw new BenchError('BENCH_OPTION', `${option} is ${text}; allowed: ${range}`);
+}
+
+/** A quick run, and one on a cluster that is already running, do not wait for all compiling. */
+function usualWarmUp(values: { readonly quick?: boolean; readonly cluster?: string }): string {
+  return values.quick === true || values.cluster !== undefined ? '20' : '90';
 }

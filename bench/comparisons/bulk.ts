@@ -52,15 +52,13 @@ export function bulkComparison(): Comparison {
   };
 }
 
-/** The last release runs only the large transaction. */
 function contender(name: string, title: string, start: StartSystem): Contender {
-  const sessions = name === lastRelease.name ? [] : loadSessions;
   return {
     name,
     title,
     isOurs: name === ours,
-    turnSeconds: largeSeconds + sessions.length * loadSeconds,
-    run: (turn) => bulkTurn(turn, start, sessions),
+    turnSeconds: largeSeconds + loadSessions.length * loadSeconds,
+    run: (turn) => bulkTurn(turn, start, loadSessions),
   };
 }
 

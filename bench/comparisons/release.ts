@@ -29,7 +29,7 @@ export function releaseComparison({
   seconds,
   warmUpSeconds,
 }: ComparisonOptions): Comparison {
-  const plan = { loads, seconds: lengthFactor * seconds, warmUpSeconds: 2 * warmUpSeconds };
+  const plan = { loads, seconds: lengthFactor * seconds, warmUpSeconds: 1.5 * warmUpSeconds };
   const contender = (name: string, title: string, start: StartSystem): Contender => ({
     name,
     title,

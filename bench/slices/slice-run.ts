@@ -19,7 +19,8 @@ import { countProcessorTime, countStolenTime } from './processors.ts';
 import { type SlicedLoad, WarmSystem } from './warm-system.ts';
 
 const sliceMs = 500;
-const warmUpThreads = 16;
+/** More sessions would share their rounds, so that the code for a round would run less often. */
+const warmUpThreads = 4;
 const warmUpSlices = 16;
 const warmUpPassesMax = 4;
 const idleSliceMs = 2000;
