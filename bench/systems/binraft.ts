@@ -149,7 +149,8 @@ async function check(parts: {
   const wanted = cluster.nodes.map(({ id }) => `${id} ${id === leader ? 'primary' : 'replica'}`);
   if (roles.join() !== wanted.join() || wanted.length !== options.nodes) {
     const message = `cluster: ${roles.join(', ')}; it began as ${wanted.join(', ')}`;
-    throw new BenchError('BENCH_MISCONFIGURED', message);
+    const warnings = await Promise.all(cluster.nodes.map(firstWarnings));
+    throw new BenchError('BENCH_MISCONFIGURED', [message, ...warnings.flat()].join('\n'));
   }
   for (const { id, directory } of cluster.nodes) {
     const config = await readFile(join(directory, 'node.yaml'), 'utf8');
@@ -160,4 +161,10 @@ async function check(parts: {
     await requireGlobals('binraft primary', query, 'VARIABLES', primarySettings);
     await requireGlobals('binraft primary', query, 'STATUS', { Rpl_semi_sync_source_no_tx: '0' });
   });
+}
+
+/** The log is deleted with the turn, so an error must carry the lines that explain it. */
+async function firstWarnings({ directory }: { readonly directory: string }): Promise<string[]> {
+  const log = await readFile(join(directory, 'node.log'), 'utf8').catch(() => '');
+  return log.match(/^(?!\{"level":"info").+/gm)?.slice(0, 5) ?? [];
 }
