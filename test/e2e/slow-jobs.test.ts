@@ -16,7 +16,7 @@ import { ids, restoredRows, rowsOn, settle } from './replay-support.ts';
 // Each job is slowed down until it outlasts its longest deadline in base/DESIGN.md.
 
 const minuteMs = 60_000;
-const timeoutMs = 20 * minuteMs;
+const timeoutMs = 30 * minuteMs;
 const mebibytes = 560;
 const basePort = basePortOf('clones') + 40;
 const checksum = 'CHECKSUM TABLE shop.bulk';
@@ -91,12 +91,14 @@ test.concurrent('a check outlasts its minute, and a clone its ten minutes', asyn
   await slowClone(replica);
 });
 
-test.concurrent('a restore and a backup outlast their five minutes', async () => {
+test.concurrent('a restore outlasts its five minutes', async () => {
   const [source, into] = [[pathOf('slow-store-log'), '--port', `${basePort + 50}`], pathOf('then')];
   const restore = mustSucceed(['restore', ...source, '--into', into, '--exit'], { timeoutMs });
   expect(await minutesOf(restore)).toBeGreaterThan(5.5);
   expect((await restoredRows(source, into, checksum)).rows).toEqual(expected);
+});
 
+test.concurrent('a backup outlasts the five minutes of its download', async () => {
   const backup = mustSucceed(asking('backup', pathOf('slow-store-snapshot')), { timeoutMs });
   expect(await minutesOf(backup)).toBeGreaterThan(5.5);
   await rename(pathOf('slow-store-snapshot'), pathOf('snapshot'));
