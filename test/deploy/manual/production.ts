@@ -124,7 +124,7 @@ async function start(): Promise<void> {
 
 async function restore(): Promise<void> {
   await whileWaiting(nextBlock('binraft restore'), /Ctrl-C stops it/, async () => {
-    assert.equal(await runOn(n1, nextBlock('rehearsal/mysql')), 'id\n42');
+    assert.equal(await runOn(n1, nextBlock('client.cnf')), 'id\n42');
     await runOn(n1, "pkill -INT -f 'main[.]js restore'");
   });
   const isProven = async () => /last\s+proven/.exec(await runOn(n1, 'binraft status'));
