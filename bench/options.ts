@@ -237,6 +237,9 @@ function wholeNumber(
 }
 
 /** A quick run, and one on a cluster that is already running, do not wait for all compiling. */
-function usualWarmUp(values: { readonly quick?: boolean; readonly cluster?: string }): string {
+function usualWarmUp(values: {
+  readonly quick?: boolean;
+  readonly cluster?: string | undefined;
+}): string {
   return values.quick === true || values.cluster !== undefined ? '20' : '90';
 }
