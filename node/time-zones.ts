@@ -2,9 +2,9 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { timeZoneRows } from '../mysql-bridge/replication/server/admin/time-zone-rows.ts';
 import { SqlConnection } from '../mysql-bridge/replication/server/connection/sql-connection.ts';
 import type { OpenSqlSession } from '../mysql-bridge/replication/server/connection/sql-session.ts';
+import { timeZoneRows } from '../mysql-bridge/replication/server/control/time-zone-rows.ts';
 import type {
   InternalAccount,
   MySqlInstallation,

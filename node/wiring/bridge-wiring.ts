@@ -11,8 +11,8 @@ import { LogWalk } from '../../mysql-bridge/replication/ledger/log-walk.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { RepairRecords } from '../../mysql-bridge/replication/repair/repair-records.ts';
 import type { BridgeParts, ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/admin/mysql-admin.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
 import type {
   InternalAccount,
   MySqlInstallation,

@@ -5,7 +5,7 @@ import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { AppAccountManager } from '../../mysql-bridge/replication/role/app-account-manager.ts';
 import { isHashOf } from '../../mysql-bridge/replication/server/accounts/stored-password.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/admin/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
 import { eventually } from '../support/eventually.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
 import { accountBy, scalarOf, serve, startAppServer, startProxy } from './proxy-support.ts';

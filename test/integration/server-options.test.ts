@@ -2,8 +2,8 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/admin/mysql-admin.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
 import { initialOptionFaults } from '../../mysql-bridge/replication/server/options/initial-options.ts';
 import {
   tryAllOptions,

@@ -11,8 +11,8 @@ import { readColumns, type SqlAsk } from '../../mysql-bridge/consistency/compare
 import { copySettingsSql } from '../../mysql-bridge/formats/rows/exact-values.ts';
 import { isTableSql, type TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { swapSuffix } from '../../mysql-bridge/replication/consumers/way-back.ts';
-import { textOf } from '../../mysql-bridge/replication/server/admin/server-facts.ts';
 import type { SqlRow } from '../../mysql-bridge/replication/server/connection/sql-session.ts';
+import { textOf } from '../../mysql-bridge/replication/server/control/server-facts.ts';
 import { connectToSqlPort } from '../client/sql-tls.ts';
 import { readWayBack } from '../import/move/way-back-channel.ts';
 import type { Terminal } from '../text/terminal.ts';

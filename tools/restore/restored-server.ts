@@ -21,9 +21,9 @@ import {
   statementRefused,
 } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { identifiedByHash } from '../../mysql-bridge/replication/server/accounts/stored-password.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/admin/mysql-admin.ts';
 import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
 import type { SnapshotManifest } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
 import {
   rootPasswordName,

@@ -2,7 +2,7 @@ import { escape as quote } from 'mysql2';
 import { quoteName } from '../../base/quote-name.ts';
 import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
 import { type TableName, tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
-import { textOf } from '../../mysql-bridge/replication/server/admin/server-facts.ts';
+import { textOf } from '../../mysql-bridge/replication/server/control/server-facts.ts';
 
 // The statements that put a copy in the place of a table. RENAME TABLE alone is not enough: the
 // foreign keys of other tables follow the table that is renamed, and a table with triggers cannot

@@ -21,9 +21,9 @@ import {
 } from '../../formats/sql/table-sql.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
-import { textOf } from '../../replication/server/admin/server-facts.ts';
 import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
 import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
+import { textOf } from '../../replication/server/control/server-facts.ts';
 import { MySqlServerError } from '../../replication/server/errors.ts';
 import type {
   CompareAnswers,

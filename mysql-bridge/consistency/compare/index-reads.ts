@@ -12,7 +12,7 @@ import {
 } from '../../formats/sql/index-sql.ts';
 import { isTableSql, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
-import { textOf } from '../../replication/server/admin/server-facts.ts';
+import { textOf } from '../../replication/server/control/server-facts.ts';
 import { MySqlServerError } from '../../replication/server/errors.ts';
 import type { IndexRead } from './compare-protocol.ts';
 import { checksumOf, type TableChecksum } from './table-checksum.ts';

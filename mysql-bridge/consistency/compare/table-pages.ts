@@ -2,7 +2,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
-import { textOf } from '../../replication/server/admin/server-facts.ts';
+import { textOf } from '../../replication/server/control/server-facts.ts';
 import { PageDamagedError } from '../../replication/server/copy/file-sum.ts';
 import {
   isDamagedPage,

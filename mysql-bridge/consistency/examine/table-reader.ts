@@ -7,9 +7,9 @@ import { codeOf } from '../../../base/errors.ts';
 import { isTableSql, type TableName, tableSql } from '../../formats/sql/table-sql.ts';
 import type { ReadDepth } from '../../replication/repair/core/damage-types.ts';
 import type { TableReader } from '../../replication/repair/server-examiner.ts';
-import { textOf } from '../../replication/server/admin/server-facts.ts';
 import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
 import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
+import { textOf } from '../../replication/server/control/server-facts.ts';
 import { WatchedReads } from '../compare/watched-reads.ts';
 
 // Reads tables with statements that every intact server can run. They evaluate no expression of a

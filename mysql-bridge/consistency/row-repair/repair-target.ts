@@ -11,7 +11,7 @@ import { messageWithoutValues } from '../../formats/sql/without-values.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { CopySource } from '../../replication/repair/copy-source.ts';
 import type { RebuildHistory } from '../../replication/repair/rebuild-history.ts';
-import type { ServerAdmin } from '../../replication/server/admin/server-admin.ts';
+import type { ServerAdmin } from '../../replication/server/control/server-admin.ts';
 import type { CompareAnswers, CompareRequest, RowRepairStep } from '../compare/compare-protocol.ts';
 import type { RowTransaction } from './row-transaction.ts';
 

@@ -16,8 +16,8 @@ import {
   textSql,
 } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
-import { textOf } from '../../replication/server/admin/server-facts.ts';
 import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
+import { textOf } from '../../replication/server/control/server-facts.ts';
 import type { RowPage } from '../compare/compare-protocol.ts';
 import { compareFaultOf } from '../compare/compare-session.ts';
 import { insertSql, readPage } from '../compare/row-pages.ts';

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 import { escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../../base/deadline.ts';
-import { textOf } from '../server/admin/server-facts.ts';
 import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
+import { textOf } from '../server/control/server-facts.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import type { ConsumerAccess, ConsumerIdentity, UserAtHost } from './consumer-access.ts';
 import { parseGrants } from './grants.ts';

@@ -1,10 +1,10 @@
 import { escapeId, escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { cutoverComment } from '../consumers/way-back.ts';
-import { textOf } from '../server/admin/server-facts.ts';
 import { ownSessionSettings } from '../server/connection/session-settings.ts';
 import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
+import { textOf } from '../server/control/server-facts.ts';
 import { MySqlServerError } from '../server/errors.ts';
 import type { EventStatus } from './event-statement.ts';
 import type { RecordedEvent, ScheduledEvent } from './former-status.ts';

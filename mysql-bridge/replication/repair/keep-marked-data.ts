@@ -4,7 +4,7 @@ import type { LogIndex } from '../../../raft/core/types.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { leadershipView } from '../role/core/leadership-view.ts';
-import type { ServerAdmin } from '../server/admin/server-admin.ts';
+import type { ServerAdmin } from '../server/control/server-admin.ts';
 import type { RebuildMark } from '../server/mysql-server.ts';
 import { heldGtids, vanishedOf, wereGtidsReset } from './held-gtids.ts';
 import type { RepairParts } from './repair-parts.ts';

@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/logger.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { Gtid } from '../../formats/binlog/gtid.ts';
 import type { Ledger } from '../ledger/ledger.ts';
-import type { ServerAdmin } from '../server/admin/server-admin.ts';
+import type { ServerAdmin } from '../server/control/server-admin.ts';
 import type { MySqlServer } from '../server/mysql-server.ts';
 import type { CopySource } from './copy-source.ts';
 import type { RepairPeer } from './core/repair-types.ts';

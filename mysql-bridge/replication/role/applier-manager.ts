@@ -3,8 +3,8 @@ import { endOnAssertion } from '../../../base/fatal.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
-import { isApplierError } from '../server/admin/replica-status.ts';
-import type { ServerAdmin } from '../server/admin/server-admin.ts';
+import { isApplierError } from '../server/control/replica-status.ts';
+import type { ServerAdmin } from '../server/control/server-admin.ts';
 import type { BridgeParts } from './bridge-parts.ts';
 import {
   type ApplierFailure,

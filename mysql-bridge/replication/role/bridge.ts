@@ -9,7 +9,7 @@ import type { RaftStatus } from '../../../raft/raft-api.ts';
 import { type DataState, dataStateOf } from '../repair/core/data-states.ts';
 import { Repairs } from '../repair/repairs.ts';
 import type { AccountRow } from '../server/accounts/account-rows.ts';
-import type { ServerAdmin } from '../server/admin/server-admin.ts';
+import type { ServerAdmin } from '../server/control/server-admin.ts';
 import type { ServerHoldings } from '../server/sessions/session-holdings.ts';
 import { AppAccountManager, type ManagedAccounts } from './app-account-manager.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';

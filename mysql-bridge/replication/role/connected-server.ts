@@ -6,7 +6,7 @@ import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { comparePositions } from '../../formats/binlog/position.ts';
 import { takeOverMsMax } from '../flow/backlog-limits.ts';
 import type { Intake } from '../intake/intake.ts';
-import type { ServerAdmin, SourceAddress } from '../server/admin/server-admin.ts';
+import type { ServerAdmin, SourceAddress } from '../server/control/server-admin.ts';
 import { ApplierWatch } from './applier-watch.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import { ExecutedMemory } from './core/executed-memory.ts';

@@ -3,7 +3,7 @@ import { endOnAssertion } from '../../../base/fatal.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { Ledger } from '../ledger/ledger.ts';
-import type { ServerAdmin } from '../server/admin/server-admin.ts';
+import type { ServerAdmin } from '../server/control/server-admin.ts';
 import type { RoleState } from './core/role-types.ts';
 
 /** A replica asks the leader for its commit index at least this often. */

@@ -3,7 +3,7 @@ import { IdleBackoff } from '../../../base/idle-backoff.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
-import { isApplierError } from '../server/admin/replica-status.ts';
+import { isApplierError } from '../server/control/replica-status.ts';
 import type { ServerDiskFault } from '../server/mysql-server.ts';
 import { ApplierManager, type FollowingServer } from './applier-manager.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';

@@ -5,9 +5,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { eventHeaderBytes } from '../../formats/binlog/event-header.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
-import { textOf } from '../server/admin/server-facts.ts';
 import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
+import { textOf } from '../server/control/server-facts.ts';
 import type { ServerThread, TemporaryFile } from './core/file-owners.ts';
 
 // Reads which temporary files a server has open, and what its threads do. Most of those files have

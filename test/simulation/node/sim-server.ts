@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { readVariables } from '../../../mysql-bridge/replication/server/admin/server-facts.ts';
 import { SqlConnection } from '../../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { readVariables } from '../../../mysql-bridge/replication/server/control/server-facts.ts';
 import { originFrom } from '../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
 import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';

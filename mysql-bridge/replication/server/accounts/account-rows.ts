@@ -1,9 +1,9 @@
 import { escape as quote } from 'mysql2';
 import { cachingSha2Password } from '../../../formats/protocol/auth/caching-sha2-password.ts';
 import { nativePassword, sha256Password } from '../../../formats/protocol/auth/older-passwords.ts';
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
+import { textOf } from '../control/server-facts.ts';
 
 export interface AccountRow {
   readonly user: string;

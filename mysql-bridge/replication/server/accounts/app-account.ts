@@ -4,9 +4,9 @@ import { escape as quote } from 'mysql2';
 import { utf8 } from '../../../../base/bytes.ts';
 import { scaledDeadline } from '../../../../base/deadline.ts';
 import { importRole, killRole } from '../../../formats/protocol/kill-role.ts';
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
+import { textOf } from '../control/server-facts.ts';
 import { MySqlServerError } from '../errors.ts';
 import { isHashOf, newHashOf } from './stored-password.ts';
 

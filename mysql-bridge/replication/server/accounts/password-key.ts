@@ -1,8 +1,8 @@
 import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
+import { textOf } from '../control/server-facts.ts';
 
 /** The private RSA key with which the server receives passwords, as PEM; null if it has none. */
 export async function readPasswordKey(

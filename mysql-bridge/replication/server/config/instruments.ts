@@ -1,5 +1,5 @@
-import { briefWait, textOf } from '../admin/server-facts.ts';
 import type { SqlConnection, StatementDeadline } from '../connection/sql-connection.ts';
+import { briefWait, textOf } from '../control/server-facts.ts';
 import { holdingsInstruments } from '../sessions/session-holdings.ts';
 
 // The parts of `performance_schema` that the node needs: which sessions block an applier, and what

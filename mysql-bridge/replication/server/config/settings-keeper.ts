@@ -1,8 +1,8 @@
 import { scaledDeadline } from '../../../../base/deadline.ts';
 import { messageOf } from '../../../../base/errors.ts';
 import type { RestoredSettings } from '../../role/core/server-trust.ts';
-import { briefWait, readVariables, textOf } from '../admin/server-facts.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
+import { briefWait, readVariables, textOf } from '../control/server-facts.ts';
 import type { MySqlVersion } from '../mysql-version.ts';
 import { restoreInstruments } from './instruments.ts';
 import { type CheckedRole, type RequiredSetting, requiredSettings } from './required-settings.ts';

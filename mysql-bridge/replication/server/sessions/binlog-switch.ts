@@ -1,5 +1,5 @@
-import { briefWait, textOf } from '../admin/server-facts.ts';
 import type { SqlConnection, StatementDeadline } from '../connection/sql-connection.ts';
+import { briefWait, textOf } from '../control/server-facts.ts';
 
 const lastSetSql = `SELECT ${briefWait} SET_TIME AS at, SET_USER AS user, SET_HOST AS host
   FROM performance_schema.variables_info WHERE VARIABLE_NAME = 'sql_log_bin'`;

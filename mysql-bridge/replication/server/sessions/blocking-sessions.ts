@@ -1,7 +1,7 @@
 import type { ApplierBlocker } from '../../role/core/reader-holds.ts';
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
+import { textOf } from '../control/server-facts.ts';
 import { blockingLocks, type MetadataLock, queuedLocks } from './metadata-locks.ts';
 
 // Finds the sessions that block a server's appliers: by metadata locks (DDL that waits for a

@@ -1,6 +1,6 @@
 import type { CommitThread, CommitWaits } from '../../role/core/commit-progress.ts';
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlConnection, StatementDeadline } from '../connection/sql-connection.ts';
+import { textOf } from '../control/server-facts.ts';
 import { readThreadUse } from '../process/activity-meter.ts';
 
 // Asks a primary which of its threads are committing. A transaction holds the metadata lock COMMIT

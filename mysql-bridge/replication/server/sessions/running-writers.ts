@@ -1,6 +1,6 @@
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
+import { textOf } from '../control/server-facts.ts';
 
 // Asks a primary who would keep it from becoming read-only. A statement that writes holds a global
 // metadata lock until it has ended or is rolled back. So do LOCK TABLES … WRITE and FLUSH TABLES

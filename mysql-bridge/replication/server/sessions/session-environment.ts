@@ -1,8 +1,8 @@
 import { escape as quote } from 'mysql2';
 import type { SessionEnvironment } from '../../../formats/protocol/holdings.ts';
 import { variableNamesIn } from '../../../formats/protocol/variable-names.ts';
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
+import { textOf } from '../control/server-facts.ts';
 
 /**
  * At most this many stored programs are read. If a session has a user variable that only an unread

@@ -3,8 +3,8 @@ import type {
   SessionEnvironment,
   SessionHoldings,
 } from '../../../formats/protocol/holdings.ts';
-import { textOf } from '../admin/server-facts.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
+import { textOf } from '../control/server-facts.ts';
 import { readEnvironment } from './session-environment.ts';
 
 // User variables are counted by their allocations, because MySQL's own list of them must never be

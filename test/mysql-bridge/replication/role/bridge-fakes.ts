@@ -22,7 +22,7 @@ import type {
   Bypasses,
   RestoredSettings,
 } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
-import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/admin/server-admin.ts';
+import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/control/server-admin.ts';
 import type {
   MySqlExit,
   MySqlServer,

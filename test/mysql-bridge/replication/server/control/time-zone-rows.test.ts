@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { timeZoneRows } from '../../../../../mysql-bridge/replication/server/admin/time-zone-rows.ts';
+import { timeZoneRows } from '../../../../../mysql-bridge/replication/server/control/time-zone-rows.ts';
 
 function zone(name: string, transitions: string, types: string): string {
   return `INSERT INTO time_zone (Use_leap_seconds) VALUES ('N');

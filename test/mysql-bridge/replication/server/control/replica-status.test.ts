@@ -3,7 +3,7 @@ import {
   isApplierError,
   replicaFaultsOf,
   replicaStatusOf,
-} from '../../../../../mysql-bridge/replication/server/admin/replica-status.ts';
+} from '../../../../../mysql-bridge/replication/server/control/replica-status.ts';
 
 const running = {
   Replica_IO_Running: 'Yes',
