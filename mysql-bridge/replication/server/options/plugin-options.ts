@@ -24,7 +24,7 @@ export async function pluginOptions(mysqld: string): Promise<readonly string[]> 
   const [, builtIn] = /^plugin-dir +(.+)$/m.exec(stdout) ?? [];
   if (status !== 0 || builtIn === undefined || stdout.includes('rpl-semi-sync-source-enabled'))
     return [];
-  const base = join(realpathSync(mysqld), '../../..');
+  const base = join(realpathSync(mysqld), '../..');
   const options = directories.flatMap(([option, file, subdirectories]) => {
     const found = subdirectories.find((subdirectory) => existsSync(join(base, subdirectory, file)));
     return found === undefined ? [] : [`--${option}=${join(base, found)}`];
