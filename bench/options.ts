@@ -59,7 +59,7 @@ How much:
   --seconds 2             length of each load in each round
   --warm-up 90            seconds of load before commit measures binraft; repeated while its rate rises
   --rounds 3              how often each contender is measured
-  --faults 15             how often each kind of failover is measured, over all rounds
+  --faults 12             how often each kind of failover is measured, over all rounds
 
 Where:
   --out FOLDER            results (default: bench/results, which also updates the manual;
@@ -214,7 +214,7 @@ function parse(args: readonly string[]): RawOptions {
       seconds: { type: 'string' },
       'warm-up': { type: 'string' },
       rounds: { type: 'string' },
-      faults: { type: 'string', default: '15' },
+      faults: { type: 'string', default: '12' },
       peers: { type: 'string' },
       limits: { type: 'boolean', default: false },
       out: { type: 'string' },
