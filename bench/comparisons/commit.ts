@@ -138,7 +138,9 @@ function contenderOf(
 ): SliceContender {
   const isOurs = name.startsWith(ours);
   const isJavaScript = isOurs || name === hops || name === lastRelease.name;
-  const warmUpSeconds = isJavaScript ? longest : Math.min(longest, peerWarmUpSecondsMax);
+  // Another route into the same cluster runs only one of the two tests.
+  const ownSeconds = plan.route === undefined ? longest : longest / 2;
+  const warmUpSeconds = isJavaScript ? ownSeconds : Math.min(longest, peerWarmUpSecondsMax);
   return {
     name,
     title,
