@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
+import { connectRoot } from '../support/root-connection.ts';
 
 // The faults of docs/known-issues.md that need a cluster. Each test asserts the correct result, and
 // is expected to fail. Its SQL runs in a hook, so that an error there cannot pass for that failure.
@@ -85,4 +86,21 @@ describe.for([
   });
 
   test.fails(`keeps ${state}`, () => expect(moved).toBe(unmoved));
+});
+
+describe('a session with SESSION_VARIABLES_ADMIN that its pool resets before a switchover', () => {
+  let moved: unknown;
+  beforeAll(async () => {
+    {
+      await using root = await connectRoot(cluster.node((await cluster.leader()).node));
+      await root.query('GRANT SESSION_VARIABLES_ADMIN ON *.* TO clerk');
+    }
+    await using session = await logIn('clerk', 'p');
+    expect(await firstValue(session, 'SELECT @@innodb_strict_mode')).toBe(1);
+    await session.reset();
+    expect(await cluster.transfer(null)).toMatchObject({ outcome: 'handed-over' });
+    moved = await firstValue(session, 'SELECT @@innodb_strict_mode');
+  });
+
+  test.fails('keeps innodb_strict_mode', () => expect(moved).toBe(1));
 });

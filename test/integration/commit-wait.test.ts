@@ -172,6 +172,22 @@ test('an ordinary commit needs no look at the log, and only a client that asks g
   expect(node.doubts).toEqual([]);
 });
 
+/** Runs a command that inserts the first row. Returns its answer if that precedes the commit. */
+async function earlyAnswer(node: Awaited<ReturnType<typeof startNode>>, sql: string) {
+  let answer: string | null = null;
+  const answered = node.app
+    .query(sql)
+    .then(() => 'OK', messageOf)
+    .then((text) => {
+      answer = text;
+    });
+  await until(() => answer !== null || node.doubts.length >= 2);
+  const answerBeforeCommit = answer;
+  await node.committing(answered);
+  expect(await scalar(node.root, 'SELECT id FROM app.t')).toBe('1');
+  return answerBeforeCommit;
+}
+
 // These are in docs/known-issues.md. The hook keeps any other error from passing for that failure.
 describe.for([
   // The proxy still holds a commit that directly follows this SET, so the set-up makes that one.
@@ -192,18 +208,22 @@ describe.for([
     );
     await node.committing(node.app.query(setUp));
     await node.root.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
+    answerBeforeCommit = await earlyAnswer(node, sql);
+  });
 
-    let answer: string | null = null;
-    const answered = node.app
-      .query(sql)
-      .then(() => 'OK', messageOf)
-      .then((text) => {
-        answer = text;
-      });
-    await until(() => answer !== null || node.doubts.length >= 2);
-    answerBeforeCommit = answer;
-    await node.committing(answered);
-    expect(await scalar(node.root, 'SELECT id FROM app.t')).toBe('1');
+  test.fails('is not answered before the log has it', () => {
+    expect(answerBeforeCommit).toBeNull();
+  });
+});
+
+describe('after a reset of the binlog, a commit that an old ack releases', () => {
+  let answerBeforeCommit: string | null = null;
+  beforeAll(async () => {
+    await using node = await startNode();
+    await node.root.query('RESET BINARY LOGS AND GTIDS');
+    // On a busy primary, the node's own ack for the old binlog can arrive at this moment.
+    await rogueComesAndGoes(node.mysql, farFile);
+    answerBeforeCommit = await earlyAnswer(node, insert);
   });
 
   test.fails('is not answered before the log has it', () => {

@@ -95,6 +95,14 @@ const issues = [
       'DROP USER clerk',
     ],
   },
+  {
+    title: 'an empty password that is set by PREPARE',
+    isAffected: isMysql8,
+    statements: [
+      "CREATE USER guest IDENTIFIED BY 'p'",
+      `PREPARE s FROM "ALTER USER guest IDENTIFIED BY ''"; EXECUTE s`,
+    ],
+  },
 ];
 
 describe.for(issues)('known issue %$', ({ title, statements, isAffected = true }) => {
