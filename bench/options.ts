@@ -28,7 +28,7 @@ export interface BenchOptions extends ComparisonOptions {
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 export const defaultOut: string = resolve(here, 'results');
-/** Ad-hoc runs write here, so that they do not replace the results in the manual. */
+/** Ad-hoc and failed runs write here, so that they do not replace the results in the manual. */
 const ownOut = resolve(here, 'work', 'results');
 const threadsMax = 1024;
 const secondsMax = 600;
@@ -121,6 +121,12 @@ export function readOptions(
     }),
     mysqld: values.mysqld ?? mysqldOfUser ?? null,
   };
+}
+
+/** The options for saving a comparison. One with failures must not replace the manual's figures. */
+export function savingOptions(options: BenchOptions, failures: readonly string[]): BenchOptions {
+  if (!options.updatesPage || failures.length === 0) return options;
+  return { ...options, out: ownOut, updatesPage: false };
 }
 
 function usualOut(isCommitOnly: boolean, named: readonly string[]): string {

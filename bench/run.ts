@@ -18,7 +18,7 @@ import { latencyChart } from './core/latency-chart.ts';
 import { barTable, resultTable } from './core/report.ts';
 import { BenchError } from './errors.ts';
 import { describeMachine } from './machine.ts';
-import { type BenchOptions, readOptions, usage } from './options.ts';
+import { type BenchOptions, readOptions, savingOptions, usage } from './options.ts';
 import { measureOwnCluster, type OwnCluster, ownClusterPlan } from './own-cluster.ts';
 import { updatePages } from './performance-page.ts';
 import { benchPorts, portsUsed } from './ports.ts';
@@ -164,14 +164,16 @@ async function publish(
   measured: Pick<ResultFile, 'comparison' | 'machine' | 'result'>,
 ): Promise<readonly Verdict[]> {
   const { threads, clients, seconds, warmUpSeconds, rounds, faults } = options;
-  const verdicts = await writeResults(options.out, {
+  const { out, updatesPage } = savingOptions(options, measured.result.failures);
+  const verdicts = await writeResults(out, {
     ...measured,
     options: { threads, clients, seconds, warmUpSeconds, rounds, faults },
     measuredAt: new Date(clock.wallMs()).toISOString(),
   });
-  if (options.updatesPage) await updatePages(options.out);
+  if (updatesPage) await updatePages(out);
   // One round of a few seconds is too little to judge a target by.
   print(measured.comparison, measured.result, options.isQuick ? [] : verdicts);
+  if (out !== options.out) terminal.line(`This incomplete comparison is saved in ${out}`);
   return verdicts;
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { commitComparison } from '../../bench/comparisons/commit.ts';
 import { comparisons } from '../../bench/comparisons/registry.ts';
 import { benchErrorCodes } from '../../bench/errors.ts';
-import { defaultOut, readOptions, usage } from '../../bench/options.ts';
+import { defaultOut, readOptions, savingOptions, usage } from '../../bench/options.ts';
 import { benchPorts, portsUsed } from '../../bench/ports.ts';
 
 test('without arguments everything is compared, with 1, 16 and 64 threads in three rounds', () => {
@@ -19,6 +19,18 @@ test('without arguments everything is compared, with 1, 16 and 64 threads in thr
     updatesPage: true,
     mysqld: null,
   });
+});
+
+test("a comparison with a failure does not replace the manual's results", () => {
+  const usual = readOptions([], undefined);
+  const elsewhere = readOptions(['--out', '/tmp/elsewhere'], undefined);
+
+  expect(savingOptions(usual, [])).toEqual(usual);
+  expect(savingOptions(usual, ['sysbench failed'])).toMatchObject({
+    out: expect.stringMatching(/bench\/work\/results$/),
+    updatesPage: false,
+  });
+  expect(savingOptions(elsewhere, ['sysbench failed'])).toEqual(elsewhere);
 });
 
 test('results that go elsewhere leave the page as it is', () => {
