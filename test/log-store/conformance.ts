@@ -24,7 +24,7 @@ export function describeLogStore(name: string, makeFixture: () => Promise<StoreF
 
     test('behaves like an array under any sequence of calls and restarts', async () => {
       await checkAgainstModel(makeFixture);
-    }, 60_000);
+    });
   });
 }
 
