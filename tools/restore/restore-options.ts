@@ -6,6 +6,7 @@ import {
   chosenOptions,
   plainName,
 } from '../../mysql-bridge/replication/server/options/option-names.ts';
+import { isRefusedOption } from '../../mysql-bridge/replication/server/options/user-options.ts';
 import { readConfigText, readNodeConfig } from '../../node/config/config.ts';
 import { recordedOptions } from '../../node/config/recorded-options.ts';
 import { sharedOptions } from '../../node/config/shared-options.ts';
@@ -23,8 +24,10 @@ export interface OptionSources {
   readonly given: MySqlOptions;
 }
 
+/** Version 0.5.0 accepted, and recorded, some options that are refused now. No data needs them. */
 export function mergedOptions({ known, given }: OptionSources): MySqlOptions {
-  return { ...optionsNotIn(given, known ?? {}), ...given };
+  const usable = Object.entries(known ?? {}).filter((option) => !isRefusedOption(...option));
+  return { ...optionsNotIn(given, Object.fromEntries(usable)), ...given };
 }
 
 /** The `options` for which `others` has no value, however it spells their names. */

@@ -84,6 +84,8 @@ const all: readonly RequiredSetting[] = [
     isSafe: (value) => value === 'ON' || value === 'DETECT_AND_RECOVER',
     allowed: 'ON or DETECT_AND_RECOVER',
   },
+  // Without checksums, recovery cannot tell what a power cut has torn.
+  exactly('innodb_log_checksums', 'ON'),
   exactly('innodb_force_recovery', '0'),
   exactly('default_storage_engine', 'InnoDB'),
   exactly('default_tmp_storage_engine', 'InnoDB'),
@@ -108,6 +110,16 @@ const all: readonly RequiredSetting[] = [
     isSafe: (value) => /^\d{1,20}$/.test(value) && BigInt(value) >= semisyncTimeoutMsMin,
     allowed: `${semisyncTimeoutMsMin} or more`,
   },
+  // The proxy holds an OK until the log has the transactions that it names. It must also know the
+  // schema in which a session prepares a statement, to prepare it again after a switchover.
+  {
+    name: 'session_track_gtids',
+    configured: 'OWN_GTID',
+    isSafe: (value) => ['OWN_GTID', 'ALL_GTIDS', '1', '2'].includes(value),
+    allowed: 'OWN_GTID or ALL_GTIDS',
+    remedy: 'end-sessions',
+  },
+  exactly('session_track_schema', 'ON'),
   // A replica applies what the Raft log has committed: in its order, all of it, and writes none of
   // it to a binlog.
   exactly('log_replica_updates', 'OFF'),
@@ -116,6 +128,7 @@ const all: readonly RequiredSetting[] = [
   exactly('replica_preserve_commit_order', 'ON'),
   exactly('replica_exec_mode', 'STRICT'),
   exactly('replica_skip_errors', 'OFF'),
+  exactly('replica_sql_verify_checksum', 'ON'),
   // With less, a replica could refuse a row that the primary has accepted.
   exactly('replica_max_allowed_packet', String(1024 * 1024 * 1024)),
   exactly('replica_parallel_type', 'LOGICAL_CLOCK', { until: '8.4.0' }),

@@ -119,8 +119,6 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['binlog_row_metadata', 'FULL'],
     [strictMode, 'OFF'],
     ['session_track_system_variables', trackedVariables.join(',')],
-    // The proxy holds an OK until the log has the transactions that it names.
-    ['session_track_gtids', 'OWN_GTID'],
     // Generated invisible primary keys are neither shown nor dumped.
     ...(isAtLeast(version, '8.0.30')
       ? ([['show_gipk_in_create_table_and_information_schema', 'OFF']] as const)

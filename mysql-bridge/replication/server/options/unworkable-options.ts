@@ -1,6 +1,6 @@
 import { isSwitchedOn } from './option-names.ts';
 
-/** Options that mysqld accepts, and with which a node cannot work. */
+/** Options that mysqld accepts, and with which a node cannot work or keep its guarantees. */
 interface UnworkableOptions {
   readonly names: readonly string[];
   /** Values that change nothing, or nothing that matters. */
@@ -53,6 +53,24 @@ const unworkable: readonly UnworkableOptions[] = [
     reason: 'a cluster uses no keyring; other plugins go under plugin_load_add',
   },
   {
+    names: ['innodb_flush_method'],
+    isHarmless: (value) => !/^(?:[23]$|[ln])/i.test(value.trim()),
+    allowed: 'fsync, O_DSYNC, O_DIRECT or O_DIRECT_NO_FSYNC',
+    reason: 'the Raft log drops what MySQL reports as synced, which a power cut would then lose',
+  },
+  {
+    names: ['innodb_checksum_algorithm'],
+    isHarmless: (value) => !/^(?:[45]$|(?:strict_)?n)/i.test(value.trim()),
+    allowed: 'crc32, innodb, or their strict forms',
+    reason: 'a page that a power cut has torn would pass for intact',
+  },
+  {
+    names: ['init_connect'],
+    isHarmless: (value) => !/session_track_(?:gtids|schema|system_variables)/i.test(value),
+    allowed: 'statements that leave session tracking alone',
+    reason: "the proxy needs MySQL's reports of each session",
+  },
+  {
     names: ['offline_mode', 'transaction_read_only'],
     isHarmless: isSwitchedOff,
     allowed: 'OFF',
@@ -71,7 +89,7 @@ const unworkable: readonly UnworkableOptions[] = [
     reason: 'the node keeps several connections to its server',
   },
   {
-    names: ['chroot', 'help', 'validate_config', 'version'],
+    names: ['chroot', 'help', 'tc_heuristic_recover', 'validate_config', 'version'],
     isHarmless: never,
     allowed: 'nothing',
     reason: 'mysqld would not run as the server of a node',

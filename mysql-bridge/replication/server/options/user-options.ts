@@ -1,10 +1,11 @@
 import { FatalError } from '../../../../base/fatal.ts';
 import { ansiModes } from '../../../formats/protocol/sql-modes.ts';
+import { trackedVariables } from '../../../formats/protocol/tracked-variables.ts';
 import { neededConsumerOptions } from '../config/instruments.ts';
 import { isComponentOption, secureTransport } from '../config/login-policy.ts';
 import { type RequiredSetting, requiredSettings } from '../config/required-settings.ts';
 import { eventScheduler, strictMode } from '../config/role-settings.ts';
-import type { MySqlVersion } from '../mysql-version.ts';
+import { type MySqlVersion, oldestSupportedVersion } from '../mysql-version.ts';
 import { chosenOptions, isSwitchedOn, plainName, spelledName } from './option-names.ts';
 import { shownValues } from './option-values.ts';
 import { unworkableReason } from './unworkable-options.ts';
@@ -70,6 +71,9 @@ const appliedByNode: readonly string[] = [
   eventScheduler,
   secureTransport,
 ];
+const trackedList = 'session_track_system_variables';
+/** A maximum would also limit the node's dump, which must outlast any stall of the node. */
+const dumpTimeoutMax = /maximum_.*net_write_timeout$/;
 const withoutValue: readonly string[] = ['core_file', 'skip_host_cache', 'skip_stack_trace'];
 
 /** Throws FatalError MYSQL_SETTING_UNSAFE for an option that would break a guarantee. */
@@ -84,14 +88,40 @@ export function userOptions(
     if (appliedByNode.includes(plain)) return [];
     const setting = required.find((candidate) => candidate.name === plain);
     if (setting !== undefined) return [[plain, requiredValue(setting, name, value)]];
-    if (neededConsumerOptions.includes(plain) && isSwitchedOn(value)) return [];
+    if (isSetAlready(plain, value)) return [];
     checkOrdinary(name, value, required);
     if (isComponentOption(plain, chosen)) return [];
+    if (plain === trackedList) return [[plain, withTrackedVariables(value)]];
     if (plain === 'sql_mode') return [[plain, value.replace(/\bANSI\b/i, ansiModes)]];
     return [
       [spelledName(name), withoutValue.includes(plain) && isSwitchedOn(value) ? null : value],
     ];
   });
+}
+
+/** A reserved option that asks for the node's own value. */
+function isSetAlready(plain: string, value: string): boolean {
+  if (plain === 'mysqlx') return /^(?:off|false|0)$/i.test(value);
+  return (plain === 'skip_mysqlx' || neededConsumerOptions.includes(plain)) && isSwitchedOn(value);
+}
+
+/** Whether a node would not start with this option. */
+export function isRefusedOption(name: string, value: string): boolean {
+  try {
+    userOptions({ [name]: value }, oldestSupportedVersion);
+    return false;
+  } catch (thrown) {
+    if (thrown instanceof FatalError) return true;
+    throw thrown;
+  }
+}
+
+/** The user's list adds to the variables that the proxy needs. MySQL refuses a name given twice. */
+function withTrackedVariables(list: string): string {
+  const names = list.toLowerCase().match(/[^\s,]+/g) ?? [];
+  return names.some((name) => name === '*')
+    ? '*'
+    : [...new Set([...trackedVariables, ...names])].join(',');
 }
 
 /** Accepts any spelling of a safe value, and returns the one to write. */
@@ -106,7 +136,8 @@ function requiredValue(setting: RequiredSetting, name: string, value: string): s
 
 function checkOrdinary(name: string, value: string, required: readonly RequiredSetting[]): void {
   const plain = plainName(name);
-  if (isOwn(plain, required) || !/^[a-z][a-z0-9_.]*$/.test(plain))
+  const isReserved = isOwn(plain, required) || dumpTimeoutMax.test(spelledName(name));
+  if (isReserved || !/^[a-z][a-z0-9_.]*$/.test(plain))
     throw unsafe(name, value, 'nothing, leave it out: it is set for you');
   if (hasControlCharacter(value))
     throw new FatalError('MYSQL_SETTING_UNSAFE', `option ${name} holds a control character`);

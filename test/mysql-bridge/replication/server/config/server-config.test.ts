@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { codeOf } from '../../../../../base/errors.ts';
+import { trackedVariables } from '../../../../../mysql-bridge/formats/protocol/tracked-variables.ts';
 import { requiredSettings } from '../../../../../mysql-bridge/replication/server/config/required-settings.ts';
 import {
   roleStatement,
@@ -120,6 +121,22 @@ test.each([
   ['transaction_read_only', 'ON'],
   ['default_table_encryption', 'ON'],
   ['lower_case_table_names', '2'],
+  ['session_track_gtids', 'OFF'],
+  ['loose-session-track-gtids', '0'],
+  ['skip_session_track_gtids', ''],
+  ['maximum_session_track_gtids', 'OFF'],
+  ['session_track_schema', 'false'],
+  ['init_connect', 'SET SESSION_TRACK_GTIDS = 0'],
+  ['innodb_flush_method', 'nosync'],
+  ['innodb_flush_method', 'littlesync'],
+  ['innodb_flush_method', '3'],
+  ['innodb_log_checksums', 'OFF'],
+  ['innodb_checksum_algorithm', 'strict_none'],
+  ['slave_sql_verify_checksum', '0'],
+  ['maximum-net-write-timeout', '1'],
+  ['tc_heuristic_recover', 'COMMIT'],
+  ['mysqlx', 'ON'],
+  ['mysqlx', 'FORCE'],
   ['bad name', '1'],
   ['a\nb', '1'],
   ['', '1'],
@@ -133,6 +150,30 @@ test.each([
 
   expect(codeOf(thrown)).toBe('MYSQL_SETTING_UNSAFE');
   expect(String(thrown)).toContain('allowed: ');
+});
+
+test.for([
+  ['session_track_gtids', 'all_gtids', 'ALL_GTIDS'],
+  ['session_track_gtids', '1', '1'],
+  ['innodb_flush_method', 'O_DIRECT', 'O_DIRECT'],
+  ['innodb_checksum_algorithm', 'strict_innodb', 'strict_innodb'],
+  ['net_write_timeout', '1', '1'],
+  ['mysqlx', '0', undefined],
+  ['skip_mysqlx', '', undefined],
+] as const)('option %s = %j removes no guard, and is accepted', ([name, value, written]) => {
+  expect(parsed(serverConfig(optionsWith({ [name]: value }))).get(name)).toBe(written);
+});
+
+test('a list of tracked variables adds to those that the proxy needs', () => {
+  const name = 'session_track_system_variables';
+  const listWith = (value: string) =>
+    parsed(serverConfig(optionsWith({ [name]: value })))
+      .get(name)
+      ?.split(',');
+
+  expect(listWith('')).toEqual(trackedVariables);
+  expect(listWith('Time_Zone, wait_timeout')).toEqual([...trackedVariables, 'wait_timeout']);
+  expect(listWith('*')).toEqual(['*']);
 });
 
 test('safe options are passed on after the defaults, so that they override them', () => {
