@@ -1,5 +1,6 @@
 import { fromLatin1 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { asksForGtids, gtidTracking } from './guard/gtid-tracking.ts';
 import {
   asksAboutPreviousStatement,
   firstStatement,
@@ -26,7 +27,8 @@ export class SessionCommands {
   #code = -1;
   #text: Uint8Array | null = null;
   #isWhole = true;
-  #hasSetGtidTracking = false;
+  /** Null unless the session has set `session_track_gtids`. */
+  #asksForGtids: boolean | null = null;
   readonly #unreported = new UnreportedState();
   /** The latest COM_SET_OPTION, whose effect cannot be read from the server. */
   #option: Uint8Array | null = null;
@@ -73,7 +75,7 @@ export class SessionCommands {
 
   /** Whether the client gets the GTIDs in an OK. A forwarding node decides that for its own. */
   wantsGtids({ isForwarded = false, serverSettings = {} }: SessionMachineOptions): boolean {
-    return this.#hasSetGtidTracking || isForwarded || 'session_track_gtids' in serverSettings;
+    return isForwarded || (this.#asksForGtids ?? gtidTracking in serverSettings);
   }
 
   /** A login or a change of user has begun. */
@@ -95,7 +97,7 @@ export class SessionCommands {
     this.latest = { kind, inTransaction: before.inTransaction };
     if (text !== null) this.variables.record(text, kind);
     if (text !== null && (kind === 'set' || kind === 'other'))
-      this.#hasSetGtidTracking ||= /session_track_gtids/i.test(fromLatin1(text));
+      this.#asksForGtids = asksForGtids(fromLatin1(text)) ?? this.#asksForGtids;
     this.#isWhole = run.isLast;
     this.#code = run.code;
     this.#text = text;
@@ -129,7 +131,7 @@ export class SessionCommands {
   }
 
   #reset(): void {
-    this.#hasSetGtidTracking = false;
+    this.#asksForGtids = null;
     this.variables.clear();
     this.#unreported.clear();
     this.#lost = null;

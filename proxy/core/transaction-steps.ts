@@ -26,6 +26,8 @@ const choiceName = /@binraft_confirm_once\b/i;
 const choiceOn = /^\s*set\s+@binraft_confirm_once\s*:?=\s*(?:1|true)[\s;]*$/i;
 const atSign = 0x40;
 const isolation = /isolation/i;
+const trackedList = /session_track_system_variables/i;
+const tracksIsolation = /\*|\btransaction_isolation\b/i;
 const nextTransactionOnly = /^\s*set\s+transaction\s/i;
 
 export interface StepCommand {
@@ -53,6 +55,10 @@ export class TransactionSteps {
   /** Whether the session has chosen `once`; null if it has not chosen. */
   #choice: boolean | null = null;
   #isRepeatableRead = true;
+  /** Otherwise a stored program or dynamic SQL could change the session's level unnoticed. */
+  #isLevelReported = true;
+  /** The SQL of the latest command, until the server has reported which variables it tracks. */
+  #text: Uint8Array | null = null;
   /** The open transaction, or else the next one, may have another level than the session. */
   #isLevelInDoubt = false;
   /** How far leadership has been confirmed for the open transaction. */
@@ -73,6 +79,7 @@ export class TransactionSteps {
     if (command.code === CommandCode.resetConnection) this.clear();
     this.#readSettings(command);
     this.#kind = command.kind;
+    this.#text = command.text;
     this.#wasInTransaction = before.inTransaction;
     this.#isStep = this.#maySkipRound(command, before.isAutocommit);
     return this.#isStep;
@@ -85,7 +92,12 @@ export class TransactionSteps {
 
   /** The server has reported a change of the session. */
   report(change: StateChange): void {
-    if (change.kind !== 'variable' || change.name !== 'transaction_isolation') return;
+    if (change.kind !== 'variable') return;
+    if (trackedList.test(change.name)) {
+      this.#isLevelReported = tracksIsolation.test(change.value);
+      this.#text = null;
+    }
+    if (change.name !== 'transaction_isolation') return;
     this.#isRepeatableRead = change.value === 'REPEATABLE-READ';
     this.#isLevelInDoubt = true;
   }
@@ -93,6 +105,8 @@ export class TransactionSteps {
   /** The latest command has been answered. */
   answered({ hasFailed, inTransaction, isSeries }: StepAnswer): void {
     const kind = this.#kind;
+    if (isSeries || !innerKinds.has(kind)) this.#readTrackedList();
+    this.#text = null;
     this.#kind = 'none';
     this.#isStep = false;
     const hasEnded = this.#wasInTransaction && !inTransaction;
@@ -110,6 +124,7 @@ export class TransactionSteps {
   /** The server has given the session its defaults again. */
   clear(): void {
     this.#choice = null;
+    this.#isLevelReported = true;
     this.#isRepeatableRead = true;
     this.#isLevelInDoubt = false;
     this.#confirmed = 'nothing';
@@ -133,6 +148,13 @@ export class TransactionSteps {
     if (kind === 'table-read' || kind === 'read') return this.#confirmed === 'snapshot';
     const isTentative = isPrepare || kind === 'write' || kind === 'savepoint';
     return isTentative && this.#confirmed !== 'nothing';
+  }
+
+  /** A new list of tracked variables is reported only if it names itself. */
+  #readTrackedList(): void {
+    if (this.#text !== null && trackedList.test(fromUtf8(this.#text)))
+      this.#isLevelReported = false;
+    if (!this.#isLevelReported) this.#isRepeatableRead = false;
   }
 
   /**

@@ -130,8 +130,41 @@ test('with semisync off, the proxy holds the OK of each kind of commit', async (
     `SET session_track_gtids = ALL_GTIDS; ${insert}`,
   ])
     await node.expectHeldByProxy(node.app.query(sql));
+  await node.app.reset();
+  await node.expectHeldByProxy(node.app.query(insert));
   await node.app.changeUser({});
   await node.expectHeldByProxy(node.app.execute(insert));
+});
+
+test('a session that turns GTID tracking off gets no GTIDs, and its commits are still held', async () => {
+  await using node = await startNode();
+  await node.committing(
+    node.root.query('CREATE PROCEDURE app.untrack() SET session_track_gtids = OFF'),
+  );
+  await node.root.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
+
+  for (const sql of [
+    'SET session_track_gtids = OFF',
+    "SET session_track_system_variables = '', @@SESSION.`session_track_gtids` := 0",
+    "SET @saved = 'off'; SET session_track_gtids = @saved",
+    'SET session_track_gtids = 1 - 1, @other = 1',
+    'CALL app.untrack()',
+    "SET @sql = CONCAT('SET session_track_', 'gtids = 0'); PREPARE s FROM @sql; EXECUTE s",
+  ]) {
+    await node.app.changeUser({ user: 'app', password: 'secret' });
+    await node.app.query(sql);
+    // MySQL reports one more commit after the variable is turned off.
+    for (let commit = 0; commit < 2; commit += 1)
+      await node.expectHeldByProxy(node.app.query(insert));
+  }
+  await node.app.query("SET session_track_gtids = 'OWN_GTID'; SET session_track_gtids = OFF");
+  const [ok] = await node.committing(node.app.query<ResultSetHeader>(insert));
+  expect(ok.serverStatus & ServerStatus.sessionStateChanged).toBe(0);
+  await node.app.query("SET session_track_gtids = LOWER('ALL_GTIDS')");
+  expect(await scalar(node.app, 'SELECT @@session_track_gtids')).toBe('ALL_GTIDS');
+  await expect(node.app.query('SET session_track_gtids = 1 + 2')).rejects.toMatchObject({
+    errno: 1231,
+  });
 });
 
 test('the plugin cannot be removed, and the proxy holds an OK whose wait has timed out (H9)', async () => {
@@ -190,15 +223,9 @@ async function earlyAnswer(node: Awaited<ReturnType<typeof startNode>>, sql: str
 
 // These are in docs/known-issues.md. The hook keeps any other error from passing for that failure.
 describe.for([
-  // The proxy still holds a commit that directly follows this SET, so the set-up makes that one.
-  [
-    'a session without GTID tracking',
-    insert,
-    `SET session_track_gtids = OFF; ${insert}; TRUNCATE app.t`,
-  ],
   ['a procedure that then fails', 'CALL app.failing()'],
   ['a SELECT that writes, without CLIENT_DEPRECATE_EOF', 'SELECT app.writing()'],
-] as const)('with semisync off, the commit of %s', ([, sql, setUp = 'DO 0']) => {
+] as const)('after root has turned semisync off, the commit of %s', ([, sql]) => {
   let answerBeforeCommit: string | null = null;
   beforeAll(async () => {
     await using node = await startNode();
@@ -206,7 +233,6 @@ describe.for([
       node.root.query(`CREATE PROCEDURE app.failing() BEGIN ${insert}; SIGNAL SQLSTATE '45000'; END;
         CREATE FUNCTION app.writing() RETURNS INT BEGIN ${insert}; RETURN 1; END`),
     );
-    await node.committing(node.app.query(setUp));
     await node.root.query('SET GLOBAL rpl_semi_sync_source_enabled = OFF');
     answerBeforeCommit = await earlyAnswer(node, sql);
   });

@@ -11,6 +11,7 @@ import { type CommandRule, classifyCommand } from '../wire/command-table.ts';
 import type { StateChange } from '../wire/state-report.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { CommandPlans } from './command-plans.ts';
+import { gtidTracking, restoringGtidTracking } from './gtid-tracking.ts';
 import { KeptWarnings } from './kept-warnings.ts';
 import type { Refusal } from './refusal.ts';
 import { ReportedSettings } from './reported-settings.ts';
@@ -44,6 +45,7 @@ export class CommandGuard {
   /** The end of the current SQL text has not arrived yet. */
   #isReading = false;
   #mayLeaveOut = false;
+  #isGtidTrackingOff = false;
 
   constructor(options: SessionMachineOptions, user: () => string) {
     const ordinaryUser = (): string | null => (user() === options.administrator ? null : user());
@@ -88,6 +90,7 @@ export class CommandGuard {
   /** The server has reported a change of the session. */
   report(change: StateChange): void {
     if (change.kind === 'schema') this.#statements.learn({ schema: change.name.toLowerCase() });
+    else if (change.name === gtidTracking) this.#isGtidTrackingOff = change.value === 'OFF';
     else {
       this.#statements.learn(dialectOf(change.name, change.value));
       this.#reported.report(change.name, change.value);
@@ -161,6 +164,7 @@ export class CommandGuard {
   #restart(collation: number): void {
     this.#statements.restart(collation);
     this.#reported.clear();
+    this.#isGtidTrackingOff = false;
     this.#plans.clear();
     this.#warnings.clear();
   }
@@ -185,8 +189,12 @@ export class CommandGuard {
     }
     const text = this.textOf(run);
     const shown = this.#warnings.scriptFor(run.code === CommandCode.query ? text : null);
-    const script = this.#plans.scriptFor(run, text, inTransaction);
-    return script === null ? shown : this.#warnings.keeping(script);
+    const planned = this.#plans.scriptFor(run, text, inTransaction);
+    const script = planned === null ? shown : this.#warnings.keeping(planned);
+    // MySQL refuses to change that variable inside a transaction.
+    if (!this.#isGtidTrackingOff || inTransaction) return script;
+    this.#isGtidTrackingOff = false;
+    return restoringGtidTracking(script);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { type Assignment, assignmentsOf } from './assignments.ts';
 import { convertedEngines } from './engine-rewrites.ts';
+import { gtidTracking, gtidTrackingRewrites } from './gtid-tracking.ts';
 import { refuse } from './refusal.ts';
 import { warningStatement } from './script-steps.ts';
 import { isSameValue } from './session-settings.ts';
@@ -32,6 +33,7 @@ function inSession(assignment: Assignment, statement: Statement): readonly Rewri
   const whole = { first: nameAt, last: valueAt.last };
   // mysqlbinlog sets it, to keep the temporary tables of the source's sessions apart.
   if (name === 'pseudo_thread_id') return replacing(whole, noChange, threadIdRefusal);
+  if (name === gtidTracking) return gtidTrackingRewrites(assignment);
   // The node cannot see which value was set, and would have all data compared.
   if (name === 'sql_log_bin' && value !== 'on' && value !== 'default')
     return replacing(whole, noChange);

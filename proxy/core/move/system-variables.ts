@@ -1,4 +1,5 @@
 import { codeOf } from '../../../base/errors.ts';
+import { gtidTracking } from '../guard/gtid-tracking.ts';
 import { restrictedSetting } from '../guard/session-settings.ts';
 
 // The system variables of a session that moves. All of them are carried, because the two servers
@@ -51,9 +52,6 @@ const neverCarried: ReadonlySet<string> = new Set([
  */
 const dependsOnRole = 'innodb_strict_mode';
 
-/** The proxy needs this on, and a server of version 0.4.0 or earlier has it off by default. */
-const gtidTracking = 'session_track_gtids';
-
 /** Reads all variables as one value, because hundreds of rows per session slow a switchover. */
 export function* readValues(): Dialogue<Values> {
   const [[json = '{}'] = []] =
@@ -86,15 +84,21 @@ export function* restoreVariables({ changed, defaults }: SystemVariables): Dialo
   for (let attempt = 0; ; attempt += 1) {
     const values = yield* readValues();
     const isOther = ([name, value]: Setting): boolean => values.get(name) !== value;
-    const required = changed.filter(isOther);
+    const required = changed.filter(isOther).filter(keepsGtidTracking);
     const optional = defaults
       .filter(isOther)
-      .filter(([name]) => values.has(name) && name !== gtidTracking);
+      .filter(keepsGtidTracking)
+      .filter(([name]) => values.has(name));
     if (attempt === attemptsMax || required.length + optional.length === 0)
       return required.find(([name, value]) => !hasFlags(name, value, values))?.[0] ?? null;
     for (const setting of optional) yield* setIfAllowed(setting);
     if (required.length > 0) yield setStatement(required);
   }
+}
+
+/** It is off by default up to version 0.4.0, and sessions of version 0.5.0 can turn it off. */
+function keepsGtidTracking([name, value]: Setting): boolean {
+  return name !== gtidTracking || value !== 'OFF';
 }
 
 function* setIfAllowed(setting: Setting): Dialogue<void> {

@@ -119,10 +119,12 @@ test.each([
   expect(isHeld(session, query('SELECT 1'), row(open).bytes)).toBe(waits);
 });
 
-/** The server's report after the session's isolation level is set. */
-function levelSet(name: string): Uint8Array {
-  const variable = new ByteWriter().lengthEncodedText('transaction_isolation');
-  const change = variable.lengthEncodedText(name).finish();
+const levelSet = (name: string): Uint8Array => variableSet('transaction_isolation', name);
+const trackedList = 'session_track_system_variables';
+
+/** The server's report after a variable of the session is set. */
+function variableSet(name: string, value: string): Uint8Array {
+  const change = new ByteWriter().lengthEncodedText(name).lengthEncodedText(value).finish();
   const sessionChanges = new ByteWriter().u8(0).lengthEncodedBytes(change).finish();
   return new Response(modern).raw(writeOk({ ...plainOk, sessionChanges }, tracked)).bytes;
 }
@@ -169,6 +171,21 @@ test.each<[string, readonly Exchange[], string]>([
     'runs under a level that the server did not report',
     [outside(level('READ COMMITTED')), 'BEGIN', commit, 'BEGIN', read, read],
     'W-W-WW',
+  ],
+  [
+    'runs in a session whose level the server no longer reports',
+    [outside(`SET ${trackedList} = ''`), outside('CALL p()'), 'BEGIN', commit, 'BEGIN', read, read],
+    'WW-W-WW',
+  ],
+  [
+    'runs in a session that tracks other variables than the level',
+    [['EXECUTE s', variableSet(trackedList, trackedList)], 'BEGIN', commit, 'BEGIN', read, read],
+    'W-W-WW',
+  ],
+  [
+    'runs in a session that tracks all variables',
+    [[`SET ${trackedList} = '*'`, variableSet(trackedList, '*')], 'BEGIN', read, read],
+    'W-W-',
   ],
   [
     'runs under REPEATABLE READ again',
