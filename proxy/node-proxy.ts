@@ -253,6 +253,10 @@ export class NodeProxy implements ProxyContract {
     this.#pool?.postAll({ kind: 'gate-changed' });
   }
 
+  renewPermissions(untilMs: number): void {
+    this.#gate.renew(untilMs);
+  }
+
   async endLocalReadOnlySessions(): Promise<void> {
     this.#gate.close('read-only');
     const pool = this.#pool;

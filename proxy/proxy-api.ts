@@ -239,6 +239,11 @@ export interface Proxy {
    * unknown. Does nothing if the gate is closed.
    */
   closeGate(reason: string): void;
+  /**
+   * Lets responses of the local server leave until this time on the monotonic clock, on both ports.
+   * Before the first call, and after that time, they wait.
+   */
+  renewPermissions(untilMs: number): void;
   /** Ends the read-only sessions on the local server before a promotion, and waits for them. */
   endLocalReadOnlySessions(): Promise<void>;
   /** Ends the read-only sessions with these connections to the local server: PROXY_READER_ENDED. */

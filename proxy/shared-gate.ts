@@ -13,6 +13,7 @@ import type { MoveCounts } from './proxy-api.ts';
  * byte 8    as of when the local replica is fresh, in the same unit; -1 if that is not known
  * byte 16   the term in which the gate was last opened, and the rest of `Log`
  * byte 64   64-bit numbers of rounds, in the order of `Round`
+ * byte 120  when both permissions expire unless they are renewed, in ns of CLOCK_MONOTONIC
  * byte 128  32-bit cells, in the order of `Cell`
  * then      one cell per worker: responses wait in it for a round
  * ```
@@ -61,6 +62,7 @@ const Cell = {
 } as const;
 
 const roundsOffset = 64;
+const expiryOffset = 120;
 const cellsOffset = 128;
 
 /** The two permissions that sessions on the local server need: as a primary, and as a replica. */
@@ -70,6 +72,7 @@ export class SharedGate {
   readonly buffer: SharedArrayBuffer;
   readonly #lease: BigInt64Array;
   readonly #freshAsOf: BigInt64Array;
+  readonly #expiry: BigInt64Array;
   readonly #log: BigInt64Array;
   readonly #rounds: BigInt64Array;
   readonly #cells: Int32Array;
@@ -82,6 +85,7 @@ export class SharedGate {
     this.buffer = buffer;
     this.#lease = new BigInt64Array(buffer, 0, 1);
     this.#freshAsOf = new BigInt64Array(buffer, 8, 1);
+    this.#expiry = new BigInt64Array(buffer, expiryOffset, 1);
     this.#log = new BigInt64Array(buffer, 16, Object.keys(Log).length);
     this.#rounds = new BigInt64Array(buffer, roundsOffset, Object.keys(Round).length);
     this.#cells = new Int32Array(buffer, cellsOffset);
@@ -112,6 +116,19 @@ export class SharedGate {
   close(kind: EpochKind): void {
     Atomics.store(this.#cells, cellOf(kind), 0);
     if (kind === 'gate') Atomics.store(this.#lease, 0, 0n);
+  }
+
+  /** Main thread only. `untilMs` is on the monotonic clock. */
+  renew(untilMs: number): void {
+    Atomics.store(this.#expiry, 0, BigInt(Math.floor(untilMs * 1e6)));
+  }
+
+  /**
+   * A stalled main thread cannot close a permission, so an open one counts only while it is
+   * renewed. Expiry holds responses back, and ends no session.
+   */
+  isExpired(nowNs: bigint): boolean {
+    return nowNs >= Atomics.load(this.#expiry, 0);
   }
 
   /** The work that is held back from the primary, because leadership is about to move. */

@@ -35,6 +35,10 @@ export class NodeGate implements ClientGate {
     this.#onChange(null);
   }
 
+  renewPermissions(untilMs: number): void {
+    this.#proxy.renewPermissions(untilMs);
+  }
+
   endLocalReadOnlySessions(): Promise<void> {
     return this.#proxy.endLocalReadOnlySessions();
   }

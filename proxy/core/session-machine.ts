@@ -256,7 +256,7 @@ export class SessionMachine {
     const bytes = response.numbered(followed, this.#client.nextSequence);
     const needsRound =
       !response.isReleased && !gate.mayLeave && !this.#commands.steps.mayLeave(response);
-    if (needsRound || this.#options.commits?.()?.isPending) {
+    if (needsRound || this.#isInDoubt()) {
       this.#server.hold(bytes);
       return;
     }
@@ -266,9 +266,14 @@ export class SessionMachine {
   }
 
   #releaseHeld(gate: GateView): void {
-    if (this.#response().heldBytes === 0 || this.#options.commits?.()?.isPending) return;
+    if (this.#response().heldBytes === 0 || this.#isInDoubt()) return;
     this.#server.release(this.#pass);
     this.#afterPassing(gate);
+  }
+
+  /** The response may rest on a commit that the log lacks, which no round would show. */
+  #isInDoubt(): boolean {
+    return this.#options.commits?.()?.isPending === true || this.#options.isExpired?.() === true;
   }
 
   readonly #pass = (bytes: Uint8Array): void => this.#client.send(bytes, this.#response().sequence);

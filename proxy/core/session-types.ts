@@ -233,6 +233,8 @@ export interface SessionMachineOptions {
   readonly hasCapacityFor?: ((user: string) => boolean) | undefined;
   /** Null unless the server is the local primary. */
   readonly commits?: () => CommitCheck | null;
+  /** The node has not checked the server lately. The input `confirmed` follows when it has. */
+  readonly isExpired?: () => boolean;
   /** Every command passes when this is left out. */
   readonly admission?: Admission;
   /** See `KillContext`. KILL passes as it is when this is left out. */

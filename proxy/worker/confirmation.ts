@@ -5,7 +5,8 @@ import type { SessionHost } from './session-host.ts';
 
 /**
  * Decides when a session's response may be sent: once this node is known to have been the leader
- * after the command arrived, and the log has what the command has committed.
+ * after the command arrived, the log has what the command has committed, and the permission has not
+ * expired. A replica's response needs only the last.
  */
 export class Confirmation {
   readonly commits: ReportedCommits;
@@ -47,10 +48,11 @@ export class Confirmation {
     this.#setInTurn(true);
   }
 
-  /** The response has arrived from the server, and waits for its round. */
+  /** The response has arrived from the server, and is held. */
   await(): void {
     if (!this.#isAwaited) this.#host.gate.countHeld(1);
     this.#isAwaited = true;
+    if (!this.#isInTurn) return;
     if (!this.#isRoundRequested) {
       const requested = this.#host.requestRound();
       this.#isRoundRequested = true;
@@ -58,6 +60,12 @@ export class Confirmation {
       this.#round ??= requested;
     }
     if (this.#round !== null) this.#host.awaitRound(this.#session, this.#round);
+  }
+
+  /** Call this several times a second. No message announces the renewal of a permission. */
+  sweep(): void {
+    this.commits.poll();
+    if (this.#isAwaited) this.#session.confirmed();
   }
 
   /** The response has left, or never will. */

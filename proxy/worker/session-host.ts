@@ -109,6 +109,7 @@ export function machineSettings(
     confirming,
     userOf,
     isLocal: () => server()?.isLocal === true,
+    isExpired: () => server()?.isLocal === true && host.gate.isExpired(host.world.monotonicNs()),
     loginVerifier: () => server()?.socket.login ?? null,
     movedIdsOf: (id) => (server()?.isLocal ? host.movedIds.find(id) : []),
   };

@@ -188,7 +188,7 @@ export class Session {
       this.attach();
     this.leaderChange.sweep(now);
     this.#admission.sweep(now);
-    this.#confirmation.commits.poll();
+    this.#confirmation.sweep();
     this.#endIfDrained(null);
     if (!this.#times.isOverdue) return;
     switch (this.#state) {

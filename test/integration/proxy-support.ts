@@ -13,7 +13,7 @@ import {
   type NodeProxy,
   type ProxyOptions,
 } from '../../proxy/index.ts';
-import { FakeLeader } from '../proxy/fake-leader.ts';
+import { FakeLeader, neverMs } from '../proxy/fake-leader.ts';
 import { RawStream } from '../proxy/raw-stream.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
 import { startPrimary } from './source-support.ts';
@@ -50,6 +50,7 @@ export async function startProxy(options: Partial<ProxyOptions> = {}): Promise<T
     limits: { ...defaultProxyLimits, ...options.limits },
   });
   await proxy.open();
+  proxy.renewPermissions(neverMs);
   const connections: Connection[] = [];
   return {
     proxy,

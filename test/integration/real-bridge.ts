@@ -176,6 +176,7 @@ export class RealBridge implements AsyncDisposable {
       closeGate: (reason) => {
         this.closed.push(reason);
       },
+      renewPermissions: () => undefined,
       endLocalReadOnlySessions: () => Promise.resolve(),
       endReaders: () => undefined,
       holdStatements: () => Promise.resolve({ kind: 'quiet' }),

@@ -1,6 +1,9 @@
 import type { ProxyHost } from '../../proxy/proxy-api.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 
+/** A time that no monotonic clock reaches, for permissions that must not expire. */
+export const neverMs = 1e12;
+
 /** A leader that confirms at once, or when the test says so. */
 export class FakeLeader implements ProxyHost {
   /** False: rounds wait for `confirm` or `reject`. */

@@ -10,6 +10,7 @@ import type { SessionSocket } from '../../proxy/worker/session-socket.ts';
 import { SessionTable, sweepMs } from '../../proxy/worker/session-table.ts';
 import type { FromWorker } from '../../proxy/worker/worker-messages.ts';
 import { answer, greeting, modern, Response } from './core/wire.ts';
+import { neverMs } from './fake-leader.ts';
 
 /** A session's socket, which records what is written, and lets the test play the peer. */
 export class FakeSocket extends EventEmitter implements SessionSocket {
@@ -108,7 +109,12 @@ export class TableUnderTest {
       whenRead: (callback) => callback(),
     });
     this.gate.open('gate');
+    this.gate.renew(neverMs);
     this.table.receive({ kind: 'view', view });
+  }
+
+  get nowMs(): number {
+    return this.#nowMs;
   }
 
   /** The connection to a server that a session has opened last. */

@@ -6,7 +6,7 @@ import { createProxy, defaultProxyLimits, type ProxyOptions } from '../../proxy/
 import type { NodeProxy } from '../../proxy/node-proxy.ts';
 import type { PortName } from '../../proxy/options.ts';
 import { answer, query } from './core/wire.ts';
-import { FakeLeader } from './fake-leader.ts';
+import { FakeLeader, neverMs } from './fake-leader.ts';
 import type { FakeServer } from './fake-server.ts';
 import { RawStream } from './raw-stream.ts';
 
@@ -45,6 +45,7 @@ export class TestProxy {
   ): Promise<TestProxy> {
     const opened = new TestProxy(options, limits);
     await opened.proxy.open();
+    opened.proxy.renewPermissions(neverMs);
     return opened;
   }
 

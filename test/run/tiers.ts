@@ -6,7 +6,7 @@ import { fullTierFiles, longTierFiles, mainJobFile, oneServerFiles } from './tes
 /** What a subject or a shard selects: a whole stage, or the path of one test file. */
 export type Part = Stage | string;
 
-/** `test:full` runs the main job on these too. docs/operating/requirements.md lists them. */
+/** The main job and the shutdown also run on these, as docs/operating/requirements.md says. */
 const olderMysqlSeries: readonly string[] = ['8.0', '8.4'];
 
 /** Node's own loader. Through Vite's, every call of an imported function is slower. */
@@ -34,6 +34,11 @@ export const tiers: Readonly<Record<string, readonly Part[]>> = {
     ...olderMysqlSeries.map((mysqlSeries) => ({
       name: `main-job-mysql-${mysqlSeries}`,
       command: { vitest: [mainJobFile] },
+      mysqlSeries,
+    })),
+    ...olderMysqlSeries.map((mysqlSeries) => ({
+      name: `shutdown-delay-mysql-${mysqlSeries}`,
+      command: { vitest: ['test/integration/shutdown-delay.test.ts'] },
       mysqlSeries,
     })),
     {

@@ -50,6 +50,7 @@ export interface DumpListener {
 
 /** A real ERR packet has a few hundred bytes at most, so a longer one is malformed. */
 const errBytesMax = 64 * 1024;
+const yearSeconds = 365 * 24 * 60 * 60;
 
 /**
  * Receives a server's binlog as a replica does (COM_BINLOG_DUMP_GTID). `open` logs in and registers
@@ -212,7 +213,9 @@ function sessionVariables(options: DumpOptions): string {
   ]);
   const { consumer } = options;
   const ofConsumer = consumer === undefined ? [] : [`@binraft_consumer = '${consumer}'`];
-  return `SET ${[...ofSource, ...ofReplica, ...ofConsumer].join(', ')}`;
+  // Without its semisync replica, a server that shuts down would release waiting commits at once.
+  const ofSemisync = options.isSemisync ? [`SESSION net_write_timeout = ${yearSeconds}`] : [];
+  return `SET ${[...ofSource, ...ofReplica, ...ofConsumer, ...ofSemisync].join(', ')}`;
 }
 
 /** Lets event packets through, and turns the packets that end a dump into errors. */

@@ -12,6 +12,8 @@ import type { ApplierFailure } from './core/applier-errors.ts';
 export interface ClientGate {
   openGate(term: number): void;
   closeGate(reason: string): void;
+  /** The server's responses may leave until this time on the monotonic clock, and then wait. */
+  renewPermissions(untilMs: number): void;
   endLocalReadOnlySessions(): Promise<void>;
   /**
    * Ends the read-only sessions that have these connections to the local server, and tells them

@@ -1,6 +1,7 @@
 import { after, type Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
+import { pollUntilAborted } from '../../../base/poll.ts';
 import type { ServerAdmin } from '../server/control/server-admin.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 import type { ServerFinding } from './core/reaction-policy.ts';
@@ -22,6 +23,8 @@ export interface MonitorEvents {
   /** Called in every other case, to check for errant transactions and to measure progress. */
   onPoll(): Promise<void>;
   onReplicaFaults(faults: readonly string[]): void;
+  /** The server releases no commit without an ack before this time, unless `root` interferes. */
+  onTrustedUntil(untilMs: number): void;
   /** Receives the findings that leave the server running, such as a check that failed. */
   report(finding: ServerFinding): void;
 }
@@ -34,13 +37,20 @@ interface PolledServer {
 
 const pollMs = 200;
 const inspectMs = 2000;
+const renewMs = 1000;
+/**
+ * A shutdown of MySQL refuses all statements at once, but releases the commits that wait for an ack
+ * only eight seconds later. That delay is MySQL's, so this time is not a scaled deadline.
+ */
+export const trustedMs = 6000;
 /** A healthy server answers much faster than this. Only a longer silence triggers a probe. */
 const silenceMs = 100;
 
 /**
- * Watches a running server in two loops. The fast one checks that the server responds, and commits
- * nothing that the log lacks. The slow one checks settings and replication, and may wait for a
- * user's lock without delaying the other.
+ * Watches a running server in three loops. The fast one checks that the server responds, and
+ * commits nothing that the log lacks. The slow one checks settings and replication, and may wait
+ * for a user's lock without delaying the others. The third renews the permission to answer clients.
+ * It waits for no lock and no disk, because all clients would wait with it.
  */
 export class ServerMonitor {
   readonly #clock: Clock;
@@ -62,8 +72,22 @@ export class ServerMonitor {
   /** Runs until stopped, and skips polls while `admin` returns null. */
   async run(admin: () => ServerAdmin | null): Promise<void> {
     await Promise.all([
-      this.#repeat(pollMs, admin, (server) => this.#poll(server)),
-      this.#repeat(inspectMs, admin, (server) => this.#inspect(server)),
+      this.#repeat(
+        () => pollMs,
+        admin,
+        (server) => this.#poll(server),
+      ),
+      this.#repeat(
+        () => inspectMs,
+        admin,
+        (server) => this.#inspect(server),
+      ),
+      // The first clients of a server that has just started wait for the first renewal.
+      this.#repeat(
+        () => (admin() === null ? pollMs : renewMs),
+        admin,
+        (server) => this.#renew(server),
+      ),
     ]);
   }
 
@@ -77,17 +101,22 @@ export class ServerMonitor {
   }
 
   async #repeat(
-    pauseMs: number,
+    pauseMs: () => number,
     current: () => ServerAdmin | null,
     work: (server: PolledServer) => Promise<void>,
   ): Promise<void> {
     const { signal } = this.#stop;
-    while (!signal.aborted) {
+    await pollUntilAborted(this.#clock, { pauseMs, signal }, async () => {
       const admin = current();
       if (admin !== null)
         await work({ admin, isCurrent: () => current() === admin && !signal.aborted });
-      await this.#clock.delay(pauseMs, { signal }).catch(() => undefined);
-    }
+    });
+  }
+
+  async #renew(server: PolledServer): Promise<void> {
+    const askedMs = this.#clock.monotonicMs();
+    if (await this.#check('semisync', server, () => server.admin.waitsForAcks()))
+      this.#events.onTrustedUntil(askedMs + trustedMs);
   }
 
   async #poll(server: PolledServer): Promise<void> {

@@ -81,6 +81,7 @@ export class ServerWatch {
         onUnresponsive: (reason) => this.#onUnresponsive(reason),
         onUntrusted: (trust) => this.#onUntrusted(trust),
         onReplicaFaults: (faults) => this.#onReplicaFaults(faults),
+        onTrustedUntil: (untilMs) => parts.gate.renewPermissions(untilMs),
         isAtRest: () => this.#isAtRest(),
         onPoll: () => this.#onPoll(),
         report,

@@ -35,6 +35,13 @@ const forms: readonly Form[] = [
         [...found.keys()].map((id) => ({ id, commit_work: 'committing' })),
       ),
   ],
+  [
+    /^SELECT @@GLOBAL\.rpl_semi_sync_source_enabled AS waits$/,
+    () =>
+      facts({ kind: 'global-settings' }, (settings) => [
+        { waits: Number(settings.get('semisyncEnabled') === 'true') },
+      ]),
+  ],
   [/^DO 1$/, () => done({ kind: 'ping' })],
   [
     /^SELECT @@GLOBAL\.gtid_executed AS executed$/,

@@ -81,6 +81,11 @@ const holdingsTimeoutMs = scaledDeadline(60_000);
 const stopTimeoutMs = scaledDeadline(60_000);
 /** Extra time after a server-side timeout, for the response to arrive. */
 const answerGraceMs = scaledDeadline(1_000);
+/**
+ * In effect no timeout, which would replace the connection. A shutdown can overlook a connection
+ * that is made just as it begins.
+ */
+const renewalTimeoutMs = 24 * 60 * 60 * 1000;
 const unknownThread = 1094;
 
 /**
@@ -96,6 +101,8 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   readonly #newConnection: () => SqlConnection;
   /** Used only for the liveness probe. */
   readonly #reserved: SqlConnection;
+  /** Used only for `waitsForAcks`. */
+  readonly #renewals: SqlConnection;
   readonly #facts: SqlConnection;
   readonly #control: SqlConnection;
   readonly #waits: SqlConnection;
@@ -133,6 +140,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     this.#version = version;
     this.#newConnection = connection;
     this.#reserved = connection();
+    this.#renewals = connection();
     this.#facts = connection();
     this.#control = connection();
     this.#waits = connection();
@@ -374,6 +382,12 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     };
   }
 
+  async waitsForAcks(): Promise<boolean> {
+    const sql = 'SELECT @@GLOBAL.rpl_semi_sync_source_enabled AS waits';
+    const [row] = await this.#renewals.query(sql, { timeoutMs: renewalTimeoutMs });
+    return textOf(row, 'waits') === '1';
+  }
+
   async replicaFaults(): Promise<readonly string[]> {
     if (!this.#isFollowing) return [];
     const status = await this.replicaStatus();
@@ -486,7 +500,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
   }
 
   get #connections(): readonly SqlConnection[] {
-    return [this.#reserved, this.#facts, this.#control, this.#waits];
+    return [this.#reserved, this.#renewals, this.#facts, this.#control, this.#waits];
   }
 
   #unlessStalled(timeoutMs: number): StatementDeadline {

@@ -57,6 +57,11 @@ export interface ServerAdmin {
   semisyncFaults(): Promise<readonly string[]>;
   /** Returns evidence of writes that bypassed the log. Cheap enough to call in every poll. */
   bypasses(): Promise<Bypasses>;
+  /**
+   * Whether semisync is switched on. No lock or disk can delay the answer. Rejects from the moment
+   * at which a shutdown of the server begins.
+   */
+  waitsForAcks(): Promise<boolean>;
   /** Errors of the receiver and the appliers, see `isApplierError`; empty when they run. */
   replicaFaults(): Promise<readonly string[]>;
   /** Returns the error that stopped the applier, or null if there is none. */

@@ -181,6 +181,9 @@ export class FakeAdmin implements ServerAdmin {
   commitWaits(): Promise<CommitWaits | null> {
     return Promise.resolve(this.waits);
   }
+  waitsForAcks(): Promise<boolean> {
+    return Promise.resolve(true);
+  }
   probe(): Promise<boolean> {
     this.onProbe();
     return Promise.resolve(this.probes.shift() ?? true);
@@ -372,6 +375,7 @@ class FakeLedger implements Ledger {
 
 class FakeGate implements ClientGate {
   isOpen = false;
+  permittedUntilMs = 0;
   blockedBy: string | null = null;
   readonly #calls: Calls;
 
@@ -382,6 +386,9 @@ class FakeGate implements ClientGate {
   openGate(inTerm: number): void {
     this.isOpen = true;
     this.#calls.record(`open-gate-${inTerm}`);
+  }
+  renewPermissions(untilMs: number): void {
+    this.permittedUntilMs = untilMs;
   }
   closeGate(): void {
     this.isOpen = false;

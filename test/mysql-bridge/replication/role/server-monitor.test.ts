@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Bypasses } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
-import { ServerMonitor } from '../../../../mysql-bridge/replication/role/server-monitor.ts';
+import {
+  ServerMonitor,
+  trustedMs,
+} from '../../../../mysql-bridge/replication/role/server-monitor.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { Calls, FakeAdmin, settle } from './bridge-fakes.ts';
 
@@ -157,6 +160,43 @@ test.for([
   expect(watch.said.filter((word) => word === 'poll').length).toBeGreaterThanOrEqual(30);
 });
 
+test('the permission to answer is renewed while all other checks wait', async () => {
+  await using watch = new Watch();
+  const blocked = Promise.withResolvers<never>();
+  watch.admin.bypasses = () => blocked.promise;
+  watch.admin.restoreSettings = () => blocked.promise;
+
+  await watch.polls(100);
+  blocked.reject(new Error('the connection was closed'));
+
+  expect(watch.trustedUntilMs - watch.clock.monotonicMs()).toBeGreaterThan(trustedMs - 1500);
+});
+
+test('a renewal counts from the question, however late the answer is read', async () => {
+  await using watch = new Watch();
+  const askedMs = watch.clock.monotonicMs();
+  const late = Promise.withResolvers<boolean>();
+  watch.admin.waitsForAcks = () => late.promise;
+
+  await watch.polls(40);
+  late.resolve(true);
+  await settle();
+
+  expect(watch.trustedUntilMs).toBe(askedMs + trustedMs);
+});
+
+test.for([
+  ['shuts down', () => Promise.reject(new Error('Server shutdown in progress'))],
+  ['has semisync off', () => Promise.resolve(false)],
+] as const)('the permission of a server that %s is not renewed', async ([, answer]) => {
+  await using watch = new Watch();
+  watch.admin.waitsForAcks = answer;
+
+  await watch.polls(10);
+
+  expect(watch.trustedUntilMs).toBe(0);
+});
+
 function never(): Promise<never> {
   return Promise.withResolvers<never>().promise;
 }
@@ -165,6 +205,7 @@ function never(): Promise<never> {
 class Watch implements AsyncDisposable {
   readonly clock: FakeClock = new FakeClock();
   readonly said: string[] = [];
+  trustedUntilMs = 0;
   admin: FakeAdmin = new FakeAdmin(new Calls());
   readonly #monitor: ServerMonitor;
   #running: Promise<void> | null = null;
@@ -178,6 +219,9 @@ class Watch implements AsyncDisposable {
         onUnresponsive: (reason) => say(`unresponsive: ${reason}`),
         onUntrusted: (trust) =>
           Promise.resolve(say(trust.kind === 'fine' ? 'fine' : `${trust.kind}: ${trust.reason}`)),
+        onTrustedUntil: (untilMs) => {
+          this.trustedUntilMs = untilMs;
+        },
         isAtRest: () => Promise.resolve(false),
         onPoll: () => Promise.resolve(say('poll')),
         report: ({ kind, reason }) => say(`${kind}: ${reason}`),
