@@ -172,6 +172,8 @@ export const logEvents = {
       'The node killed mysqld processes that an earlier run had left on its data directory.',
     'mysqld-rows-unlimited':
       'The node could not limit the row size in MySQL. A row that is too large then causes a failover instead of an error.',
+    'leadership-lost':
+      'This node was the leader, and is no longer. `stalledMs` is the longest recent pause of its process, and `silentMs` the longest recent time without an answer from any follower. Without a pause, look at the network and at the logs of the others.',
     'node-ended':
       'The peer `node` reported that it is exiting with the error in `code` and `message`.',
     'nodes-compared':
@@ -320,6 +322,9 @@ export const logEvents = {
     'mysqld-busy':
       'MySQL has been in this `phase` for `seconds`: `starting`, `recovering` or `stopping`. The node waits while it makes progress.',
     'mysqld-log': 'A note in the error log of MySQL, copied because of `mysql.logToStdout`.',
+    'leader-elected':
+      'This node has learned of a new `leader`. `reason` says why there was an election, `silentMs` for how long this node had not heard the `former` leader, and `stalledMs` for how long its own process had not run.',
+    'leadership-ended': 'This node gave up leadership, for the cause in `reason`.',
     'node-closed': 'The node has shut down.',
     'node-drained': 'The node was taken out of service by `binraft drain`.',
     'node-goes-on': 'The disk has free space again, and the node restarts.',

@@ -10,6 +10,7 @@ import type { SnapshotMeta } from './core/snapshot.ts';
 import { isCutOffLeader } from './core/status.ts';
 import type { LogIndex, NodeId, Term } from './core/types.ts';
 import { EffectRunner, type Notice } from './effect-runner.ts';
+import { ElectionCauses } from './election-causes.ts';
 import { compacted, NotLeaderError, proposalError, ShuttingDownError } from './errors.ts';
 import { HandOver } from './hand-over.ts';
 import { LeaderWatch } from './leader-watch.ts';
@@ -53,6 +54,7 @@ export class RaftNode implements Raft {
   readonly #runner: EffectRunner;
   readonly #ticker: Ticker;
   readonly #handOver: HandOver;
+  readonly #causes: ElectionCauses;
   readonly #lease: LeaderLease;
   readonly #reads = new WaitingReads();
   readonly #memberships = new MembershipCallers();
@@ -79,6 +81,11 @@ export class RaftNode implements Raft {
         tickMs: this.#tickMs,
         driftBound: options.driftBound ?? defaultDriftBound,
       }),
+    });
+    this.#causes = new ElectionCauses({
+      ...options,
+      self: options.config.self,
+      electionMsMin: this.#electionMsMin,
     });
     this.#loop = this.#buildLoop();
     this.#runner = this.#buildRunner(options);
@@ -254,6 +261,7 @@ export class RaftNode implements Raft {
       machine: this.#machine,
       beforeStep: (input) => {
         if (isRead(input)) this.#reads.seal(input.readId);
+        this.#causes.observe(input);
       },
       afterStep: () => {
         this.#isStatusOld = true;
@@ -361,6 +369,7 @@ export class RaftNode implements Raft {
         this.#snapshots.fetch(notice);
         return;
       case 'transfer-ended':
+        this.#causes.transferEnded();
         this.#handOver.ended(notice);
         return;
       case 'role-changed':
@@ -369,6 +378,7 @@ export class RaftNode implements Raft {
           term: notice.term,
           leader: notice.leaderId,
         });
+        this.#causes.roleChanged(notice, this.#notified);
         return;
       case 'membership-changed':
         this.#onMembership(notice);

@@ -13,9 +13,6 @@ interface Context {
   readonly self: string;
   readonly timeline: EventTimeline;
   readonly clock: Pick<Clock, 'wallMs'>;
-  leader: string | null;
-  /** Whether this node has held a pre-vote since it last heard from a leader. */
-  hasTimedOut: boolean;
   mysqlRole: string;
   isRebuilding: boolean;
 }
@@ -43,6 +40,10 @@ const describers: Readonly<Partial<Record<EventName, Describe>>> = {
     ),
   stalled: ({ stalledMs }, { self }) => warn('node', `${self} did not run for ${stalledMs} ms`),
   'role-changed': raftRoleChanged,
+  'leader-elected': leaderElected,
+  'leadership-ended': leadershipEnded,
+  'leadership-lost': ({ reason }, { self }) =>
+    warn('election', `${self} lost leadership: ${reason}`),
   'majority-lost': (_, { self }) => warn('election', `${self} hears no majority, and waits for it`),
   'majority-regained': (_, { self }) => info('election', `${self} hears a majority again`),
   abdicating: ({ reason }, { self }) => warn('election', `${self} gives up leadership: ${reason}`),
@@ -105,8 +106,6 @@ export function recordingLogger(
 ): Logger {
   const context: Context = {
     ...options,
-    leader: null,
-    hasTimedOut: false,
     mysqlRole: '',
     isRebuilding: false,
   };
@@ -144,20 +143,24 @@ function exited(node: string, { code, message }: LogFields): EventDraft {
   return ofProcess(node, `failed ${code}`, event);
 }
 
-/** Only the winner records an election. A node that is handed leadership skips the pre-vote. */
-function raftRoleChanged({ role, term, leader }: LogFields, context: Context): EventDraft | null {
-  const { self, timeline, leader: former, hasTimedOut } = context;
+function raftRoleChanged({ term }: LogFields, { timeline }: Context): null {
   timeline.term = Number(term);
-  if (role === 'pre-candidate') context.hasTimedOut = true;
-  if (typeof leader !== 'string') return null;
-  context.leader = leader;
-  context.hasTimedOut = false;
-  if (role !== 'leader') return null;
-  const elected = `${self} was elected leader`;
-  if (former === null) return info('election', `${elected}: no leader was known`);
-  if (former === self) return warn('election', `${elected} again, after it had stepped down`);
-  if (hasTimedOut) return warn('election', `${elected}: it lost contact with the leader ${former}`);
-  return info('election', `${elected}: ${former} handed over`);
+  return null;
+}
+
+/** Only the winner records an election. */
+function leaderElected(fields: LogFields, { self }: Context): EventDraft | null {
+  const { leader, former, reason, isHandedOver } = fields;
+  if (leader !== self) return null;
+  if (former === self)
+    return warn('election', `${self} was elected leader again, after it had stepped down`);
+  const level = former === null || isHandedOver === true ? info : warn;
+  return level('election', `${self} was elected leader: ${reason}`);
+}
+
+/** A requested switchover and an abdication have events of their own. */
+function leadershipEnded({ reason, isRequested }: LogFields, { self }: Context): EventDraft | null {
+  return isRequested === true ? null : info('election', `${self} no longer leads: ${reason}`);
 }
 
 function mysqlRoleChanged({ kind, reason }: LogFields, context: Context): EventDraft | null {

@@ -7,6 +7,7 @@ import { deadlineScale } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';
 import { kill } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
+import { stallTests } from './stalls.ts';
 
 // No session on a follower may keep that node from being promoted. The tests share one cluster.
 
@@ -167,3 +168,5 @@ test('a statement that ran during two server crashes is refused until an operato
   expect(allowed.ok).toBe(true);
   await expect(app.query('SELECT SLEEP(0) AS deadly')).resolves.toBeDefined();
 }, 240_000);
+
+stallTests(() => cluster);

@@ -84,16 +84,21 @@ test('a node is asked only if it has new events, and passes on those of a third 
 test('an election is recorded by its winner, with the reason', () => {
   const timeline = timelineOf('n2');
   const logger = recordingLogger(silentLogger, { self: 'n2', timeline, clock });
-  const pass = (leader: string, roles: readonly string[]): void => {
-    logger.info('role-changed', { role: 'follower', term: 1, leader });
-    for (const role of roles) logger.info('role-changed', { role, term: 2, leader: null });
-    logger.info('role-changed', { role: 'leader', term: 2, leader: 'n2' });
-  };
-  pass('n1', ['candidate']);
-  pass('n3', ['pre-candidate', 'candidate']);
+  const silence = 'the leader n3 was silent for 612 ms';
+  logger.info('role-changed', { role: 'leader', term: 2, leader: 'n2' });
+  logger.info('leader-elected', {
+    leader: 'n2',
+    former: 'n1',
+    reason: 'n1 handed over',
+    isHandedOver: true,
+  });
+  logger.warn('leadership-lost', { reason: 'the others held an election' });
+  logger.info('leader-elected', { leader: 'n3', former: 'n2', reason: 'not recorded here' });
+  logger.info('leader-elected', { leader: 'n2', former: 'n3', reason: silence });
   expect(timeline.events).toMatchObject([
     { term: 2, level: 'info', text: 'n2 was elected leader: n1 handed over' },
-    { level: 'warn', text: 'n2 was elected leader: it lost contact with the leader n3' },
+    { level: 'warn', text: 'n2 lost leadership: the others held an election' },
+    { level: 'warn', text: `n2 was elected leader: ${silence}` },
   ]);
 });
 
