@@ -185,6 +185,8 @@ export const logEvents = {
     'operator-request-failed':
       'The request in `what` was refused or aborted, or its `outcome` is unknown. `reason` says why.',
     'order-refused': "This node refused a peer's request to require TLS between nodes.",
+    'origin-not-kept':
+      'The node could not read or write `origin.json`, which records the cluster that its log belongs to. An empty node joins no cluster until it can write that file.',
     'own-accounts-lost':
       "binraft's internal MySQL accounts were dropped or changed. The node creates them again.",
     'plugin-installed': 'The node installed a MySQL plugin that a replicated transaction needs.',

@@ -11,6 +11,7 @@ import { ClusterWatch } from '../cluster/cluster-watch.ts';
 import { type DrainedParts, NodeDrain } from '../cluster/drain.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
 import { Operations } from '../cluster/operations.ts';
+import { withoutOutsiders } from '../cluster/outsiders.ts';
 import { type ClusterOptions, Peers } from '../cluster/peers.ts';
 import type { LatencyReport } from '../cluster/status/latency-report.ts';
 import type { ForwardingFault, NodeStatus } from '../cluster/status/node-status.ts';
@@ -20,6 +21,7 @@ import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { CommitTimings } from '../mysql-bridge/replication/intake/commit-timings.ts';
 import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
+import { type NodeId, nodeId } from '../raft/core/types.ts';
 import type { Raft, RaftStatus } from '../raft/raft-api.ts';
 import { AccessWatch } from './access-watch.ts';
 import { AccountFiles, type NamedAccounts } from './config/account-files.ts';
@@ -98,6 +100,8 @@ export class NodeShell {
   readonly successorWait: SuccessorWait;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** See `OriginGuardOptions.foreignPeers`. */
+  readonly foreignPeers: Set<NodeId> = new Set();
   readonly #options: ShellOptions;
   readonly #startedMs: number;
   readonly #backups: BackupLeases;
@@ -188,8 +192,11 @@ export class NodeShell {
       isLocked: () => this.accessWatch.isAdministratorLocked,
       hasLeft,
     });
-    const link = this.#options.world.createClusterLink(access);
     const { node: self, members } = config;
+    // A node that is no member must be asked before it is added, whatever it held earlier.
+    const isOutsider = (id: string): boolean =>
+      members.some((one) => one.id === id) && this.foreignPeers.has(nodeId(id)) && !hasLeft(id);
+    const link = withoutOutsiders(this.#options.world.createClusterLink(access), isOutsider);
     const options = { self, members, hasLeft, local, link, clock, logger };
     const { timeline } = this.#options;
     this.#monitor = timeline && new ClusterMonitor(timeline, options);

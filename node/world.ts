@@ -67,6 +67,7 @@ export type NodeLogStore = LogStore & {
   close(): Promise<void>;
 };
 export type NodeTransport = Transport &
+  Pick<TcpTransport, 'reconnect'> &
   Partial<Pick<TcpTransport, 'addressOf' | 'requireTls' | 'plainLinks'>> & {
     readonly peers: readonly PeerLinkStatus[];
   };

@@ -200,6 +200,11 @@ export class RaftNode implements Raft {
     this.#loop.enqueue({ kind: 'set-electable', isElectable });
   }
 
+  /** See `OriginGuardOptions.onBarred`. */
+  setBarred(isBarred: boolean): void {
+    this.#loop.enqueue({ kind: 'set-barred', isBarred });
+  }
+
   /** See `RaftConfig.needsBootstrapPermit`. */
   permitBootstrap(): void {
     this.#loop.enqueue({ kind: 'permit-bootstrap' });

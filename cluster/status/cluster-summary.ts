@@ -13,6 +13,7 @@ import { moveText } from './move-status.ts';
 import type { ClusterStatus, NodeStatus, ZoneStatus } from './node-status.ts';
 import { crashNotice, type NodeNotice, pendingStopNotice } from './notices.ts';
 import { optionProblems } from './option-problems.ts';
+import { hasOtherHistory, otherHistoryProblem, prevailingSide } from './other-history.ts';
 import { type Problem, problemOf, withRemedyForRefusal, worstFirst } from './problems.ts';
 import { raftNotices } from './raft-notices.ts';
 import { secretProblems } from './secret-problems.ts';
@@ -100,8 +101,11 @@ export function summarize(cluster: ClusterStatus, nowMs: number): ClusterSummary
       ...optionProblems(view.reached),
       ...checkProblems(view.reached),
       ...backupProblems(view.reached),
-      ...view.unreachable.map((member) => unreachableProblem(member, view.reached)),
-      ...majorityProblem(view),
+      ...otherHistoryProblem(view),
+      ...view.unreachable
+        .filter((member) => !hasOtherHistory(member))
+        .map((member) => unreachableProblem(member, view.reached)),
+      ...(prevailingSide(view) === 'others' ? [] : majorityProblem(view)),
       ...lastCopyProblem(view),
       ...view.reached.flatMap(drainProblem),
       ...evenVotersProblem(view),

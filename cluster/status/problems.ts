@@ -17,6 +17,7 @@ const warningCodes = [
   'pages-damaged',
   'wrong-secret',
   'other-secret',
+  'other-history',
   'other-version',
   'refused',
   'port-taken',
@@ -178,6 +179,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
   'other-secret': {
     advice: `Copy the cluster secret from another node, then ${startAgain}:`,
     command: restart,
+  },
+  'other-history': {
+    advice:
+      'Stop it, move its data aside, and start it empty; it then copies the data of the cluster (docs/operating/status.md#other-history). Then check again:',
+    command: ask('status'),
   },
   'other-options': {
     advice: `Set the same values as on the other nodes, then ${startAgain}:`,

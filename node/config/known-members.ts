@@ -1,10 +1,23 @@
 import { FatalError } from '../../base/fatal.ts';
-import type { Member } from '../../raft/core/membership.ts';
+import type { Member, Membership } from '../../raft/core/membership.ts';
 import { allMembers, isWithoutState, memberOf } from '../../raft/core/membership.ts';
 import { decodeMembership } from '../../raft/core/membership-codec.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import type { LogStoreState } from '../../raft/log-store.ts';
 import type { NodeConfig } from './config-schema.ts';
+
+/** The newest configurations that the log holds, the oldest first. */
+export function configurationsOf(
+  log: Pick<LogStoreState, 'membershipEntries' | 'snapshot'>,
+): readonly Membership[] {
+  return [
+    ...(log.snapshot?.membership ? [log.snapshot.membership.membership] : []),
+    ...log.membershipEntries.flatMap(({ payload }) => {
+      const decoded = decodeMembership(payload);
+      return decoded.kind === 'membership' ? [decoded.membership] : [];
+    }),
+  ];
+}
 
 /**
  * Throws FatalError CONFIG_INVALID if `node.yaml` and the Raft log list different members. The log
@@ -18,13 +31,7 @@ export function checkMembers(
     Partial<Pick<NodeConfig, 'membership'>>,
   listedBefore: readonly string[] = [],
 ): void {
-  const configurations = [
-    ...(log.snapshot?.membership ? [log.snapshot.membership.membership] : []),
-    ...log.membershipEntries.flatMap(({ payload }) => {
-      const decoded = decodeMembership(payload);
-      return decoded.kind === 'membership' ? [decoded.membership] : [];
-    }),
-  ];
+  const configurations = configurationsOf(log);
   const current = configurations.at(-1);
   if (current === undefined) return;
   const self = memberOf(current, nodeId(file.node));

@@ -8,6 +8,7 @@ import { dataPath } from './layout.ts';
 /** These may be mount points or links to other disks, so only their contents are deleted. */
 const emptied = ['log', 'mysql', 'snapshots'] as const;
 const deleted = [
+  'origin',
   'ledger',
   'logStarts',
   'rebuildHistory',

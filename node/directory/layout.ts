@@ -12,6 +12,8 @@ export const dataLayout = {
   logDatabase: 'log/level',
   logLock: 'log/level/LOCK',
   logDurableMark: 'log/durable-mark',
+  /** The founding from which the log descends, and the nodes whose logs descend from another. */
+  origin: 'origin.json',
   /** A checkpoint of which transactions the Raft log holds. */
   ledger: 'ledger.json',
   /** Describes the compacted part of the Raft log. */

@@ -1,8 +1,11 @@
 import { assert } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
+import type { StateFile } from '../../base/state-file.ts';
 import type { FormatSwitch } from '../../cluster/format-switch.ts';
 import { logOfMember } from '../../cluster/member-logs.ts';
+import { withoutOutsiders } from '../../cluster/outsiders.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { PeerLogs } from '../../log-store/peer-logs.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
@@ -13,8 +16,12 @@ import {
   defaultRaftTimings,
   nodeId,
   type RequireTlsReport,
+  type TcpTransportOptions,
   voterMember,
 } from '../../raft/index.ts';
+import type { LogOrigin } from '../../raft/origin/log-origin.ts';
+import { readOriginRecord } from '../../raft/origin/origin-file.ts';
+import { foreignLog, OriginGuard } from '../../raft/origin/origin-guard.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { RaftObserver } from '../../raft/raft-observer.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
@@ -51,6 +58,15 @@ export interface RaftWiring {
   /** Returns this node's current certificate for other nodes. Null: links have no TLS. */
   readonly credentials: (() => NodeCredentials) | null;
   readonly peerLogs: PeerLogs;
+  /** See `OriginGuardOptions.foreignPeers`. */
+  readonly foreignPeers: Set<NodeId>;
+}
+
+/** A node's log, and what it has recorded about the log's origin. */
+export interface OpenedLog {
+  readonly store: NodeLogStore;
+  readonly originFile: StateFile;
+  readonly origin: LogOrigin | null;
 }
 
 /** Raft and its connections to the other members. */
@@ -66,17 +82,20 @@ export interface Consensus {
 
 export function raftWiring(
   { world, logger, onFatal }: Pick<RaftWiring, 'world' | 'logger' | 'onFatal'>,
-  shell: Pick<RaftWiring, 'config' | 'book' | 'lifetime'> & {
+  shell: Pick<RaftWiring, 'config' | 'book' | 'lifetime' | 'foreignPeers'> & {
     readonly certificates: AdminCredentials;
   },
 ): RaftWiring {
-  const { config, book, lifetime } = shell;
+  const { config, book, lifetime, foreignPeers } = shell;
   const credentials = currentCredentials(shell.certificates);
   // The log opens before the control plane exists, so it has a link of its own.
-  const link = world.createClusterLink(peerAccess(config, shell.certificates));
+  const link = withoutOutsiders(
+    world.createClusterLink(peerAccess(config, shell.certificates)),
+    (id) => foreignPeers.has(nodeId(id)),
+  );
   const peerLogs: PeerLogs = () =>
     config.members.filter(({ id }) => id !== config.node).map((one) => logOfMember(one, link));
-  return { config, world, logger, onFatal, book, lifetime, credentials, peerLogs };
+  return { config, world, logger, onFatal, book, lifetime, credentials, peerLogs, foreignPeers };
 }
 
 /** This node among the members that its settings name. */
@@ -99,8 +118,8 @@ export function listedMembers({ members, witnesses }: NodeConfig): readonly Memb
 }
 
 /** Opens the Raft log for the lifetime of the node. Rejects with FatalError. */
-export async function openLog(wiring: RaftWiring): Promise<NodeLogStore> {
-  const { config, world, logger, lifetime, onFatal } = wiring;
+export async function openLog(wiring: RaftWiring): Promise<OpenedLog> {
+  const { config, world, logger, lifetime, onFatal, foreignPeers } = wiring;
   const options = {
     directory: dataPath(config.dataDirectory, 'log'),
     clusterId: config.clusterId,
@@ -110,7 +129,18 @@ export async function openLog(wiring: RaftWiring): Promise<NodeLogStore> {
     peers: wiring.peerLogs,
     onFailure: onFatal,
   };
-  return lifetime.own(await world.openLogStore(options, config));
+  const originFile = world.stateFile(dataPath(config.dataDirectory, 'origin'));
+  // Without the record, the disks that the log names still show its origin.
+  const record = await readOriginRecord(originFile).catch((thrown: unknown) => {
+    logger.warn('origin-not-kept', { path: originFile.path, reason: messageOf(thrown) });
+    return null;
+  });
+  // Opening the log may repair entries with the copies of peers.
+  for (const id of record?.foreignPeers ?? []) foreignPeers.add(id);
+  const store = lifetime.own(await world.openLogStore(options, config));
+  const isOfThisLog = record?.disk === store.disk.id && store.opened.lastIndex > 0;
+  if (!isOfThisLog) foreignPeers.clear();
+  return { store, originFile, origin: isOfThisLog ? record.origin : null };
 }
 
 /** The peers that refuse this node, and whether this node requires TLS. */
@@ -118,8 +148,11 @@ export function linkStatus(
   transport: NodeTransport,
 ): Required<Pick<NodeStatus, 'refusals' | 'isTlsRequired'>> {
   return {
+    // Another history is reported with the peer, because no setting of this node causes it.
     refusals: transport.peers.flatMap(({ id, lastRefusal }) =>
-      lastRefusal === null ? [] : [{ by: id, reason: lastRefusal.replace('refused: ', '') }],
+      lastRefusal === null || lastRefusal.includes(foreignLog.reason)
+        ? []
+        : [{ by: id, reason: lastRefusal.replace('refused: ', '') }],
     ),
     isTlsRequired: transport.plainLinks !== 'allowed',
   };
@@ -127,29 +160,28 @@ export function linkStatus(
 
 /** Builds Raft on this log. The caller opens it; it is closed with the node. */
 export function buildRaft(
-  store: NodeLogStore,
+  log: OpenedLog,
   wiring: RaftWiring,
   extras: { readonly observer?: RaftObserver; readonly snapshots?: SnapshotStore } = {},
 ): Consensus {
-  const { config, world, credentials, logger, onFatal } = wiring;
+  const { config, world, logger, onFatal } = wiring;
   const { clock } = world;
-  const self = ownMember(config);
+  const { store } = log;
   const { tickMs, ...timings } = config.timings;
-  const transport = world.createTransport({
-    self: nodeId(config.node),
-    listen: { host: config.listen.host, port: self.raftPort },
-    peers: config.members
-      .filter((member) => member.id !== config.node)
-      .map((member) => ({ id: nodeId(member.id), host: member.host, port: member.raftPort })),
-    clusterId: config.clusterId,
-    fingerprint: clusterFingerprint(config),
-    initialMembers: initialMembersFingerprint(config),
-    security: credentials ? linkSecurity(credentials, plainLinksOf(store, wiring)) : null,
-    hasLeft: (id) => hasLeft(raft.status, id),
-    advertise: { host: self.host, port: self.raftPort },
+  const origins: OriginGuard = new OriginGuard({
+    file: log.originFile,
+    disk: store.disk,
+    recorded: log.origin,
+    foreignPeers: wiring.foreignPeers,
+    status: () => raft.status,
+    reconnect: (peer) => transport.reconnect(peer),
+    onBarred: (isBarred) => raft.setBarred(isBarred),
     logger,
-    random: world.random('dials'),
-    clock,
+  });
+  wiring.lifetime.own(origins);
+  const transport: NodeTransport = buildTransport(store, wiring, {
+    origins,
+    hasLeft: (id) => hasLeft(raft.status, id),
   });
   const raft: NodeRaft = world.createRaft({
     config: {
@@ -175,10 +207,38 @@ export function buildRaft(
     isLeaseOn: config.reads === 'lease',
   });
   wiring.lifetime.own(raft);
+  origins.follow(raft.status);
+  raft.onChange((status) => origins.follow(status));
   wiring.book.follow(raft, transport);
   const formats = buildFormats(store.opened, wiring);
   formats.since(directoryFormats.withoutSnapshots).whenOn(() => store.startSegments?.());
-  return { raft, store, transport, formats, hasLeft: (id) => hasLeft(raft.status, nodeId(id)) };
+  const isRemoved = (id: string): boolean => hasLeft(raft.status, nodeId(id));
+  return { raft, store, transport, formats, hasLeft: isRemoved };
+}
+
+function buildTransport(
+  store: NodeLogStore,
+  wiring: RaftWiring,
+  checks: Required<Pick<TcpTransportOptions, 'hasLeft' | 'origins'>>,
+): NodeTransport {
+  const { config, world, credentials, logger } = wiring;
+  const self = ownMember(config);
+  return world.createTransport({
+    ...checks,
+    self: nodeId(config.node),
+    listen: { host: config.listen.host, port: self.raftPort },
+    peers: config.members
+      .filter((member) => member.id !== config.node)
+      .map((member) => ({ id: nodeId(member.id), host: member.host, port: member.raftPort })),
+    clusterId: config.clusterId,
+    fingerprint: clusterFingerprint(config),
+    initialMembers: initialMembersFingerprint(config),
+    security: credentials ? linkSecurity(credentials, plainLinksOf(store, wiring)) : null,
+    advertise: { host: self.host, port: self.raftPort },
+    logger,
+    random: world.random('dials'),
+    clock: world.clock,
+  });
 }
 
 export async function requireTls(transport: NodeTransport): Promise<RequireTlsReport> {

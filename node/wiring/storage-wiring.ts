@@ -24,16 +24,16 @@ export async function openStorage(
 ): Promise<NodeStorage> {
   const { config, world, logger, lifetime, onFatal } = wiring;
   const timings = new CommitTimings({ clock: world.clock, onAck });
-  const store = await openLog(wiring);
+  const log = await openLog(wiring);
   const snapshots = await NodeSnapshots.open(wiring);
-  const consensus = buildRaft(store, wiring, {
+  const consensus = buildRaft(log, wiring, {
     observer: timings,
     snapshots: snapshots.forRaft,
   });
   const ledger = await TransactionLedger.open({
     raft: consensus.raft,
     snapshots: snapshots.forLedger,
-    repairer: store.repairer,
+    repairer: log.store.repairer,
     checkpointPath: dataPath(config.dataDirectory, 'ledger'),
     ...(world.files !== undefined && { checkpointFiles: world.files.checkpoint }),
     ...(world.sizes !== undefined && { limits: world.sizes.ledger }),

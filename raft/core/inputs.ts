@@ -54,6 +54,8 @@ export type Input =
   | { readonly kind: 'applied'; readonly index: LogIndex; readonly isLagging?: boolean }
   /** A node that is marked for rebuild is not electable. It still votes. */
   | { readonly kind: 'set-electable'; readonly isElectable: boolean }
+  /** A node that is barred steps down, and never campaigns: the members have another cluster. */
+  | { readonly kind: 'set-barred'; readonly isBarred: boolean }
   /** Whether the local MySQL runs. If not, a failover to this node would wait for its startup. */
   | { readonly kind: 'set-server-up'; readonly isServerUp: boolean }
   /** See `RaftState.ranks`. */

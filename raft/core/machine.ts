@@ -140,13 +140,10 @@ function receive(state: RaftState, input: Input): void {
       state.isLagging = input.isLagging === true;
       break;
     case 'set-electable':
-      setElectable(state, input.isElectable);
-      break;
+    case 'set-barred':
     case 'set-server-up':
-      state.isServerUp = input.isServerUp;
-      break;
     case 'set-ranks':
-      state.ranks = input.ranks;
+      receiveSetting(state, input);
       break;
     case 'permit-bootstrap':
       state.hasBootstrapPermit = true;
@@ -169,6 +166,16 @@ function receive(state: RaftState, input: Input): void {
     default:
       assertNever(input);
   }
+}
+
+function receiveSetting(
+  state: RaftState,
+  input: Extract<Input, { readonly kind: `set-${string}` }>,
+): void {
+  if (input.kind === 'set-electable') setElectable(state, input.isElectable);
+  else if (input.kind === 'set-barred') setBarred(state, input.isBarred);
+  else if (input.kind === 'set-server-up') state.isServerUp = input.isServerUp;
+  else state.ranks = input.ranks;
 }
 
 function receiveLinkEvent(
@@ -336,6 +343,11 @@ function receiveUnreachable(state: RaftState, peer: NodeId): void {
   if (leader === null || progress === undefined) return;
   progress.probeAgain();
   followerUnreachable(state, leader, peer);
+}
+
+function setBarred(state: RaftState, isBarred: boolean): void {
+  state.isBarred = isBarred;
+  if (isBarred) stepDown(state);
 }
 
 /** Becoming unelectable also ends a campaign that is under way. */

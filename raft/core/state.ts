@@ -71,6 +71,8 @@ export class RaftState {
   readonly pingAnswerTicks: Map<NodeId, number> = new Map<NodeId, number>();
   readonly overload: Overload;
   isElectable = true;
+  /** See the input `set-barred`. */
+  isBarred = false;
   /** True by default: in a new cluster no MySQL runs yet, and some node must lead. */
   isServerUp = true;
   /** A transfer prefers a member with a lower rank, and any ranked member to one without. */
@@ -202,7 +204,7 @@ export class RaftState {
    */
   get mayCampaign(): boolean {
     const { current, previous } = this.memberships;
-    if (this.hasRemovalNotice || !this.mayVote) return false;
+    if (this.hasRemovalNotice || this.isBarred || !this.mayVote) return false;
     if (this.isVoter(this.config.self)) return true;
     if (current.index <= this.log.commitIndex || previous === null) return false;
     return allVoters(voterSetsOf(previous.membership)).includes(this.config.self);

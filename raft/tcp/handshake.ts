@@ -1,5 +1,7 @@
 import { isAddress, type MemberAddress } from '../core/membership.ts';
 import { isNodeId, type LogIndex, logIndex, type NodeId, nodeId } from '../core/types.ts';
+import { originText, parseOrigin } from '../origin/log-origin.ts';
+import type { AnnouncedOrigin } from '../origin/origin-guard.ts';
 import { helloBytesMax } from './limits.ts';
 import { type Channel, type PlainLinkRule, plainLinkRule } from './link-security.ts';
 import type { RefusalReason } from './refusal-reason.ts';
@@ -34,6 +36,8 @@ export interface Hello extends Cluster {
   readonly membershipIndex: LogIndex;
   /** The caller's rule for plaintext links. It is sent only over TLS. */
   readonly plainLinks: PlainLinkRule;
+  /** Where the caller's log comes from. It is sent only over TLS. */
+  readonly origin: AnnouncedOrigin;
 }
 
 export type HelloAnswer =
@@ -53,6 +57,7 @@ export function encodeHello(hello: Hello, channel: Channel['kind']): Uint8Array 
     ...[magic, hello.wireVersion, clusterId, fingerprint, initialMembers, from, to],
     ...[address?.host ?? '', address?.port ?? 0],
     ...(channel === 'tls' ? [hello.membershipIndex, hello.plainLinks] : []),
+    ...(channel === 'tls' && hello.origin !== 'unsaid' ? [originText(hello.origin)] : []),
   ]);
 }
 
@@ -64,6 +69,7 @@ export type HelloVerdict =
       /** Null if the caller did not send it. */
       readonly membershipIndex: LogIndex | null;
       readonly plainLinks: PlainLinkRule | null;
+      readonly origin: AnnouncedOrigin;
     }
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly detail: string };
 
@@ -116,6 +122,8 @@ function validateFields(
   const membershipIndex = isSecured ? logIndex(tuple.natural()) : null;
   const plainLinks = isSecured ? plainLinkRule(tuple.text()) : null;
   if (!isSecured) tuple.end();
+  const origin = readOrigin(tuple);
+  if (origin === undefined) return refused('malformed', 'the origin of the log');
   const areBothNew = initialMembers !== '' && here.initialMembers !== '';
   if (areBothNew && initialMembers !== here.initialMembers) {
     return refused('initial-members', 'let the cluster begin with the same members on all nodes');
@@ -127,8 +135,14 @@ function validateFields(
       address: isAddress(address) ? address : null,
       membershipIndex,
       plainLinks,
+      origin,
     }
   );
+}
+
+/** Returns undefined for a malformed one. */
+function readOrigin(tuple: TupleReader): AnnouncedOrigin | undefined {
+  return tuple.left > 0 ? parseOrigin(tuple.text()) : 'unsaid';
 }
 
 function refusedForNames(

@@ -9,6 +9,7 @@ import type { MemberAddress } from '../core/membership.ts';
 import type { Message } from '../core/messages.ts';
 import { isPing } from '../core/ping.ts';
 import type { LogIndex, NodeId } from '../core/types.ts';
+import { foreignLog, type MessageFilter, type OriginGuard } from '../origin/origin-guard.ts';
 import { CallerCheck } from './caller-check.ts';
 import { FrameConnection } from './frame-connection.ts';
 import { FrameKind } from './frame-reader.ts';
@@ -25,6 +26,8 @@ export interface InboundServerOptions {
   readonly security: LinkSecurity | null;
   /** Whether the node was removed, given that its newest configuration is at this index. */
   readonly hasLeft: (id: NodeId, membershipIndex: LogIndex) => boolean;
+  /** Without it, the logs of all callers count as this cluster's. */
+  readonly origins: Pick<OriginGuard, 'admit'> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits: TransportLimits;
@@ -36,8 +39,17 @@ export interface InboundServerOptions {
 /** A connection is `unknown` before its hello, and `done` after a `requireTls` request. */
 type Caller =
   | { readonly kind: 'unknown' }
-  | { readonly kind: 'peer'; readonly id: NodeId; readonly membershipIndex: LogIndex | null }
+  | {
+      readonly kind: 'peer';
+      readonly id: NodeId;
+      readonly membershipIndex: LogIndex | null;
+      readonly filter: MessageFilter;
+    }
   | { readonly kind: 'done' };
+
+type FilteredVerdict =
+  | Extract<HelloVerdict, { kind: 'refused' }>
+  | (Extract<HelloVerdict, { kind: 'accepted' }> & { readonly filter: MessageFilter });
 
 interface Accepted {
   readonly socket: Socket;
@@ -54,6 +66,7 @@ const allowedAfterRemoval: ReadonlySet<Message['kind']> = new Set([
   'pre-vote-request',
   'append-response',
 ]);
+const deliverAll: MessageFilter = () => 'deliver';
 const removedText = 'removed: this node is no member of the cluster';
 
 /**
@@ -105,6 +118,11 @@ export class InboundServer {
     await closed;
   }
 
+  /** Ends the connections of all peers, which then dial again. */
+  hangUp(reason: string): void {
+    for (const connection of this.#streams.values()) connection.refuse(reason);
+  }
+
   #connected(socket: Socket): void {
     this.#pending.add(socket);
     this.#sockets.add(socket);
@@ -149,7 +167,7 @@ export class InboundServer {
   #greet(accepted: Accepted, content: Uint8Array): void {
     const { here, limits, logger, onHello } = this.#options;
     const { connection, channel } = accepted;
-    const verdict = validateHello(content, here(), channel);
+    const verdict = this.#withFilter(validateHello(content, here(), channel), channel);
     this.#adoptPlainLinkRule(verdict);
     connection.write(FrameKind.answer, encodeAnswer(verdict, this.#plainLinks));
     if (verdict.kind === 'refused') {
@@ -158,8 +176,8 @@ export class InboundServer {
       connection.finish();
       return;
     }
-    const { membershipIndex } = verdict;
-    accepted.caller = { kind: 'peer', id: verdict.from, membershipIndex };
+    const { filter, membershipIndex } = verdict;
+    accepted.caller = { kind: 'peer', id: verdict.from, membershipIndex, filter };
     this.#pending.loggedIn(accepted.socket);
     connection.allow(limits.frameBytesMax);
     connection.keepAlive(limits.keepaliveMs);
@@ -167,6 +185,16 @@ export class InboundServer {
     this.#streams.set(verdict.from, connection);
     older?.refuse('a newer stream of this node took over');
     onHello(verdict.from, verdict.address);
+  }
+
+  /** A caller without TLS may run version 0.1.0a, which says nothing about its log. */
+  #withFilter(verdict: HelloVerdict, channel: Channel): FilteredVerdict {
+    if (verdict.kind === 'refused') return verdict;
+    const { origins } = this.#options;
+    const isChecked = origins !== undefined && channel.kind === 'tls';
+    const filter = isChecked ? origins.admit(verdict.from, verdict.origin) : deliverAll;
+    if (filter !== null) return { ...verdict, filter };
+    return { kind: 'refused', ...foreignLog };
   }
 
   /** Handles a request to refuse plaintext links. The answer is sent once the rule is durable. */
@@ -214,7 +242,7 @@ export class InboundServer {
   }
 
   #receive(
-    { id: from, membershipIndex }: Extract<Caller, { kind: 'peer' }>,
+    { id: from, membershipIndex, filter }: Extract<Caller, { kind: 'peer' }>,
     { connection, gate }: Accepted,
     content: Uint8Array,
   ): void {
@@ -237,7 +265,14 @@ export class InboundServer {
       connection.refuse('this node answered before it reported its disk');
       return;
     }
-    for (const message of frame.messages) this.#options.onMessage(from, message);
+    for (const message of frame.messages) {
+      const verdict = filter(message);
+      if (verdict === 'reconnect') {
+        connection.refuse('what is known about this log has changed');
+        return;
+      }
+      if (verdict === 'deliver') this.#options.onMessage(from, message);
+    }
   }
 
   #ended({ connection, caller }: Accepted): void {

@@ -3,7 +3,8 @@ import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { Message } from '../core/messages.ts';
 import type { NodeId } from '../core/types.ts';
-import type { Hello } from './handshake.ts';
+import { foreignLog, type OriginGuard } from '../origin/origin-guard.ts';
+import type { Hello, HelloAnswer } from './handshake.ts';
 import { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
 import type { Channel, LinkSecurity } from './link-security.ts';
@@ -29,6 +30,7 @@ export interface PeerLinkOptions {
   readonly limits: TransportLimits;
   readonly onState: (state: 'up' | 'down') => void;
   readonly onNotListening: () => void;
+  readonly origins: Pick<OriginGuard, 'isForeign' | 'refusedBy'> | undefined;
   /** Called after each attempt, with the number of failures since the link was last up. */
   readonly mayDialAgain: (failedDials: number) => boolean;
   /** Called when the link stops reconnecting. */
@@ -43,6 +45,7 @@ export class PeerLink {
   readonly #options: PeerLinkOptions;
   readonly #closing = new AbortController();
   #queue: SendQueue | null = null;
+  /** The connection, from the moment at which it is dialled. */
   #stream: OutboundStream | null = null;
   #channel: Channel['kind'] | null = null;
   #lastRefusal: string | null = null;
@@ -76,6 +79,11 @@ export class PeerLink {
   send(message: Message): void {
     if (this.#isOutdated()) this.#stream?.close('nodes speak TLS alone');
     else this.#queue?.push(message);
+  }
+
+  /** Ends the connection, also one that is still in its handshake. */
+  redial(reason: string): void {
+    this.#stream?.close(reason);
   }
 
   flush(): void {
@@ -137,6 +145,7 @@ export class PeerLink {
       onDrain: () => this.#queue?.resume(),
       onNotListening: this.#options.onNotListening,
     });
+    this.#stream = stream;
     const stopListening = onAbort(this.#closing.signal, () => stream.close('closing'));
     const timeout = new AbortController();
     const tooLate = clock
@@ -149,8 +158,7 @@ export class PeerLink {
         if (security?.plainLinks.rule === 'allowed') return 'no-tls';
         this.#refuse(fault.reason, fault.detail);
       } else if (typeof answer === 'string') this.#report(answer);
-      else if (answer.kind === 'refused') this.#refuse(answer.reason, answer.detail);
-      else {
+      else if (this.#isAccepted(answer)) {
         if (answer.plainLinks !== null) security?.plainLinks.receive(answer.plainLinks);
         this.#channel = security === null ? 'plain' : 'tls';
         await this.#carry(stream, answer.wireVersion);
@@ -159,11 +167,22 @@ export class PeerLink {
       return 'failed';
     } finally {
       this.#channel = null;
+      this.#stream = null;
       timeout.abort();
       tooLate.catch(() => undefined);
       stopListening();
       stream.close('done');
     }
+  }
+
+  /** Version 0.5.0 and earlier accept a node with any log, and must get no message from it. */
+  #isAccepted(answer: HelloAnswer): answer is Extract<HelloAnswer, { kind: 'accepted' }> {
+    const { origins, peer } = this.#options;
+    if (answer.kind === 'accepted' && origins?.isForeign(peer.id) !== true) return true;
+    const { reason, detail } = answer.kind === 'refused' ? answer : foreignLog;
+    if (reason === foreignLog.reason) origins?.refusedBy(peer.id);
+    this.#refuse(reason, detail);
+    return false;
   }
 
   /** The link is up until the stream ends. */
@@ -182,13 +201,11 @@ export class PeerLink {
       },
     });
     this.#queue = queue;
-    this.#stream = stream;
     logger.info('peer-up', { peer: peer.id, wireVersion, isSecured: this.#channel === 'tls' });
     onState('up');
     const reason = await stream.ended;
     queue.close();
     this.#queue = null;
-    this.#stream = null;
     logger.info('peer-down', { peer: peer.id, reason });
     onState('down');
   }

@@ -5,6 +5,7 @@ export type RefusalReason =
   | 'cluster-id'
   | 'config-fingerprint'
   | 'initial-members'
+  | 'other-history'
   | 'wrong-node'
   | 'certificate'
   | 'no-tls'

@@ -6,6 +6,7 @@ import type { Random } from '../../base/random.ts';
 import type { MemberAddress } from '../core/membership.ts';
 import type { Message } from '../core/messages.ts';
 import { type LogIndex, logIndex, type NodeId } from '../core/types.ts';
+import { foreignLog, type OriginGuard } from '../origin/origin-guard.ts';
 import type { Transport, TransportEvents, TransportMember } from '../transport.ts';
 import { FrameKind } from './frame-reader.ts';
 import type { Cluster, Hello } from './handshake.ts';
@@ -36,6 +37,8 @@ export interface TcpTransportOptions {
   readonly security?: LinkSecurity | null;
   /** Whether a committed configuration has left this node out, as far as is known here. */
   readonly hasLeft?: (id: NodeId) => boolean;
+  /** Without it, the logs of all nodes count as this cluster's. */
+  readonly origins?: OriginGuard;
   readonly logger: Logger;
   /** The source of the reconnection jitter. It must not be the state machine's random source. */
   readonly random: Random;
@@ -96,6 +99,7 @@ export class TcpTransport implements Transport {
       here: () => ({ self, ...this.#cluster }),
       security: this.#security,
       hasLeft: (id, membershipIndex) => this.#hasLeft(id, membershipIndex),
+      origins: this.#options.origins,
       clock,
       logger,
       limits: this.#limits,
@@ -118,6 +122,14 @@ export class TcpTransport implements Transport {
 
   send(to: NodeId, message: Message): void {
     this.#links?.send(to, message);
+  }
+
+  /** See `OriginGuardOptions.reconnect`. */
+  reconnect(peer: NodeId | null): void {
+    const reason = peer === null ? 'this node has begun a log' : foreignLog.detail;
+    for (const id of peer === null ? (this.#links?.ids ?? []) : [peer])
+      this.#links?.get(id)?.redial(reason);
+    if (peer === null) this.#server?.hangUp(reason);
   }
 
   flush(): void {
@@ -184,7 +196,7 @@ export class TcpTransport implements Transport {
   }
 
   #helloTo(to: NodeId): Hello {
-    const { self, advertise = null } = this.#options;
+    const { self, advertise = null, origins } = this.#options;
     return {
       wireVersion: plainWireVersion,
       ...this.#cluster,
@@ -193,6 +205,7 @@ export class TcpTransport implements Transport {
       address: advertise,
       membershipIndex: this.#membershipIndex,
       plainLinks: this.#security?.plainLinks.rule ?? 'allowed',
+      origin: origins === undefined ? 'unsaid' : origins.origin,
     };
   }
 
@@ -222,6 +235,7 @@ export class TcpTransport implements Transport {
       random,
       logger,
       limits: this.#limits,
+      origins: this.#options.origins,
       onState: (state) => events.onPeer(peer.id, state),
       onNotListening: () => events.onNotListening?.(peer.id),
     });

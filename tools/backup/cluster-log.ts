@@ -3,10 +3,12 @@ import { FrameCutter, type LogFrame } from '../../backup/log-frames.ts';
 import { type ServerSettings, seriesOf } from '../../backup/server-settings.ts';
 import { after, type Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
-import { readAddress } from '../../base/host.ts';
+import { addressText, readAddress } from '../../base/host.ts';
 import { waitingRole, witnessRole } from '../../cluster/status/cluster-summary.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { ClusterView } from '../../cluster/status/cluster-view.ts';
+import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
+import { otherHistoryReason, prevailingSide } from '../../cluster/status/other-history.ts';
 import { dataBytesOf } from '../../cluster/status/snapshot-space.ts';
 import type { SnapshotCopy } from '../../mysql-bridge/replication/server/copy/snapshot-files.ts';
 import type {
@@ -16,7 +18,14 @@ import type {
 } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import { SnapshotGoneError } from '../../raft/errors.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
-import { answerOf, askNode, fetchCluster, localNodeAt, refusalOf } from '../client/admin-client.ts';
+import {
+  AdminUnreachableError,
+  answerOf,
+  askNode,
+  fetchCluster,
+  localNodeAt,
+  refusalOf,
+} from '../client/admin-client.ts';
 import { resumingCopy } from './resuming-copy.ts';
 
 /** The read timeout. A node that is in contact with a leader sends a heartbeat every second. */
@@ -48,7 +57,7 @@ export interface LogNode {
 export async function findLogNodes(known: Map<string, AdminAddress>): Promise<readonly LogNode[]> {
   const attempts = [...known.values()].map(async (address) => ({
     admin: address,
-    cluster: await fetchCluster(address),
+    cluster: await fetchOwnCluster(address),
   }));
   const { admin, cluster } = await Promise.any(attempts).catch((thrown: AggregateError) => {
     throw thrown.errors[0];
@@ -79,6 +88,13 @@ export async function findLogNodes(known: Map<string, AdminAddress>): Promise<re
   }));
   for (const { address } of nodes) known.set(`${address.host} ${address.port}`, address);
   return nodes;
+}
+
+/** Rejects also if the node may hold another cluster than the other members. */
+async function fetchOwnCluster(address: AdminAddress): Promise<ClusterStatus> {
+  const cluster = await fetchCluster(address);
+  if (prevailingSide(new ClusterView(cluster)) === 'reached') return cluster;
+  throw new AdminUnreachableError(addressText(address.host, address.port), otherHistoryReason);
 }
 
 /** Without a password, the secret of this host's node lets a backup in at all the others. */

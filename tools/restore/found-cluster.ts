@@ -8,6 +8,7 @@ import { replaceFile, syncDirectory } from '../../base/durable-files.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
 import { quoteForShell } from '../../base/shell-quote.ts';
+import { stateFile } from '../../base/state-file.ts';
 import { openLevelLogStore } from '../../log-store/level-log-store.ts';
 import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { encodeCheckpoint } from '../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
@@ -34,6 +35,8 @@ import { isWitness, listedMembers } from '../../node/wiring/raft-wiring.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import { isWithoutState } from '../../raft/core/membership.ts';
 import { type EntryId, logIndex, nodeId, term } from '../../raft/core/types.ts';
+import { originOfFounding } from '../../raft/origin/log-origin.ts';
+import { writeOriginRecord } from '../../raft/origin/origin-file.ts';
 import {
   defaultBasePort,
   makeClusterDirectory,
@@ -42,6 +45,7 @@ import {
 } from '../local/local-cluster.ts';
 import { asTyped } from '../text/own-command.ts';
 import { shortPath } from '../text/shell-words.ts';
+import { refuseSecondFounding } from './one-founding.ts';
 import type { RestoreShell, RestoreSource } from './restoration.ts';
 import { restore } from './restoration.ts';
 import type { MySqlOptions } from './restore-options.ts';
@@ -73,6 +77,7 @@ export async function foundCluster(
   const founder = founderIn(into, source.clusterId);
   const { config, configFiles } = founder;
   const options = withOptionsOf(configFiles[0], source.options);
+  await refuseSecondFounding(config);
   const installation = await restoreFounder(
     { ...source, options },
     { config, configFiles, port },
@@ -185,6 +190,11 @@ export async function installFounder(
     data.isVerified,
   );
   await replaceFile(dataPath(dataDirectory, 'logStarts'), encodeLogStarts([logStartOf(head)]));
+  await writeOriginRecord(stateFile(dataPath(dataDirectory, 'origin')), {
+    disk: store.disk.id,
+    origin: originOfFounding(membership.membership),
+    foreignPeers: [],
+  });
   const hardState = { term: start.term, votedFor: null };
   await store.write({
     hardState,

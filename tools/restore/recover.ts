@@ -43,6 +43,7 @@ import { renderTable } from '../text/table.ts';
 import { findPredecessor, findServerOptions } from './find-predecessor.ts';
 import { foundCluster, founderIn } from './found-cluster.ts';
 import type { StartCopy } from './install-start.ts';
+import { refuseMixedHistories, refuseSecondFounding } from './one-founding.ts';
 import { type RestoreShell, type RestoreSource, seriesText, withDecisions } from './restoration.ts';
 import type { MySqlOptions, OptionSources } from './restore-options.ts';
 import { optionSourcesText, withOptionsOf } from './restore-options.ts';
@@ -95,6 +96,7 @@ export async function runRecover(
   assert(newest !== undefined, 'a directory is named');
   if (nodes.some(({ identity }) => identity.clusterId !== newest.identity.clusterId))
     throw refused('these directories belong to different clusters');
+  await refuseMixedHistories(nodes);
   const known = findServerOptions([newest, ...others], configFile);
   const options = { known, origin: 'the files of the old cluster', given: mysqlOptions };
   const { source: logged, lastCommit, data } = await recoveryOf(newest, nodes, options);
@@ -116,6 +118,7 @@ export async function runRecover(
   // Conflicting options and another MySQL series are refused before anything is retired.
   withOptionsOf(configFiles[0], options);
   seriesText(source, await shell.findMySql());
+  await refuseSecondFounding(founder);
   if (data !== null) await checkCopy(data, founder.dataDirectory);
   for (const { directory, identity } of nodes) await retireDirectory(directory, identity);
   if (predecessor !== null)

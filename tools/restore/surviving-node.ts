@@ -12,6 +12,7 @@ import type { DataIdentity } from '../../node/directory/data-directory.ts';
 import { readIdentity } from '../../node/directory/data-directory.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { snapshotPaths } from '../../node/wiring/snapshot-wiring.ts';
+import type { Disk } from '../../raft/core/disk.ts';
 import type { EntryId } from '../../raft/core/types.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import type { LogStore } from '../../raft/log-store.ts';
@@ -20,7 +21,7 @@ import type { LogStore } from '../../raft/log-store.ts';
 export interface SurvivingNode extends AsyncDisposable {
   readonly directory: string;
   readonly identity: DataIdentity;
-  readonly store: LogStore;
+  readonly store: LogStore & { readonly disk: Disk };
   readonly snapshots: SnapshotDirectory;
   /** The term and the index of its newest log entry. */
   readonly last: EntryId;

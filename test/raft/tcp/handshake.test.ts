@@ -28,6 +28,7 @@ const hello: Hello = {
   address,
   membershipIndex,
   plainLinks: 'refused',
+  origin: 'unsaid',
 };
 const plain: Channel = { kind: 'plain', isAllowed: true };
 
@@ -43,6 +44,7 @@ test('a node of the same cluster and settings is accepted, and says where it is'
     address,
     membershipIndex: null,
     plainLinks: null,
+    origin: 'unsaid',
   });
   expect(validated({ ...hello, address: null })).toEqual({
     kind: 'accepted',
@@ -50,6 +52,7 @@ test('a node of the same cluster and settings is accepted, and says where it is'
     address: null,
     membershipIndex: null,
     plainLinks: null,
+    origin: 'unsaid',
   });
 });
 
@@ -86,6 +89,7 @@ test('over TLS the node id must match the certificate', () => {
     address,
     membershipIndex,
     plainLinks: 'refused',
+    origin: 'unsaid',
   });
   expect(overTls(n3)).toEqual({
     kind: 'refused',

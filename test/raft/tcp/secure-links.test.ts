@@ -301,6 +301,7 @@ async function dialUngated({ transport }: End): Promise<OutboundStream> {
       address: null,
       membershipIndex: logIndex(0),
       plainLinks: 'refused',
+      origin: 'unsaid',
     },
     clock,
     limits: defaultTransportLimits,

@@ -1,41 +1,63 @@
 import { logIndex, type NodeId, nodeId } from '../../../raft/core/types.ts';
-import { type Cluster, encodeHello, validateHello } from '../../../raft/tcp/handshake.ts';
+import { originText } from '../../../raft/origin/log-origin.ts';
+import type { AnnouncedOrigin, MessageFilter } from '../../../raft/origin/origin-guard.ts';
+import {
+  type Cluster,
+  encodeHello,
+  type HelloVerdict,
+  validateHello,
+} from '../../../raft/tcp/handshake.ts';
 import { plainWireVersion } from '../../../raft/tcp/wire-codec.ts';
+
+/** One node's part in the handshake. */
+export interface Greeter {
+  readonly cluster: () => Cluster;
+  readonly origin: () => AnnouncedOrigin;
+  /** See `OriginGuard.admit`. */
+  readonly admit: (from: NodeId, origin: AnnouncedOrigin) => MessageFilter | null;
+}
+
+/** The filter for the messages of an accepted connection, or why it is refused. */
+export type Greeting = MessageFilter | 'other-history' | 'refused';
 
 /** The product's handshake, without its connections. */
 export class Greetings {
-  readonly #clusters = new Map<string, () => Cluster>();
-  readonly #verdicts = new Map<string, boolean>();
+  readonly #greeters = new Map<string, Greeter>();
+  readonly #verdicts = new Map<string, HelloVerdict>();
 
   /** This node listens on its host from now on. */
-  listen(host: string, cluster: () => Cluster): void {
-    this.#clusters.set(host, cluster);
+  listen(host: string, greeter: Greeter): void {
+    this.#greeters.set(host, greeter);
   }
 
   /** Its process has ended. */
   hangUp(host: string): void {
-    this.#clusters.delete(host);
+    this.#greeters.delete(host);
   }
 
-  /** Whether the node on `host` accepts a hello from `from` that is meant for `to`. */
-  isLetIn(from: NodeId, to: NodeId, host: string): boolean {
-    const [caller, called] = [this.#clusters.get(from)?.(), this.#clusters.get(host)?.()];
-    if (caller === undefined || called === undefined) return false;
-    const key = [from, to, host, caller.initialMembers, called.initialMembers].join(' ');
-    const known = this.#verdicts.get(key);
-    if (known !== undefined) return known;
+  /** How the node on `host` answers a hello from `from` that is meant for `to`. */
+  greet(from: NodeId, to: NodeId, host: string): Greeting {
+    const [caller, called] = [this.#greeters.get(from), this.#greeters.get(host)];
+    if (caller === undefined || called === undefined) return 'refused';
+    const origin = caller.origin();
     const hello = {
       wireVersion: plainWireVersion,
-      ...caller,
+      ...caller.cluster(),
       from,
       to,
       address: null,
       membershipIndex: logIndex(0),
       plainLinks: 'refused' as const,
+      origin,
     };
-    const here = { ...called, self: nodeId(host) };
-    const verdict = validateHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller: from });
-    this.#verdicts.set(key, verdict.kind === 'accepted');
-    return verdict.kind === 'accepted';
+    const here = { ...called.cluster(), self: nodeId(host) };
+    const said = origin === 'unsaid' ? origin : originText(origin);
+    const key = [from, to, host, hello.initialMembers, here.initialMembers, said].join(' ');
+    const verdict =
+      this.#verdicts.get(key) ??
+      validateHello(encodeHello(hello, 'tls'), here, { kind: 'tls', caller: from });
+    this.#verdicts.set(key, verdict);
+    if (verdict.kind === 'refused') return 'refused';
+    return called.admit(from, verdict.origin) ?? 'other-history';
   }
 }

@@ -1,8 +1,10 @@
+import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
 import type { StateFile } from '../../../base/state-file.ts';
 import type { CheckpointFiles } from '../../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import type { SnapshotLimits } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
 import type { NodeConfig } from '../../../node/config/config-schema.ts';
 import { checkMembers } from '../../../node/config/known-members.ts';
+import { dataLayout } from '../../../node/directory/layout.ts';
 import type { NodeLogStore, World } from '../../../node/world.ts';
 import type { AccountList, ReadMode } from '../../../proxy/options.ts';
 import type { RaftConfig } from '../../../raft/core/config.ts';
@@ -10,9 +12,11 @@ import { RaftMachine } from '../../../raft/core/machine.ts';
 import type { Member } from '../../../raft/core/membership.ts';
 import type { NodeId } from '../../../raft/core/types.ts';
 import { RaftNode } from '../../../raft/index.ts';
+import type { OriginRecord } from '../../../raft/origin/origin-file.ts';
 import type { RaftChecker } from '../checkers/raft-checker.ts';
 import type { Datagrams } from '../kernel/datagrams.ts';
 import type { Network } from '../kernel/network.ts';
+import { happens } from '../kernel/random-streams.ts';
 import type { SimLogDisk } from '../kernel/sim-log-disk.ts';
 import { SimLogStore } from '../kernel/sim-log-store.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
@@ -182,12 +186,23 @@ export function simWorld(options: SimWorldOptions): World {
 function simStateFile({ process, stateFiles }: SimWorldOptions, path: string): StateFile {
   return {
     path,
-    read: () => Promise.resolve(stateFiles.get(path) ?? null),
+    read: () => {
+      const text = stateFiles.get(path) ?? null;
+      const isOfOldCluster = path.endsWith(dataLayout.origin) && process.simulation.seed % 3 === 0;
+      return Promise.resolve(isOfOldCluster && text !== null ? withoutDigest(text) : text);
+    },
     replace: async (text) => {
       await process.clock.delay(5);
       if (process.act()) stateFiles.set(path, text);
     },
   };
+}
+
+/** The record of a log that version 0.5.0 has begun. */
+function withoutDigest(text: string): string {
+  const record = decodeChecked(text) as OriginRecord;
+  const origin = record.origin && { ...record.origin, founding: null };
+  return encodeChecked({ ...record, origin });
 }
 
 function openLogStore(
@@ -209,12 +224,25 @@ function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTra
   const { process, disk, isWitness, initialMembers, wires, settings, raftCheckers } = options;
   let machine: ObservedMachine | null = null;
   return {
-    createTransport: ({ self, peers, clusterId, fingerprint, initialMembers: listed = '' }) => {
+    createTransport: ({
+      self,
+      peers,
+      clusterId,
+      fingerprint,
+      initialMembers: listed = '',
+      origins,
+    }) => {
       const hosts = new Map(peers.map(({ id, host }) => [id, host]));
       const hostOf = (peer: NodeId): string => hosts.get(peer) ?? peer;
-      wires.greetings.listen(process.host.name, () => {
-        const isInitial = transport.membershipIndex === 0 && initialMembers.length > 0;
-        return { clusterId, fingerprint, initialMembers: isInitial ? listed : '' };
+      // Some processes greet as version 0.5.0 does.
+      const isOld = happens(process.simulation.random(`hellos ${self}`), 200);
+      wires.greetings.listen(process.host.name, {
+        cluster: () => {
+          const isInitial = transport.membershipIndex === 0 && initialMembers.length > 0;
+          return { clusterId, fingerprint, initialMembers: isInitial ? listed : '' };
+        },
+        origin: () => (isOld || origins === undefined ? 'unsaid' : origins.origin),
+        admit: (from, origin) => transport.admit(from, origin),
       });
       process.onDeath(() => wires.greetings.hangUp(process.host.name));
       const transport: StreamTransport = new StreamTransport({
@@ -223,7 +251,8 @@ function raftOf(options: SimWorldOptions): Pick<World, 'createRaft' | 'createTra
         network: wires.network,
         datagrams: wires.raft,
         processOf: (peer) => `${hostOf(peer)}/sidecar`,
-        isLetIn: (peer) => wires.greetings.isLetIn(self, peer, hostOf(peer)),
+        origins,
+        greet: (peer) => wires.greetings.greet(self, peer, hostOf(peer)),
         onSend: (to, message) => {
           if (machine === null) return;
           for (const checker of raftCheckers) checker.sent?.(machine, to, message);

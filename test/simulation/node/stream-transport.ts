@@ -1,10 +1,16 @@
 import type { Random } from '../../../base/random.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import type { LogIndex, NodeId } from '../../../raft/core/types.ts';
+import type {
+  AnnouncedOrigin,
+  MessageFilter,
+  OriginGuard,
+} from '../../../raft/origin/origin-guard.ts';
 import { IntroductionGate } from '../../../raft/tcp/introduction-gate.ts';
 import { defaultTransportLimits } from '../../../raft/tcp/limits.ts';
 import type { Transport, TransportEvents, TransportMember } from '../../../raft/transport.ts';
 import { type Datagrams, type Network, pickFrom, type SimProcess } from '../kernel/index.ts';
+import type { Greeting } from './greetings.ts';
 
 /** How often a transport checks its connections, and dials the members that have none. */
 const probeMs = 250;
@@ -18,6 +24,7 @@ interface Stream {
   /** One end may have no gate, as in version 0.4.0. */
   readonly senderGate: IntroductionGate | null;
   readonly receiverGate: IntroductionGate | null;
+  readonly filter: MessageFilter;
   /** The first introduction that was sent. */
   introduction: Message | null;
   hasIntroductionArrived: boolean;
@@ -39,8 +46,9 @@ export interface StreamTransportOptions {
   readonly datagrams: Datagrams<StreamMessage>;
   /** The process that a node's Raft messages go to. */
   readonly processOf: (peer: NodeId) => string;
-  /** Whether the peer accepts this node's hello. */
-  readonly isLetIn: (peer: NodeId) => boolean;
+  readonly origins: OriginGuard | undefined;
+  /** How the peer answers this node's hello. */
+  readonly greet: (peer: NodeId) => Greeting;
   /** A message leaves the process. */
   readonly onSend: (to: NodeId, message: Message) => void;
 }
@@ -59,6 +67,8 @@ export class StreamTransport implements Transport {
   readonly #inbound = new Map<NodeId, Stream>();
   readonly #dialling = new Set<NodeId>();
   #members: readonly NodeId[] = [];
+  /** How often this node has ended all connections that it had accepted. */
+  #hangUps = 0;
   #events: TransportEvents | null = null;
   #stopProbing: () => void = () => undefined;
 
@@ -92,6 +102,20 @@ export class StreamTransport implements Transport {
     datagrams.send(process, receiver.name, { stream, message, introduction });
   }
 
+  /** Takes the hello of a peer. */
+  admit(from: NodeId, origin: AnnouncedOrigin): MessageFilter | null {
+    const { origins } = this.#options;
+    if (origins === undefined) return () => 'deliver';
+    const hangUps = this.#hangUps;
+    const filter = origins.admit(from, origin);
+    return filter && ((message) => (hangUps === this.#hangUps ? filter(message) : 'reconnect'));
+  }
+
+  reconnect(peer: NodeId | null): void {
+    if (peer === null) this.#hangUps += 1;
+    for (const id of [...this.#outbound.keys()]) if (peer === null || peer === id) this.#hangUp(id);
+  }
+
   close(): Promise<void> {
     this.#events = null;
     this.#outbound.clear();
@@ -116,7 +140,9 @@ export class StreamTransport implements Transport {
 
   #deliver(stream: Stream, message: Message): void {
     stream.isRefused ||= stream.receiverGate?.admits(message) === false;
-    if (!stream.isRefused) this.#events?.onMessage(stream.from, message);
+    const verdict = stream.isRefused ? 'reconnect' : stream.filter(message);
+    stream.isRefused = verdict === 'reconnect';
+    if (verdict === 'deliver') this.#events?.onMessage(stream.from, message);
   }
 
   #probe(): void {
@@ -149,12 +175,15 @@ export class StreamTransport implements Transport {
   }
 
   #connect(peer: NodeId): void {
-    const { self, process, network, datagrams, processOf, isLetIn } = this.#options;
+    const { self, process, network, datagrams, processOf, greet, origins } = this.#options;
     this.#dialling.delete(peer);
     if (this.#events === null || datagrams.isBlocked(process.name, processOf(peer))) return;
     const receiver = network.findProcess(processOf(peer));
     if (receiver === null) this.#events.onNotListening?.(peer);
-    if (receiver?.state !== 'running' || !isLetIn(peer)) return;
+    if (receiver?.state !== 'running') return;
+    const filter = greet(peer);
+    if (filter === 'other-history') origins?.refusedBy(peer);
+    if (typeof filter === 'string' || origins?.isForeign(peer) === true) return;
     const ungated = pickFrom(this.#random, ['neither', 'sender', 'receiver']);
     this.#outbound.set(peer, {
       from: self,
@@ -162,6 +191,7 @@ export class StreamTransport implements Transport {
       openedUs: process.simulation.nowUs,
       senderGate: ungated === 'sender' ? null : new IntroductionGate(),
       receiverGate: ungated === 'receiver' ? null : new IntroductionGate(),
+      filter,
       introduction: null,
       hasIntroductionArrived: false,
       isRefused: false,
