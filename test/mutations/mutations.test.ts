@@ -14,6 +14,7 @@ import { lastCopyFaultKinds } from '../simulation/node/last-copy-faults.ts';
 import { memberFaultKinds } from '../simulation/node/member-faults.ts';
 import { repairFaultKinds } from '../simulation/node/repair-faults.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from '../simulation/node/snapshot-faults.ts';
+import { strayFaultKinds } from '../simulation/node/stray-faults.ts';
 import { faultKinds as raftFaults } from '../simulation/raft/raft-faults.ts';
 import { scenarioOf } from '../simulation/scenarios.ts';
 import { type TextEdit, withEdits } from '../support/planted-source.ts';
@@ -32,6 +33,7 @@ const clusterFaults = [
   ...stagedKinds,
   ...flowFaultKinds,
   ...directoryFaultKinds,
+  ...strayFaultKinds,
   ...applierFaultKinds,
   ...memberFaultKinds,
   ...repairFaultKinds,

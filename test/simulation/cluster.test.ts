@@ -72,6 +72,28 @@ test('nodes that come and go, lose their disks, or keep the log only, serve and 
   expect(report.counts['transactions of fragments']).toBeGreaterThan(0);
 });
 
+test.each(['stray-founder', 'stray-folder'])(
+  'a node on the directory of another cluster changes nothing, also while a second node is down: %s (N16)',
+  async (kind) => {
+    const faults = [
+      { atMs: 1_000, kind, pick: 1, forMs: 9_000 },
+      { atMs: 5_000, kind: 'crash-both', pick: 3, forMs: 1 },
+    ];
+    await expectInSomeRun(
+      { scenario: 'cluster', nodeCount: 3, faultyMs: 14_000, knobs: {}, faults },
+      (count) => count('strays started') === 1,
+    );
+  },
+);
+
+test('no client gets an OK for a commit that a shutdown releases while the main thread stalls (H2)', async () => {
+  const faults = [{ atMs: 1_000, kind: 'shutdown-while-stalled', pick: 12, forMs: 1 }];
+  await expectInSomeRun(
+    { scenario: 'cluster', nodeCount: 3, faultyMs: 16_000, knobs: { thinkMs: 100 }, faults },
+    (count) => count('forced') > 0,
+  );
+});
+
 test('any node accepts a switchover, forwards it to the leader, and reports the truth (N11)', async () => {
   await expectInSomeRun(
     {

@@ -22,6 +22,20 @@ export const peopleMutations: readonly Mutation[] = [
     },
   },
   {
+    id: 'other-history-admitted',
+    rule: 'N16',
+    breaks: 'A node whose log descends from another founding votes, counts and replicates.',
+    edits: [
+      {
+        file: 'raft/origin/origin-guard.ts',
+        find: 'admit(peer: NodeId, announced: AnnouncedOrigin): MessageFilter | null {',
+        replace:
+          "admit(peer: NodeId, announced: AnnouncedOrigin): MessageFilter | null { return () => 'deliver';",
+      },
+    ],
+    scenario: 'cluster',
+  },
+  {
     id: 'earlier-disk-counts',
     rule: 'H27, I9',
     breaks:

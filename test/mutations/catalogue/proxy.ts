@@ -273,4 +273,22 @@ export const proxyMutations: readonly Mutation[] = [
     scenario: 'cluster',
     emphasis: { knobs: { hasLimits: 1, thinkMs: 100, slowPermille: 100, slowUsMax: 300_000 } },
   },
+  {
+    id: 'permission-never-expires',
+    rule: 'G3, H2',
+    breaks: 'After a stall, the proxy answers commits that a shutdown of mysqld has released.',
+    edits: [
+      {
+        file: 'proxy/shared-gate.ts',
+        find: 'return nowNs >= Atomics.load(this.#expiry, 0);',
+        replace: 'return false;',
+      },
+    ],
+    scenario: 'cluster',
+    emphasis: {
+      nodeCount: 3,
+      knobs: { thinkMs: 100 },
+      faults: { kinds: ['shutdown-while-stalled'], everyMs: 12_000 },
+    },
+  },
 ];

@@ -19,6 +19,7 @@ export const rebuildCauses: readonly string[] = [
   'row-lost',
   'server-lacks',
   'shutdown-while-hung',
+  'shutdown-while-stalled',
   'statement-diverges',
   'table-lost',
   'undo-zeroed',

@@ -28,6 +28,7 @@ export interface AppOptions {
   readonly user?: string | undefined;
   /** Mean time between two operations. */
   readonly thinkMs: number;
+  readonly statementTimeoutMs: number;
   /** The statements that each new connection runs first. */
   readonly prologue: readonly SimStatement[];
   /** Called for each acknowledged commit. */
@@ -38,7 +39,6 @@ export interface AppOptions {
 export type Fate = 'ok' | 'fail' | 'info';
 
 const connectTimeoutMs = 4_000;
-const statementTimeoutMs = 8_000;
 const backOffMsMax = 300;
 
 /**
@@ -97,7 +97,7 @@ export class App {
   async query(statement: SimStatement): Promise<ClientAnswer> {
     const client = this.#client;
     if (client === null) return { kind: 'lost' };
-    const answer = await client.query(statement, statementTimeoutMs);
+    const answer = await client.query(statement, this.#options.statementTimeoutMs);
     if (answer.kind === 'ok' && answer.gtid !== null) this.#options.onAcknowledged(answer.gtid);
     return answer;
   }
@@ -131,7 +131,7 @@ export class App {
     this.#connectionsEver += 1;
     this.#client = client;
     for (const statement of prologue) {
-      const answer = await client.query(statement, statementTimeoutMs);
+      const answer = await client.query(statement, this.#options.statementTimeoutMs);
       if (answer.kind !== 'ok') {
         this.disconnect();
         return false;

@@ -25,6 +25,8 @@ export interface ConnectionsOptions {
   /** Names the protocol in the trace. */
   readonly protocol: string;
   readonly describe: (message: unknown) => string;
+  /** Its messages are read also while the main thread of the receiver stalls. */
+  readonly isOfWorkers?: boolean;
   /** An end that could not deliver anything for this long gives the connection up. */
   readonly timeoutUs?: number;
   /** The backlog of what was sent and has not arrived; a sender beyond it breaks the connection. */
@@ -51,7 +53,12 @@ export class Connections<ToServer, ToClient> {
 
   constructor(network: Network, options: ConnectionsOptions) {
     this.network = network;
-    this.options = { timeoutUs: defaultTimeoutUs, inFlightMax: defaultInFlightMax, ...options };
+    this.options = {
+      isOfWorkers: false,
+      timeoutUs: defaultTimeoutUs,
+      inFlightMax: defaultInFlightMax,
+      ...options,
+    };
   }
 
   /** Takes connections under the name of the process until it dies. */
@@ -255,7 +262,7 @@ class End<Incoming, Outgoing> implements SimSocket<Incoming, Outgoing> {
       this.#early.push(parcel);
       return;
     }
-    this.#owner.enter(() => {
+    const read = (): void => {
       if (!this.#isOpen) return;
       if (parcel.kind === 'message') {
         this.#owner.log(this.#got + this.#connections.options.describe(parcel.message));
@@ -263,7 +270,9 @@ class End<Incoming, Outgoing> implements SimSocket<Incoming, Outgoing> {
         return;
       }
       this.#end(parcel.reason);
-    });
+    };
+    if (this.#connections.options.isOfWorkers) this.#owner.enterWorker(read);
+    else this.#owner.enter(read);
   }
 
   /** This end breaks the connection; the other learns of it if a reset can travel. */

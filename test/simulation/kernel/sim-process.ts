@@ -31,6 +31,7 @@ export class SimProcess {
   /** The number of inputs from a pause that the process has not read yet. */
   #unread = 0;
   #state: ProcessState = 'running';
+  #areWorkersAwake = false;
   #actsLeft = Infinity;
 
   constructor(options: {
@@ -61,6 +62,12 @@ export class SimProcess {
   enter(callback: () => void): void {
     if (this.#unread > 0) this.#readLater(callback);
     else this.#read(callback);
+  }
+
+  /** As `enter`, for the sockets of worker threads. See `stallMainThread`. */
+  enterWorker(callback: () => void): void {
+    if (this.#state === 'paused' && this.#areWorkersAwake) callback();
+    else this.enter(callback);
   }
 
   /** As `enter`, for timers: an event loop looks at them before it looks at its sockets. */
@@ -121,6 +128,12 @@ export class SimProcess {
     this.#state = 'paused';
   }
 
+  /** As `pause`, but worker threads go on reading, as on a host that swaps. */
+  stallMainThread(): void {
+    if (this.#state === 'running') this.#areWorkersAwake = this.#unread === 0;
+    this.pause();
+  }
+
   /**
    * SIGCONT: each timer that is due fires once, then what came meanwhile is read, each as an event
    * of its own.
@@ -129,6 +142,7 @@ export class SimProcess {
     if (this.#state !== 'paused') return;
     this.simulation.log(this.name, 'resumed', 'important');
     this.#state = 'running';
+    this.#areWorkersAwake = false;
     const waiting = [...this.#heldTimers, ...this.#held.splice(0)];
     this.#heldTimers = [];
     for (const callback of waiting) this.#readLater(callback);

@@ -68,6 +68,7 @@ export class ClusterApps {
   readonly #process: SimProcess;
   readonly #observer: AppObserver;
   readonly #thinkMs: number;
+  readonly #statementTimeoutMs: number;
   readonly #largeBytes: number;
   readonly #transactionReaders: number;
   readonly #isConfirmedOnce: boolean;
@@ -82,6 +83,7 @@ export class ClusterApps {
     readonly cluster: SimCluster;
     readonly observer: AppObserver;
     readonly thinkMs: number;
+    readonly statementTimeoutMs: number;
     readonly largeBytes: number;
     readonly transactionReaders: number;
     readonly isConfirmedOnce: boolean;
@@ -92,6 +94,7 @@ export class ClusterApps {
     this.#cluster = options.cluster;
     this.#observer = options.observer;
     this.#thinkMs = options.thinkMs;
+    this.#statementTimeoutMs = options.statementTimeoutMs;
     this.#largeBytes = options.largeBytes;
     this.#transactionReaders = options.transactionReaders;
     this.#isConfirmedOnce = options.isConfirmedOnce;
@@ -297,6 +300,7 @@ export class ClusterApps {
       connections,
       nodes: options.nodes ?? (() => this.#cluster.proxyIds),
       thinkMs: Math.ceil(this.#thinkMs * (options.pace ?? 0.1)),
+      statementTimeoutMs: this.#statementTimeoutMs,
       prologue: options.prologue ?? [],
       user: options.user,
       onAcknowledged: (gtid) => this.#observer.acknowledged(name, gtid),

@@ -20,6 +20,7 @@ import { memberFaultKinds } from './member-faults.ts';
 import type { NodeSettings } from './sim-world.ts';
 import { placementOf } from './sites-plan.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
+import { strayFaultKinds } from './stray-faults.ts';
 
 /** The time for elections, data directories and tables. Times of faults count from its end. */
 export const warmUpMs = 6_000;
@@ -109,7 +110,11 @@ export function drawClusterPlan(scenario: string, seed: number, overrides: PlanO
     oneRunIn: 6,
     everyMs: [4_000, 12_000],
   });
-  return isFromTheStart ? fromTheStart(slowed) : slowed;
+  const strayed = withSometimes(slowed, random, strayFaultKinds, {
+    oneRunIn: 6,
+    everyMs: [8_000, 25_000],
+  });
+  return isFromTheStart ? fromTheStart(strayed) : strayed;
 }
 
 /** Most clusters have no standing snapshots. Some begin before `upgrade --finish`. */

@@ -48,6 +48,7 @@ import type { SimNode } from './sim-node.ts';
 import { lastTransfer, sitesFaultKinds } from './sites-faults.ts';
 import { drawSitesPlan } from './sites-plan.ts';
 import { cloneFaultKinds, snapshotFaultKinds } from './snapshot-faults.ts';
+import { strayFaultKinds } from './stray-faults.ts';
 
 /**
  * A healed cluster must serve within so long (HAZARDS C10): back-offs of 10 s, an election, a
@@ -175,6 +176,8 @@ function missingIn(totals: Readonly<Record<string, number>>, runs: number): stri
           ...applierFaultKinds,
           ...directoryFaultKinds,
           ...directoryCounts,
+          ...strayFaultKinds,
+          'strays started',
           ...churnCounts,
           ...snapshotFaultKinds,
           ...cloneFaultKinds,
@@ -235,6 +238,10 @@ class ClusterRun {
     this.#apps = new ClusterApps({
       cluster: this.#cluster,
       thinkMs: knobOf(plan, 'thinkMs') || 400,
+      // Only a patient client sees what a shutdown of mysqld releases.
+      statementTimeoutMs: plan.faults.some(({ kind }) => kind.startsWith('shutdown-'))
+        ? 12_000
+        : 8_000,
       largeBytes: knobOf(plan, 'largeBytes') || 100,
       transactionReaders: knobOf(plan, 'transactionReaders'),
       isConfirmedOnce: knobOf(plan, 'isConfirmedOnce') === 1,

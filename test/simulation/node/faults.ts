@@ -20,6 +20,7 @@ import { strikeRepair } from './repair-faults.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { strikeSites } from './sites-faults.ts';
 import { loseLoneServer, strikeSnapshots } from './snapshot-faults.ts';
+import { strikeStray } from './stray-faults.ts';
 import { switchover } from './switchover.ts';
 
 /** Counts the injected faults, for the report and the check that they hit (HAZARDS C11). */
@@ -121,6 +122,7 @@ export const faultKinds: readonly string[] = Object.keys(faultsByKind);
 /** Sequences that chance would hardly produce. Drawn last, so that seeds keep their plans. */
 const sequencesByKind: Readonly<Record<string, Fault>> = {
   'shutdown-while-hung': (faults, context) => faults.shutDownWhileHung(context),
+  'shutdown-while-stalled': (faults, context) => faults.shutDownWhileStalled(context),
   'emptied-behind-leader': ({ cluster }, { random, forUs }) =>
     emptyBehindLeader(cluster, random, forUs),
 };
@@ -146,6 +148,7 @@ const ruinousKinds: readonly string[] = [
   'polite-shutdown',
   'reset-and-replay',
   'shutdown-while-hung',
+  'shutdown-while-stalled',
   'unlogged-write',
   'wipe-mysqld',
 ];
@@ -297,6 +300,26 @@ export class ClusterFaults {
   }
 
   /**
+   * The same while only the node's main thread stalls, for commits that need nothing more than the
+   * server's answer: the others have confirmed the leader, and crash with the entries unwritten.
+   */
+  shutDownWhileStalled({ machine, random }: FaultContext): void {
+    const { machines, simulation } = this.cluster;
+    const others = machines.filter((other) => other !== machine);
+    const stallsInUs = random.below(50_000, 800_000);
+    const stallsForUs = random.below(7_000_000, 14_000_000);
+    for (const { disk } of others) disk.hangUntil(simulation.nowUs + stallsInUs);
+    this.later(stallsInUs - 1, () => {
+      if (this.#isOver) return;
+      const process = machine.node?.process;
+      process?.stallMainThread();
+      this.later(stallsForUs, () => process?.resume());
+      machine.mysqld.endByAdmin();
+      for (const { node } of others) node?.process.kill('SIGKILL');
+    });
+  }
+
+  /**
    * The primary's server dies while a proposal waits for the hanging logs of the others. If it runs
    * again before that proposal commits, an administrator's write takes the same GTID, and a
    * shutdown commits that write while the node hangs (HAZARDS G5).
@@ -430,6 +453,7 @@ export class ClusterFaults {
     const context = { cluster, machine, random, forUs, nowUs, count, asRoot, pause };
     const tables = [
       strikeDirectory,
+      strikeStray,
       strikeDeclared,
       strikeApplier,
       strikeSnapshots,

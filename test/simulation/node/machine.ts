@@ -4,6 +4,7 @@ import type { NodeId } from '../../../raft/core/types.ts';
 import type { RaftNode } from '../../../raft/index.ts';
 import type { SimHost } from '../kernel/sim-host.ts';
 import type { SimLogDisk } from '../kernel/sim-log-disk.ts';
+import type { SimProcess } from '../kernel/sim-process.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { OperatedNode } from '../raft/raft-cluster.ts';
 import { CheckpointFile } from './checkpoint-file.ts';
@@ -53,6 +54,8 @@ export class Machine implements OperatedNode {
   snapshotDisk: SnapshotDisk = new SnapshotDisk();
   /** The running node process. */
   node: SimNode | null = null;
+  /** A node process that runs in place of that one, on the directory of another cluster. */
+  stray: SimProcess | null = null;
   /** An operator is changing the node's files, so it must not be started. */
   isHeld = false;
   /** The members by its `node.yaml`, where that is wrong. */

@@ -164,6 +164,8 @@ export class SimCluster {
   }
 
   mayRuin(victim: Machine): boolean {
+    // An empty node rightly joins the first cluster whose leader reaches it.
+    if (this.machines.some(({ stray }) => stray?.isDead === false)) return false;
     return this.operator.mayRuin(victim) && this.lastCopy.outlives('machine', victim);
   }
 
@@ -222,13 +224,25 @@ export class SimCluster {
   /** Starts the node process of this machine, unless it runs. */
   start(machine: Machine): void {
     if (machine.node !== null || !machine.isSupervised) return;
+    machine.stray?.kill('its own folder is put back');
     const process = this.processes.start(machine.host, 'sidecar');
     process.onDeath(() => {
       machine.node = null;
       this.#restartLater(machine);
     });
+    const node = new SimNode(this.nodeOptions(machine, process));
+    machine.node = node;
+    const isFileWrong = machine.mistake !== null;
+    node.open().catch((thrown: unknown) => {
+      if (codeOf(thrown) === 'CONFIG_INVALID') this.#options.count('wrong lists refused');
+      checkExit(process, thrown, isFileWrong);
+    });
+  }
+
+  /** The files, wires and checkers of a node process on this machine. */
+  nodeOptions(machine: Machine, process: SimProcess): SimNodeOptions {
     const { settings, log, observers } = this.#options;
-    const node = new SimNode({
+    return {
       process,
       disk: machine.disk,
       mysqld: machine.mysqld,
@@ -249,13 +263,7 @@ export class SimCluster {
         observers.onGate(opened);
       },
       onRole: observers.onRole,
-    });
-    machine.node = node;
-    const isFileWrong = machine.mistake !== null;
-    node.open().catch((thrown: unknown) => {
-      if (codeOf(thrown) === 'CONFIG_INVALID') this.#options.count('wrong lists refused');
-      checkExit(process, thrown, isFileWrong);
-    });
+    };
   }
 
   /** A process for clients, on a machine of its own. */
@@ -350,6 +358,7 @@ function wiresOf(network: Network): Wires {
   const bytes = (protocol: string): ByteConnections =>
     new Connections(network, {
       protocol,
+      isOfWorkers: protocol === 'mysql',
       describe: (frame) => (frame === 'fin' ? 'fin' : `${(frame as Uint8Array).length} B`),
     });
   const named = (protocol: string) => ({ protocol, describe: kindOf });

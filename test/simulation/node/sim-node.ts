@@ -51,7 +51,7 @@ function isImportant(event: string): boolean {
 export interface SimNodeOptions extends Omit<SimWorldOptions, 'onRaft' | 'onAdminPort'> {
   /** The addresses of all nodes. The list grows. */
   readonly addresses: readonly MemberConfig[];
-  readonly log: CommittedLog;
+  readonly log: Pick<CommittedLog, 'watch'>;
   /** Its log is open, and nothing has happened yet. */
   readonly onRaft: (node: SimNode, raft: RaftNode) => void;
   readonly onRole: (node: SimNode, state: RoleState) => void;
