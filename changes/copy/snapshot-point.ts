@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { processListSql } from '../../mysql-bridge/replication/server/sessions/process-list.ts';
 import { ChangesError } from '../errors.ts';
 import type { CopySession } from './copy-session.ts';
 
@@ -10,11 +11,11 @@ import type { CopySession } from './copy-session.ts';
  * because that group holds the lock under which both steps happen. On a replica, an applier
  * owns the GTID of its transaction in the same way.
  */
-const attemptSql = `SELECT @@GLOBAL.gtid_executed;
+const attemptSql = (listsSessions: boolean): string => `SELECT @@GLOBAL.gtid_executed;
   START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY;
-  SELECT @@GLOBAL.gtid_owned = '' OR EXISTS (
-    SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%');
+  SELECT @@GLOBAL.gtid_owned = ''; ${listsSessions ? `${processListSql};` : ''}
   SELECT @@GLOBAL.gtid_executed`;
+const stateColumn = 6;
 const attemptsMsMax = scaledDeadline(15_000);
 
 /**
@@ -26,9 +27,18 @@ export async function beginSnapshot(
   clock: Clock,
 ): Promise<GtidSet> {
   const deadlineMs = clock.monotonicMs() + attemptsMsMax;
-  while (clock.monotonicMs() < deadlineMs) {
-    const [before, isBetweenGroups, afterwards] = (await session.query(attemptSql)).flat();
-    if (before === afterwards && isBetweenGroups === '1') return GtidSet.parse(before ?? '');
+  // A long process list gives more commits the time to spoil an attempt, so only half have it.
+  for (
+    let listsSessions = false;
+    clock.monotonicMs() < deadlineMs;
+    listsSessions = !listsSessions
+  ) {
+    const rows = await session.query(attemptSql(listsSessions));
+    const [before, isNoneOwned, afterwards] = [0, 1, -1].map((at) => rows.at(at)?.[0]);
+    const isBetweenGroups =
+      isNoneOwned === '1' ||
+      rows.some((row) => row[stateColumn]?.startsWith('Waiting for semi-sync ACK'));
+    if (before === afterwards && isBetweenGroups) return GtidSet.parse(before ?? '');
   }
   throw new ChangesError('CHANGES_UNAVAILABLE', 'the server is too busy to begin a snapshot');
 }

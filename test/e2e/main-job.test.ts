@@ -17,6 +17,7 @@ import { combined, noProductionOptions, productionOptions } from '../support/clu
 import { eventually, until } from '../support/eventually.ts';
 import { fillLog, fillLogUntil } from '../support/fill-log.ts';
 import { testInstallation } from '../support/mysql-server.ts';
+import { OddBytesSession } from '../support/odd-bytes.ts';
 import { killAndAwait } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';
@@ -24,7 +25,8 @@ import { verifyRows } from '../support/verify.ts';
 import { Workload, type WriteHistory } from '../support/workload.ts';
 
 // One cluster goes through everything that binraft is for, from its first start. Clients write
-// during each step, and after each step every server must have every acknowledged write.
+// during each step, and after each step every server must have every acknowledged write. All the
+// time, each port has a session whose statements have an emoji, binary values and invalid UTF-8.
 
 const basePort = basePortOf('main-job');
 const hasProductionOptions = process.env['BINRAFT_TEST_OPTIONS'] !== 'none';
@@ -34,6 +36,7 @@ const histories: WriteHistory[] = [];
 let site: RunningSite;
 let directory: string;
 let stream: RunningProgram;
+let oddSessions: readonly OddBytesSession[];
 
 beforeAll(async () => {
   const snapshots = { everyLogMiB: 1, mebibytesPerSecond: 200 };
@@ -46,6 +49,9 @@ beforeAll(async () => {
     CREATE TABLE shop.register (id INT PRIMARY KEY, value INT NOT NULL);
     INSERT INTO shop.register VALUES (1, 0)`);
   await settled();
+  oddSessions = site.nodes
+    .flatMap(({ readWritePort, readOnlyPort }) => [readWritePort, readOnlyPort])
+    .map((port) => stack.use(new OddBytesSession(() => connectAt(port))));
 
   const nodes = site.nodes.map(({ ports }) => `localhost:${ports.binlog}`).join(',');
   const login = ['--user', 'administrator', '--password-file', path('administrator.password')];
@@ -209,6 +215,12 @@ test('the continued backup restores exactly the rows of the cluster', async () =
 test('in the end every acknowledged write is on every node, and `binraft check` agrees', async () => {
   await expectAllWritesEverywhere();
   await mustSucceed(['check', ...site.asking('n1')]);
+});
+
+test("the bytes of clients have made none of the nodes' own queries fail", () => {
+  expect(oddSessions.filter(({ statements }) => statements === 0)).toEqual([]);
+  for (const { id } of site.nodes)
+    expect(site.logOf(id), id).not.toMatch(/Cannot convert string|Illegal mix of collations/);
 });
 
 /** Runs a step while clients write through all nodes, and then compares the servers. */

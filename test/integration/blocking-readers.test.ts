@@ -4,9 +4,11 @@ import { ReaderHolds } from '../../mysql-bridge/replication/role/core/reader-hol
 import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
+import { sleepWithOddBytes } from '../support/odd-bytes.ts';
 import { clock, makeWritable } from './source-support.ts';
 
 // On a real replica, a report blocks the applier, and other readers queue behind the applier.
+// Another session runs a statement with an emoji and binary values all the time.
 
 const report = 'BEGIN; SELECT * FROM t';
 const read = 'SELECT * FROM t WHERE id = 1';
@@ -64,6 +66,7 @@ describe.each([false, true])('with mysql.statistics: %s', (performanceSchema) =>
     // A replica without TLS needs the password in the source's cache.
     (await createConnection(address)).destroy();
     await admin.follow(address);
+    sleepWithOddBytes(await replica.connect(), 3600).catch(() => undefined);
   });
   afterAll(() => closers.disposeAsync());
 
@@ -72,13 +75,16 @@ describe.each([false, true])('with mysql.statistics: %s', (performanceSchema) =>
     expect(await admin.waitForExecuted(row?.['gtids'], 60_000)).toBe(true);
   }
 
-  async function waits(who: string): Promise<true | null> {
-    const [rows] = await observer.query<
-      RowDataPacket[]
-    >(`SELECT 1 FROM information_schema.processlist
-      WHERE ${who} AND (state RLIKE 'metadata lock|table flush' OR (state = 'User sleep' AND time > 0)
-        OR PS_THREAD_ID(id) IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits))`);
-    return rows.length > 0 || null;
+  async function waits(isMeant: (row: RowDataPacket) => boolean): Promise<true | null> {
+    const [[sessions = [], forRows = []]] = await observer.query<RowDataPacket[][]>(`
+      SHOW PROCESSLIST;
+      SELECT PROCESSLIST_ID AS id FROM performance_schema.threads
+      JOIN performance_schema.data_lock_waits ON REQUESTING_THREAD_ID = THREAD_ID`);
+    const isWaiting = ({ Id, State, Time }: RowDataPacket): boolean =>
+      /metadata lock|table flush/.test(State) ||
+      (State === 'User sleep' && Time > 0) ||
+      forRows.some(({ id }) => id === Id);
+    return sessions.filter(isMeant).some(isWaiting) || null;
   }
 
   /** Resolves when the statement has ended, or waits. */
@@ -100,7 +106,7 @@ describe.each([false, true])('with mysql.statistics: %s', (performanceSchema) =>
       .finally(() => {
         hasEnded = true;
       });
-    await eventually(async () => hasEnded || (await waits(`id = ${connectionId}`)), sql);
+    await eventually(async () => hasEnded || (await waits(({ Id }) => Id === connectionId)), sql);
     return { connectionId, outcome };
   }
 
@@ -118,7 +124,7 @@ describe.each([false, true])('with mysql.statistics: %s', (performanceSchema) =>
         holds.observe(await admin.blockingSessions(), { nowMs, holdMs: null });
 
       await writer.query(change);
-      await eventually(() => waits("user <> 'app'"), 'the applier waits');
+      await eventually(() => waits(({ User }) => User === 'system user'), 'the applier waits');
       expect([await overdueAt(0), await overdueAt(3000)]).toEqual([[], []]);
       const { outcome } = await begin(waiter);
 

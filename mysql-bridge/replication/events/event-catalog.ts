@@ -1,7 +1,7 @@
 import { escapeId, escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { cutoverComment } from '../consumers/way-back.ts';
-import { ownSessionSettings } from '../server/connection/session-settings.ts';
+import { ownNames } from '../server/connection/session-settings.ts';
 import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
 import { textOf } from '../server/control/server-facts.ts';
@@ -12,6 +12,8 @@ import type { RecordedEvent, ScheduledEvent } from './former-status.ts';
 /** A write waits for a quorum. */
 const timeoutMs = scaledDeadline(30_000);
 const noSuchTable = 1146;
+/** mysql2 sends no further statement once the server has reported one of these character sets. */
+const unknownToDriver = /^(?:armscii8|dec8|eucjpms|geostd8|hp8|keybcs2|swe7)$/;
 
 const eventsSql = `
   SELECT EVENT_SCHEMA AS event_schema, EVENT_NAME AS event_name, STATUS AS status,
@@ -99,6 +101,8 @@ export class EventCatalog {
     const definer = [event.definer.slice(0, at), event.definer.slice(at + 1)].map(quotedName);
     const name = [event.schema, event.name].map(quotedName);
     const clause = status === 'ENABLED' ? 'ENABLE' : 'DISABLE';
+    const tracked = unknownToDriver.test(event.clientCharacterSet) ? '' : 'character_set_client';
+    await this.#run(`SET session_track_system_variables = '${tracked}'`);
     await this.#run(
       `SET character_set_client = ${quote(event.clientCharacterSet)}, collation_connection = ${quote(event.connectionCollation)}`,
     );
@@ -108,7 +112,7 @@ export class EventCatalog {
         `${cutoverComment} ALTER DEFINER = ${definer.join('@')} EVENT ${name.join('.')} ${clause}`,
       );
     } finally {
-      await this.#run(ownSessionSettings);
+      await this.#run(ownNames);
     }
   }
 

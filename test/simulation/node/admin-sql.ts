@@ -71,7 +71,7 @@ const forms: readonly Form[] = [
   [/^FLUSH LOCAL BINARY LOGS$/, () => done({ kind: 'flush-binary-logs' })],
   [/^FLUSH LOCAL ENGINE LOGS$/, () => done({ kind: 'flush-engine-logs' })],
   // The model has no events and no table locks, so nobody but clients blocks a switchover.
-  [/AS holds_lock/, () => done({ kind: 'ping' })],
+  [/AS holds_lock|^SHOW PROCESSLIST$/, () => done({ kind: 'ping' })],
   [/^STOP REPLICA$/, () => done({ kind: 'stop-replica' })],
   [/^RESET REPLICA ALL$/, () => done({ kind: 'reset-replica' })],
   [

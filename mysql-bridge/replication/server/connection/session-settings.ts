@@ -26,8 +26,10 @@ const settings: Readonly<Record<string, string | number>> = {
   sql_quote_show_create: 1,
 };
 
+export const ownNames = 'SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci';
+
 /** The first statement of every session of the node. It needs no privilege. */
 export const ownSessionSettings: string = [
-  'SET NAMES utf8mb4 COLLATE utf8mb4_unicode_ci',
+  ownNames,
   ...Object.entries(settings).map(([name, value]) => `SESSION ${name} = ${value}`),
 ].join(', ');

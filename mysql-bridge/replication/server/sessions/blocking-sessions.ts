@@ -3,6 +3,7 @@ import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
 import { blockingLocks, type MetadataLock, queuedLocks } from './metadata-locks.ts';
+import { readSessionIds } from './process-list.ts';
 
 // Finds the sessions that block a server's appliers: by metadata locks (DDL that waits for a
 // reader, a locked table or instance), by row locks, or by using a table that FLUSH wants to close.
@@ -13,15 +14,15 @@ const appliers = `
   WHERE NAME IN ('thread/sql/replica_sql', 'thread/sql/replica_worker')`;
 
 /**
- * Selects all granted and pending locks on the objects that an applier holds or waits for. Without
- * statistics, only `information_schema` has the states of threads. An applier that runs FLUSH
- * TABLES has no lock, so the tables that it waits for are those for which others wait too.
+ * Selects all granted and pending locks on the objects that an applier holds or waits for. One that
+ * runs FLUSH TABLES has no lock, so the tables that it waits for are those for which others wait
+ * too. `flushing` has the sessions that wait for a flush.
  */
-const metadataLocksSql = `
+const metadataLocksSql = (flushing: ReadonlySet<number>): string => `
   WITH appliers AS (${appliers}),
   flushing AS (
-    SELECT DISTINCT PS_THREAD_ID(ID) AS THREAD_ID FROM information_schema.PROCESSLIST
-    WHERE STATE = 'Waiting for table flush'
+    SELECT THREAD_ID FROM performance_schema.threads
+    WHERE PROCESSLIST_ID IN (${[...flushing].join(', ') || 'NULL'})
   ),
   listed AS (
     SELECT DISTINCT CONCAT_WS('.', l.OBJECT_TYPE, l.OBJECT_SCHEMA, l.OBJECT_NAME) AS object,
@@ -64,8 +65,10 @@ export async function readBlockingSessions(
   options: { readonly timeoutMs: number; readonly ownUser: string },
 ): Promise<readonly ApplierBlocker[]> {
   const { timeoutMs, ownUser } = options;
-  const locks = (await connection.query(metadataLocksSql, { timeoutMs })).map(lockOf);
-  const ofRows = (await connection.query(rowLocksSql, { timeoutMs })).map(sessionOf);
+  const query = (sql: string): Promise<readonly SqlRow[]> => connection.query(sql, { timeoutMs });
+  const flushing = await readSessionIds(query, (row) => row['State'] === 'Waiting for table flush');
+  const locks = (await query(metadataLocksSql(flushing))).map(lockOf);
+  const ofRows = (await query(rowLocksSql)).map(sessionOf);
   const blocking = new Map(
     [...blockingLocks(locks).map(({ session }) => session), ...ofRows]
       .filter(({ user, object }) => user !== ownUser && object !== '')

@@ -1,6 +1,7 @@
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
+import { readSessionIds } from './process-list.ts';
 
 // Asks a primary who would keep it from becoming read-only. A statement that writes holds a global
 // metadata lock until it has ended or is rolled back. So do LOCK TABLES … WRITE and FLUSH TABLES
@@ -33,9 +34,6 @@ const writersSql = `
   WHERE t.PROCESSLIST_ID IS NOT NULL AND (t.NAME = 'thread/sql/event_worker'
     OR t.NAME = 'thread/sql/one_connection' AND l.owner IS NOT NULL AND t.PROCESSLIST_USER <> ?)`;
 
-/** `performance_schema` does not show this state. */
-const killedSql = "SELECT ID AS id FROM information_schema.PROCESSLIST WHERE COMMAND = 'Killed'";
-
 const eventsSql = `
   SELECT EVENT_SCHEMA AS db, EVENT_NAME AS name, EVENT_DEFINITION AS body
   FROM information_schema.EVENTS WHERE LAST_EXECUTED IS NOT NULL
@@ -47,17 +45,18 @@ export async function readRunningWriters(
   { timeoutMs, ownUser }: { readonly timeoutMs: number; readonly ownUser: string },
 ): Promise<readonly RunningWriter[]> {
   const rows = await connection.query(writersSql, { timeoutMs, values: [ownUser] });
+  if (rows.length === 0) return [];
+  const query = (sql: string): Promise<readonly SqlRow[]> => connection.query(sql, { timeoutMs });
   const isEvent = (row: SqlRow): boolean => textOf(row, 'is_event') === '1';
-  const events = rows.some(isEvent) ? await connection.query(eventsSql, { timeoutMs }) : [];
-  const killedRows = rows.length > 0 ? await connection.query(killedSql, { timeoutMs }) : [];
-  const killed = new Set(killedRows.map((row) => textOf(row, 'id')));
+  const events = rows.some(isEvent) ? await query(eventsSql) : [];
+  const killed = await readSessionIds(query, (row) => row['Command'] === 'Killed');
   return rows.map((row) => ({
     connectionId: Number(textOf(row, 'id')),
     user: textOf(row, 'user'),
     event: isEvent(row) ? eventNameOf(row, events) : null,
     holdsLock: textOf(row, 'holds_lock') === '1',
     isIdle: textOf(row, 'command') === 'Sleep',
-    isKilled: killed.has(textOf(row, 'id')),
+    isKilled: killed.has(Number(textOf(row, 'id'))),
     seconds: Number(textOf(row, 'seconds')),
   }));
 }

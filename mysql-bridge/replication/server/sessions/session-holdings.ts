@@ -5,6 +5,7 @@ import type {
 } from '../../../formats/protocol/holdings.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
+import { readSessionIds } from './process-list.ts';
 import { readEnvironment } from './session-environment.ts';
 
 // User variables are counted by their allocations, because MySQL's own list of them must never be
@@ -60,8 +61,7 @@ export async function readHoldings(
   return {
     environment: () => readEnvironment(query),
     locks: () => readLocks(query),
-    connectionIds: async () =>
-      new Set((await query('SELECT ID AS id FROM information_schema.PROCESSLIST')).map(idOf)),
+    connectionIds: () => readSessionIds(query),
     sessions: async (connectionIds) => {
       const rows = await query(sessionsSql(connectionIds, signs.listsStatements));
       const measured = rows.filter((row) => !unmeasured.has(idOf(row)));
