@@ -1,6 +1,7 @@
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer, type Socket } from 'node:net';
+import { closeIfInReserve } from '../base/descriptors.ts';
 import type { PendingLogins } from '../base/pending-logins.ts';
 import { type ListenAddress, PortListener } from '../base/port-listener.ts';
 import { silentHosts } from '../base/silent-hosts.ts';
@@ -28,6 +29,7 @@ export class AdminListener {
     this.#secure = tls && createHttpsServer(httpsOptions(tls), watched);
     this.#listener = new PortListener(() =>
       createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+        if (closeIfInReserve(socket, 'node')) return;
         pending.add(socket);
         this.#connected(socket);
       }),

@@ -51,6 +51,11 @@ export function bypassStreams(socket: Socket, blockBytes = 4096): void {
   else bypass(socket, keys, blockBytes);
 }
 
+/** Null if the socket has none, or this version of Node does not show it. */
+export function descriptorOf(socket: Socket): number | null {
+  return (socket as unknown as Internals)._handle?.fd ?? null;
+}
+
 function bypass(socket: Socket, keys: OnReadKeys, blockBytes: number): void {
   const internals = socket as unknown as Internals;
   const handle = internals._handle;

@@ -1,10 +1,11 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { withDescriptor } from './descriptors.ts';
 
 /** A rename survives a power loss only after its directory has been synced. */
 export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
+  const directory = await withDescriptor(() => open(path, 'r'));
   try {
     await directory.sync();
   } finally {
@@ -14,7 +15,7 @@ export async function syncDirectory(path: string): Promise<void> {
 
 /** Makes durable what any process has written to this file. */
 export async function syncFile(path: string): Promise<void> {
-  await using file = await open(path, 'r');
+  await using file = await withDescriptor(() => open(path, 'r'));
   await file.datasync();
 }
 

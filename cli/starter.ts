@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { lacksDescriptors } from '../base/descriptors.ts';
 
 /** A process as proc(5) shows it. */
 export interface ProcessView {
@@ -8,7 +9,7 @@ export interface ProcessView {
   readonly environment: readonly string[];
 }
 
-/** Returns null if the process is gone, or the system has no proc(5). */
+/** Null if the process is gone, or the system has no proc(5). Throws for too many open files. */
 export type ReadProcess = (pid: number) => ProcessView | null;
 
 /** npm sets this variable for a script, and the script's children inherit it. */
@@ -53,7 +54,8 @@ export const readProcess: ReadProcess = (pid) => {
     // The name may contain any character. State, parent, group and session follow it.
     const [, parent, , session] = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return { parent: Number(parent), session: Number(session), environment: environmentOf(pid) };
-  } catch {
+  } catch (thrown) {
+    if (lacksDescriptors(thrown)) throw thrown;
     return null;
   }
 };
@@ -62,7 +64,8 @@ export const readProcess: ReadProcess = (pid) => {
 function environmentOf(pid: number): readonly string[] {
   try {
     return readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
-  } catch {
+  } catch (thrown) {
+    if (lacksDescriptors(thrown)) throw thrown;
     return [];
   }
 }

@@ -67,6 +67,10 @@ function onStarterGone(clock: Clock, callback: () => void): () => void {
   const atStart = line();
   if (atStart === '') return () => undefined;
   return clock.every(pollIntervalMs, () => {
-    if (line() !== atStart) callback();
+    try {
+      if (line() !== atStart) callback();
+    } catch {
+      // No file can be opened at the moment, which says nothing about npm.
+    }
   });
 }

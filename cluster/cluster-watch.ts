@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../base/failing-checks.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Peers } from './peers.ts';
 import { type ClusterSummary, summarize } from './status/cluster-summary.ts';
@@ -24,7 +25,7 @@ interface Subscription {
   dueMs: number;
 }
 
-export interface ClusterWatchOptions {
+export interface ClusterWatchOptions extends CheckReporting {
   readonly peers: Pick<Peers, 'status'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -35,6 +36,7 @@ export interface ClusterWatchOptions {
  * of whether the cluster accepts writes, so that this node can tell its clients why not.
  */
 export class ClusterWatch {
+  readonly #check: RepeatedCheck;
   readonly #options: ClusterWatchOptions;
   readonly #listeners: ClusterListener[] = [];
   readonly #periodic: Subscription[] = [];
@@ -46,6 +48,7 @@ export class ClusterWatch {
 
   constructor(options: ClusterWatchOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the poll of all nodes', pauseMs, options);
     this.#writes = { arePossible: false, since: new Date(options.clock.wallMs()).toISOString() };
   }
 
@@ -100,8 +103,10 @@ export class ClusterWatch {
       const { signal } = this.#pause;
       let ms = pauseWithoutWritesMs;
       try {
-        const cluster = await peers.status({ mayRelay: true });
-        if (!this.#stop.signal.aborted) this.#publish(cluster);
+        await this.#check.run(async () => {
+          const cluster = await peers.status({ mayRelay: true });
+          if (!this.#stop.signal.aborted) this.#publish(cluster);
+        });
         ms = this.#untilNextPollMs();
       } catch (thrown) {
         logger.warn('cluster-watch-failed', { reason: messageOf(thrown) });

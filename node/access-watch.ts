@@ -2,6 +2,7 @@ import type { PeerAccess } from '../admin/client/peer-request.ts';
 import { type AccessReport, requestAccess } from '../admin/consumer-routes.ts';
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
+import { type CheckReporting, RepeatedCheck } from '../base/failing-checks.ts';
 import { endOnAssertion } from '../base/fatal.ts';
 import { IdleBackoff } from '../base/idle-backoff.ts';
 import type { Logger } from '../base/logger.ts';
@@ -18,7 +19,7 @@ import type { AccountFiles, NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig } from './config/config-schema.ts';
 import type { FlagFile } from './directory/flag-file.ts';
 
-export interface AccessWatchOptions {
+export interface AccessWatchOptions extends CheckReporting {
   readonly members: readonly MemberConfig[];
   readonly files: Pick<AccountFiles, 'current'>;
   /** Remembers a locked administrator over a restart. Without it, nothing is watched. */
@@ -36,6 +37,7 @@ const idlePolls = 10;
  */
 export class AccessWatch {
   readonly consumers: ConsumerList;
+  readonly #check: RepeatedCheck;
   readonly #options: AccessWatchOptions;
   readonly #listeners: (() => void)[] = [];
   #access: PeerAccess | null = null;
@@ -45,6 +47,7 @@ export class AccessWatch {
 
   constructor(options: AccessWatchOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the check of the access of consumers', everyMs, options);
     this.consumers = new ConsumerList(options.clock, options.logger);
     this.#isMarked = options.mark?.wasSetAtStart ?? false;
     this.#isLocked = this.#isMarked;
@@ -73,7 +76,7 @@ export class AccessWatch {
 
   /** Watches until the returned function is called. */
   start(
-    watch: Pick<ClusterWatch, 'subscribe'>,
+    watch: Pick<ClusterWatch, 'subscribe' | 'writes'>,
     access: PeerAccess,
     raft: Pick<Raft, 'status'> | null,
   ): () => void {
@@ -87,14 +90,17 @@ export class AccessWatch {
     const backoff = new IdleBackoff(idlePolls);
     const stopPolls = poll(clock, { everyMs }, async () => {
       // Accounts change through the log. Consumers need their confirmation in any case.
-      const { commitIndex = null, leaderId = null } = raft?.status ?? {};
+      const { commitIndex = null, leaderId = null, role } = raft?.status ?? {};
       const mayRest = leaderId !== null && this.consumers.listed.length === 0;
       if (!backoff.isDue(mayRest ? commitIndex : null)) return;
-      await this.#review(mark).catch((thrown: unknown) => {
-        endOnAssertion(thrown);
-        // The status explains why no primary answers, and the next poll asks again.
-        backoff.reset();
-      });
+      await this.#check
+        .run(() => this.#review(mark))
+        .catch((thrown: unknown) => {
+          endOnAssertion(thrown);
+          // The status explains why no primary answers, and the next poll asks again.
+          if (role !== 'leader' || !watch.writes.arePossible) this.#check.forget();
+          backoff.reset();
+        });
     });
     return () => {
       stopSweeps();

@@ -34,8 +34,8 @@ export async function startDegradedMode(
   const { config, clock } = shell;
   const since = new Date(clock.wallMs()).toISOString();
   const proxy = shell.createProxy(noBackend);
-  const status = (): NodeStatus => ({
-    ...shell.status(proxy, { isGateOpen: false }),
+  const status = (common = shell.status(proxy, { isGateOpen: false })): NodeStatus => ({
+    ...common,
     raft: noRaft(config.node),
     mysql: {
       ...noServerStatus,
@@ -44,7 +44,7 @@ export async function startDegradedMode(
       since,
       complaints: [problem().text],
     },
-    problems: [problem()],
+    problems: [problem(), ...common.problems],
     refusals: [],
     writes: control.watch.writes,
   });

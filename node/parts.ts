@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { ConsumerHost } from '../admin/consumer-routes.ts';
+import { RepeatedCheck } from '../base/failing-checks.ts';
 import { directoryFormats } from '../base/new-formats.ts';
 import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
 import { otherServers } from '../cluster/other-servers.ts';
@@ -26,7 +27,7 @@ import type { NodeProxy } from '../proxy/index.ts';
 import { changeMembers } from './change-members.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';
 import type { NodeOptions } from './node-options.ts';
-import type { ControlPlane, NodeShell } from './shell.ts';
+import type { ControlPlane, NodeShell, ProxyBackend } from './shell.ts';
 import { AccountWatch } from './status/account-watch.ts';
 import type { DiskSpaceWatch } from './status/disk-space-watch.ts';
 import type { MoveWatch } from './status/move-watch.ts';
@@ -91,7 +92,7 @@ export class NodeParts {
 
   constructor(foundation: NodeFoundation) {
     const { shell, storage, installation, world } = foundation;
-    const { config, clock, logger, certificates, lifetime } = shell;
+    const { config, checks, clock, logger, certificates, lifetime } = shell;
     const { raft, ledger } = storage;
     this.#foundation = foundation;
     const account = { user: internalUser, password: derivePassword(certificates.secret, 'mysqld') };
@@ -127,11 +128,7 @@ export class NodeParts {
       readPasswordKey: async () => (await this.bridge.accountAdmin?.readPasswordKey?.()) ?? null,
       serverSocket: world.localhostSocket?.(this.server),
       addressKey,
-      admission: {
-        readAttributes: async () => (await this.bridge.accountAdmin?.readAttributes()) ?? null,
-        killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),
-        refresh: () => this.freshness.refresh(),
-      },
+      admission: this.#admissionBackend(),
       onStatement: (event) => this.#statements.receive(event),
     });
     raft.onChange((status) => this.proxy.followRaft(status));
@@ -148,6 +145,7 @@ export class NodeParts {
     const { access, peers } = this.control;
     this.comparison = new NodeComparison({
       ...wiring,
+      checks,
       bridge,
       access,
       connect: () => this.#connect(),
@@ -158,12 +156,24 @@ export class NodeParts {
     });
     this.#statements = lifetime.own(this.#buildStatementWatch());
     raft.onChange((status) => this.#statements.observeRaft(status));
-    this.#accountWatch = lifetime.own(new AccountWatch({ bridge, proxy, config, clock, logger }));
+    this.#accountWatch = lifetime.own(
+      new AccountWatch({ bridge, proxy, config, checks, clock, logger }),
+    );
     this.#disk = buildDiskSpaceWatch(shell, world);
     this.#space = buildSpace(foundation, this, () => this.#connect());
     this.#move = this.#buildMoveWatch();
     this.#buildSnapshots();
     this.verification = this.#buildVerification();
+  }
+
+  #admissionBackend(): NonNullable<ProxyBackend['admission']> {
+    const check = new RepeatedCheck('the check of account limits', 0, this.#foundation.shell);
+    return {
+      readAttributes: () =>
+        check.run(async () => (await this.bridge.accountAdmin?.readAttributes()) ?? null),
+      killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),
+      refresh: () => this.freshness.refresh(),
+    };
   }
 
   #sourceAccess(): SourceAccess {
@@ -219,6 +229,7 @@ export class NodeParts {
     const watch = world.createMoveWatch?.({
       connection: this.#connect(),
       isPrimary: () => this.#gate.isOpen,
+      checks: shell.checks,
       committed: async () => {
         await storage.ledger.caughtUpTo(storage.raft.status.commitIndex);
         return storage.ledger.committed;
@@ -231,13 +242,14 @@ export class NodeParts {
   #buildZoneLag(): ZoneLag {
     const { shell, storage, world } = this.#foundation;
     const file = world.openZonesFile?.(shell.config.dataDirectory);
-    const lag = new ZoneLag({ raft: storage.raft, file, clock: shell.clock, logger: shell.logger });
+    const { checks, clock, logger } = shell;
+    const lag = new ZoneLag({ raft: storage.raft, file, checks, clock, logger });
     this.control.watch.subscribe((cluster) => void lag.update(cluster));
     return lag;
   }
 
   #buildSnapshots(): void {
-    const { storage, installation } = this.#foundation;
+    const { shell, storage, installation } = this.#foundation;
     const { bridge, server, source, control } = this;
     storage.snapshots.build({
       ...storage,
@@ -247,6 +259,7 @@ export class NodeParts {
       installation,
       peers: control.peers,
       watch: control.watch,
+      checks: shell.checks,
       account: this.#account,
       onDamage: (damage) => bridge.repairs.damaged(damage),
     });
@@ -300,6 +313,7 @@ export class NodeParts {
       server: this.server,
       account: this.#account,
       isServerUp: () => isServerUp(this.bridge.state.kind),
+      checks: shell.checks,
       clock: shell.clock,
       logger: shell.logger,
     });
@@ -319,6 +333,7 @@ export class NodeParts {
       connect: () => this.#connect(),
       cluster: () => this.control.peers.status(),
       nodes: (signal) => this.comparison.nodes(signal),
+      checks: shell.checks,
       clock: shell.clock,
       logger: shell.logger,
     });
@@ -346,6 +361,7 @@ export class NodeParts {
       formats: storage.formats.since(directoryFormats.withJournal),
       world,
       logger,
+      checks: shell.checks,
       intake: this.#intake,
       listeners: {
         timings,

@@ -2,6 +2,7 @@ import type { AdminServerOptions } from '../admin/admin-server.ts';
 import type { AdminAccess } from '../admin/request-guard.ts';
 import type { RetireOptions } from '../admin/retire-route.ts';
 import type { Clock } from '../base/clock.ts';
+import { FailingChecks } from '../base/failing-checks.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
 import { poll } from '../base/poll.ts';
@@ -36,6 +37,7 @@ import { DnsWatch } from './status/dns-watch.ts';
 import { ForwardingWatch } from './status/forwarding-watch.ts';
 import { HalfOpenWatch } from './status/half-open-watch.ts';
 import { latencyReport } from './status/latency-report-view.ts';
+import { shellProblems } from './status/own-problems.ts';
 import { packageVersion } from './version.ts';
 import { proxyOptions } from './wiring/proxy-options.ts';
 import { isWitness, ownMember } from './wiring/raft-wiring.ts';
@@ -78,7 +80,8 @@ export interface ControlPlane {
 }
 
 /** The fields of the status that every kind of node fills in the same way. */
-export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'>;
+export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'> &
+  Required<Pick<NodeStatus, 'problems'>>;
 
 const declarationPollMs = 2000;
 
@@ -95,6 +98,7 @@ export class NodeShell {
   readonly accounts: AccountFiles;
   readonly accessWatch: AccessWatch;
   readonly certificates: OwnCertificates;
+  readonly checks: FailingChecks;
   readonly lifetime: Lifetime;
   readonly drain: NodeDrain;
   readonly successorWait: SuccessorWait;
@@ -121,13 +125,19 @@ export class NodeShell {
         book.reloadDeclaration(await world.readAhead?.([configFile ?? '']));
       lifetime.defer(poll(world.clock, { everyMs: declarationPollMs }, reload));
     }
-    const certificates = await OwnCertificates.make({ ...options, config: book.config });
-    return new NodeShell(options, { book, certificates, lifetime });
+    const checks = new FailingChecks();
+    const certificates = await OwnCertificates.make({ ...options, config: book.config, checks });
+    return new NodeShell(options, { book, certificates, checks, lifetime });
   }
 
   private constructor(
     options: ShellOptions,
-    { book, certificates, lifetime }: Pick<NodeShell, 'book' | 'certificates' | 'lifetime'>,
+    {
+      book,
+      certificates,
+      checks,
+      lifetime,
+    }: Pick<NodeShell, 'book' | 'certificates' | 'checks' | 'lifetime'>,
   ) {
     this.#options = options;
     this.config = book.config;
@@ -135,6 +145,7 @@ export class NodeShell {
     this.self = ownMember(options.config);
     this.accounts = new AccountFiles(options);
     this.certificates = certificates;
+    this.checks = checks;
     this.lifetime = lifetime;
     this.clock = options.world.clock;
     this.logger = options.logger;
@@ -157,6 +168,7 @@ export class NodeShell {
       members,
       files: this.accounts,
       mark: world.openLockMark?.(dataDirectory),
+      checks,
       clock: this.clock,
       logger: this.logger,
     });
@@ -202,7 +214,7 @@ export class NodeShell {
     this.#monitor = timeline && new ClusterMonitor(timeline, options);
     const peers = new Peers(options);
     const operations = new Operations({ ...options, onRestart: this.#options.onRestart }, peers);
-    const watch = new ClusterWatch({ peers, clock, logger });
+    const watch = new ClusterWatch({ peers, checks: this.checks, clock, logger });
     watch.subscribe((cluster) => void local.formats?.follow(cluster));
     return { local, access, peers, operations, watch };
   }
@@ -317,6 +329,7 @@ export class NodeShell {
         admin: self.adminPort,
         mysql: config.mysql.port,
       },
+      problems: shellProblems(this.checks.faults, this.#options.world.isOutOfDescriptors?.()),
       secretCheck,
       ...(oldSecretCheck !== undefined && { oldSecretCheck }),
       backups: this.#backups.status(),

@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises';
 import { AdminServer } from '../admin/admin-server.ts';
 import { HttpClusterLink } from '../admin/client/http-cluster-link.ts';
 import type { Clock } from '../base/clock.ts';
+import { isOutOfDescriptors } from '../base/descriptors.ts';
 import { dialPort } from '../base/dial-port.ts';
 import { readAhead } from '../base/file-reader.ts';
 import { findHalfOpenCallers } from '../base/half-open-callers.ts';
@@ -118,6 +119,7 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
   return {
     clock,
     hostResolver,
+    isOutOfDescriptors,
     proxyPlatform: systemPlatform,
     createAdmin: (options) => new AdminServer(options),
     createClusterLink: (access) => new HttpClusterLink(access, clock),

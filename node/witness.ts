@@ -7,7 +7,7 @@ import { logIndex } from '../raft/core/types.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type ControlPlane, NodeShell } from './shell.ts';
-import { DiskSpaceWatch } from './status/disk-space-watch.ts';
+import type { DiskSpaceWatch } from './status/disk-space-watch.ts';
 import { withAddresses } from './status/node-status-view.ts';
 import { admissionProblem, freeSpaceProblem } from './status/own-problems.ts';
 import { PortRoutes } from './status/port-routes.ts';
@@ -20,6 +20,7 @@ import {
   raftWiring,
 } from './wiring/raft-wiring.ts';
 import { snapshotLimits, snapshotPeers } from './wiring/snapshot-wiring.ts';
+import { buildDiskSpaceWatch } from './wiring/space-wiring.ts';
 import { localMemberWithoutServer, noBackend, noServerStatus } from './without-server.ts';
 import type { World } from './world.ts';
 
@@ -46,13 +47,12 @@ class Witness {
   #logHold: LogHold | null = null;
 
   constructor(shell: NodeShell, consensus: Consensus, world: World) {
-    const { config, clock, logger, lifetime } = shell;
+    const { config, clock, lifetime } = shell;
     this.#shell = shell;
     this.#consensus = consensus;
     this.#since = new Date(clock.wallMs()).toISOString();
     this.#proxy = shell.createProxy(noBackend);
-    const read = world.diskUse?.bind(world, config.dataDirectory);
-    this.#disk = lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
+    this.#disk = buildDiskSpaceWatch(shell, world);
     const local = localMemberWithoutServer(shell, {
       proxy: this.#proxy,
       status: () => this.#status(),
@@ -107,8 +107,9 @@ class Witness {
   #status(): NodeStatus {
     const raft = this.#consensus.raft.status;
     const facts = { waitsFor: raft.waitsFor, disk: this.#disk.status };
+    const common = this.#shell.status(this.#proxy, { isGateOpen: false });
     return {
-      ...this.#shell.status(this.#proxy, { isGateOpen: false }),
+      ...common,
       ...linkStatus(this.#consensus.transport),
       format: this.#consensus.formats.status,
       raft: withAddresses(raft, this.#shell.config.members),
@@ -121,7 +122,7 @@ class Witness {
         health: raft.leaderId === null ? 'degraded' : 'ok',
         complaints: [],
       },
-      problems: [...admissionProblem(facts), ...freeSpaceProblem(facts)],
+      problems: [...admissionProblem(facts), ...freeSpaceProblem(facts), ...common.problems],
       snapshots: {
         isTaking: false,
         held: [],

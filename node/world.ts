@@ -112,6 +112,8 @@ export interface World {
   readonly findHalfOpenCallers?: FindHalfOpenCallers;
   /** Without it the forwarding ports of other nodes are not tested. */
   readonly dialPort?: typeof dialPort;
+  /** Whether the process refuses clients, because it has too many open files. */
+  isOutOfDescriptors?(): boolean;
   readonly hostResolver?: HostResolver;
   /** Rejects with CONFIG_INVALID when the log has other members than the settings. */
   openLogStore(options: LevelLogStoreOptions, config: NodeConfig): Promise<NodeLogStore>;
@@ -190,6 +192,7 @@ export type ShellWorld = Pick<
   | 'findHalfOpenCallers'
   | 'hostResolver'
   | 'isIdentityReplaced'
+  | 'isOutOfDescriptors'
   | 'keepMembers'
   | 'keepServerPassword'
   | 'nodeCredentials'

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../base/clock.ts';
+import { closeIfInReserve } from '../../base/descriptors.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { addressText } from '../../base/host.ts';
@@ -100,6 +101,7 @@ export class GrpcPort {
   }
 
   #accept(socket: Socket): void {
+    if (closeIfInReserve(socket, 'client')) return;
     socket.on('error', () => undefined);
     const isResting = this.#options.clock.monotonicMs() - this.#diedMs < restartMs;
     if (!isResting) this.#service ??= this.#startService();

@@ -26,6 +26,7 @@ const warningCodes = [
   'server-hangs',
   'stands-still',
   'no-app-account',
+  'open-files',
   'sessions-full',
   'breaker-open',
   'dns',
@@ -211,7 +212,7 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     command: readServerLog,
   },
   housekeeping: {
-    advice: "Clients are served, and the node tries again. If this lasts, read MySQL's log:",
+    advice: "Clients are served, and the node tries again. Remove the cause, or read MySQL's log:",
     command: readServerLog,
   },
   'disk-fills': {
@@ -271,6 +272,11 @@ const remedies: Readonly<Record<ProblemCode, Remedy>> = {
     advice:
       'Correct it with ALTER USER … ATTRIBUTE (docs/operating/account-limits.md). Then check again:',
     command: ask('status'),
+  },
+  'open-files': {
+    advice:
+      'Open sessions are served. Raise the limit, or lower proxy.sessionsMax. To see what it needs:',
+    command: runDoctor,
   },
   'sessions-full': {
     advice: 'The administrator can still log in and KILL sessions. To see whose they are:',

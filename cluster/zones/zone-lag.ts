@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { commitTimeOf } from '../../backup/read-entry.ts';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { StateFile } from '../../base/state-file.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
@@ -21,7 +22,7 @@ const recordSchema = z.object({
 const fileSchema = z.object({ members: z.array(recordSchema) });
 type MemberRecord = z.infer<typeof recordSchema>;
 
-export interface ZoneLagOptions {
+export interface ZoneLagOptions extends CheckReporting {
   readonly raft: Pick<Raft, 'read' | 'status'>;
   /** Without it, the members that do not answer are forgotten at a restart. */
   readonly file: StateFile | undefined;
@@ -39,6 +40,7 @@ const skippedEntriesMax = 1000;
  * from a member that is cut off.
  */
 export class ZoneLag {
+  readonly #check: RepeatedCheck;
   readonly #options: ZoneLagOptions;
   #records: readonly MemberRecord[] = [];
   #lagSeconds = new Map<string, number>();
@@ -51,6 +53,7 @@ export class ZoneLag {
 
   constructor(options: ZoneLagOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the measurement of the lag of zones', measureEveryMs, options);
   }
 
   /** The zones by name; empty unless this node leads. */
@@ -105,10 +108,12 @@ export class ZoneLag {
         if (lagMs !== null) lags.set(zone, Math.floor(lagMs / 100) / 10);
       }
       this.#lagSeconds = lags;
+      this.#check.forget();
     } catch (thrown) {
       // The next measurement sees the new beginning of the log.
       if (codeOf(thrown) === 'LOG_STORE_COMPACTED') return;
       this.#lagSeconds = lags;
+      this.#check.failed(messageOf(thrown));
       this.#warn(thrown);
     } finally {
       this.#isMeasuring = false;

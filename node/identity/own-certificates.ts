@@ -1,4 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { ReadFile } from '../../base/file-reader.ts';
 import type { Logger } from '../../base/logger.ts';
 import { poll } from '../../base/poll.ts';
@@ -31,7 +32,7 @@ interface Made extends Certificates, ClusterSecrets {
   readonly oldSecretCheck: string | undefined;
 }
 
-export interface OwnCertificatesOptions {
+export interface OwnCertificatesOptions extends CheckReporting {
   readonly config: NodeConfig;
   readonly world: Pick<
     World,
@@ -52,6 +53,7 @@ export interface OwnCertificatesOptions {
  * they expire and when the cluster secret changes, so callers must not cache them.
  */
 export class OwnCertificates implements AdminCredentials {
+  readonly #check: RepeatedCheck;
   readonly #options: OwnCertificatesOptions;
   readonly #first: string;
   #current: Made;
@@ -60,6 +62,10 @@ export class OwnCertificates implements AdminCredentials {
 
   private constructor(options: OwnCertificatesOptions, first: Made) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the renewal of certificates', pollMs, {
+      checks: options.checks,
+      clock: options.world.clock,
+    });
     this.#first = first.secret;
     this.#current = first;
   }
@@ -120,7 +126,7 @@ export class OwnCertificates implements AdminCredentials {
       const isDue =
         isRenewalDue(this.#current.atMs, world.clock.wallMs()) ||
         world.isIdentityReplaced?.(config, this.#current.identity, read) === true;
-      if (!isChanged && !isDue) return;
+      if (!isChanged && !isDue) return this.#check.forget();
       const made = await make(this.#options, secrets);
       // The running mysqld keeps the password with which it was started.
       if (isChanged)
@@ -128,12 +134,14 @@ export class OwnCertificates implements AdminCredentials {
       this.#current = made;
       onRenewed(made);
       this.#lastFailure = null;
+      this.#check.forget();
       logger.info('certificates-renewed', { isSecretChanged: isChanged });
     } catch (thrown) {
       // The current certificates stay valid for a month, and the next poll tries again.
       const reason = messageOf(thrown);
       if (reason !== this.#lastFailure) logger.error('certificates-not-renewed', { reason });
       this.#lastFailure = reason;
+      this.#check.failed(reason);
     }
   }
 

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { poll } from '../../base/poll.ts';
@@ -15,7 +16,7 @@ const namedMax = 5;
 /** The most distinct account hosts that the proxy considers at a login. */
 const hostsMax = 100;
 
-export interface AccountWatchOptions {
+export interface AccountWatchOptions extends CheckReporting {
   readonly bridge: Pick<Bridge, 'readOpenAccounts' | 'state'>;
   readonly proxy: Pick<NodeProxy, 'setAccountHosts'>;
   readonly config: Pick<NodeConfig, 'clientAuthorityFile' | 'mysql'>;
@@ -28,6 +29,7 @@ export interface AccountWatchOptions {
  * through the proxy.
  */
 export class AccountWatch {
+  readonly #check: RepeatedCheck;
   readonly #options: AccountWatchOptions;
   readonly #stop: () => void;
   #problem: string | null = null;
@@ -35,6 +37,7 @@ export class AccountWatch {
 
   constructor(options: AccountWatchOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the check of accounts', periodMs, options);
     this.#stop = poll(options.clock, { everyMs: periodMs }, () => this.#read());
   }
 
@@ -54,7 +57,9 @@ export class AccountWatch {
       const { bridge, config } = this.#options;
       const takesCertificates = config.clientAuthorityFile !== null;
       const addresses = config.mysql.clientAddresses ? 'any' : ownAddresses();
-      const accounts = await bridge.readOpenAccounts([internalUser, replicaUser]);
+      const accounts = await this.#check.run(() =>
+        bridge.readOpenAccounts([internalUser, replicaUser]),
+      );
       // Only the primary reports this, so that the problem appears once.
       const isPrimary = bridge.state.kind === 'primary';
       this.#problem = isPrimary ? lostAccounts(accounts, { addresses, takesCertificates }) : null;

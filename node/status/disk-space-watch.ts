@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import { poll } from '../../base/poll.ts';
 import type { DiskStatus } from '../../cluster/status/node-status.ts';
@@ -16,7 +17,7 @@ export interface DiskUse {
   readonly replacedRowsBytes: number;
 }
 
-interface DiskSpaceWatchOptions {
+interface DiskSpaceWatchOptions extends CheckReporting {
   /** Measures the disk. Undefined in the simulation. */
   readonly read: (() => Promise<DiskUse>) | undefined;
   readonly clock: Clock;
@@ -25,6 +26,7 @@ interface DiskSpaceWatchOptions {
 
 /** Measures how much disk space this node uses, and predicts when the disk will be full. */
 export class DiskSpaceWatch {
+  readonly #check: RepeatedCheck;
   readonly #options: DiskSpaceWatchOptions;
   readonly #forecast = new DiskForecast();
   readonly #stop: () => void;
@@ -32,6 +34,7 @@ export class DiskSpaceWatch {
 
   constructor(options: DiskSpaceWatchOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the measurement of disk space', periodMs, options);
     const { clock, read } = options;
     this.#stop =
       read === undefined
@@ -51,7 +54,7 @@ export class DiskSpaceWatch {
   async #measure(read: () => Promise<DiskUse>): Promise<void> {
     const { clock, logger } = this.#options;
     try {
-      const use = await read();
+      const use = await this.#check.run(read);
       const sample = { ...use, atMs: clock.monotonicMs() };
       this.#forecast.record(sample);
       const fullInMs = this.#forecast.fullInMs(sample);

@@ -2,6 +2,7 @@ import { type Connection, createConnection, type RowDataPacket } from 'mysql2/pr
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import { poll } from '../../base/poll.ts';
 import {
   type DatabaseMove,
@@ -20,7 +21,7 @@ import {
 import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { WayBackLag } from './way-back-lag.ts';
 
-export interface MoveWatchOptions {
+export interface MoveWatchOptions extends CheckReporting {
   /** A connection to the node's own server. */
   readonly connection: SqlConnection;
   readonly isPrimary: () => boolean;
@@ -37,6 +38,7 @@ const moveSql = `SELECT source, phase, lag_seconds, UNIX_TIMESTAMP() - reported_
 
 /** On the primary, polls the state of a move, and after the cutover also the old server. */
 export class MoveWatch {
+  readonly #check: RepeatedCheck;
   readonly #options: MoveWatchOptions;
   readonly #stop: () => void;
   #lag = new WayBackLag();
@@ -44,9 +46,11 @@ export class MoveWatch {
 
   constructor(options: MoveWatchOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the check of a database move', periodMs, options);
     this.#stop = poll(options.clock, { everyMs: periodMs }, async () => {
-      // A server that does not answer is reported as a problem of its own.
-      this.#status = options.isPrimary() ? await this.#read().catch(() => null) : null;
+      this.#status = options.isPrimary()
+        ? await this.#check.run(() => this.#read()).catch(() => null)
+        : null;
       if (!this.#status?.wayBack) this.#lag = new WayBackLag();
     });
   }

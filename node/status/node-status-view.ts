@@ -97,6 +97,8 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
       },
       facts.nowMs,
     ).concat(
+      // Every query fails while the server hangs, which is a problem of its own.
+      facts.bridge.condition.fault?.kind === 'no-answer' ? [] : (facts.common.problems ?? []),
       accountProblems({
         accounts,
         faults,

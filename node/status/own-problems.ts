@@ -28,7 +28,6 @@ type Facts = Pick<
   'complaints' | 'diskFault' | 'failure' | 'replicationStop' | 'state'
 > & {
   readonly condition?: BridgeStatus['condition'];
-  readonly warning?: BridgeStatus['warning'];
   readonly repeatedCrashes?: BridgeStatus['repeatedCrashes'];
   readonly repair?: BridgeStatus['repair'];
   /** Why the account for applications is missing; null if it exists or is not configured. */
@@ -71,7 +70,6 @@ export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
   if (problems.every(({ code }) => code !== 'disk-full')) problems.push(...freeSpaceProblem(facts));
   problems.push(...snapshotProblem(facts), ...verificationProblems(facts));
   problems.push(...complaintProblems(facts));
-  if (facts.warning) problems.push({ code: 'housekeeping', text: facts.warning });
   problems.push(...lagProblem(facts));
   if (missingAccount !== null) problems.push({ code: 'no-app-account', text: missingAccount });
   if (facts.lostAccounts !== null)
@@ -80,6 +78,18 @@ export function ownProblems(all: Facts, nowMs: number): readonly OwnProblem[] {
     problems.push({ code: 'secret-change', text: facts.secretProblem });
   problems.push(...facts.passwordFaults.map((text) => ({ code: 'password-file' as const, text })));
   return [...problems, ...upgradeProblem(facts)];
+}
+
+/** The problems that every kind of node can have. `failing` is `FailingChecks.faults`. */
+export function shellProblems(
+  failing: readonly string[],
+  isOutOfDescriptors: boolean = false,
+): readonly OwnProblem[] {
+  const refusal = 'it refuses new connections, because it is close to its limit of open files';
+  return [
+    ...(isOutOfDescriptors ? [{ code: 'open-files' as const, text: refusal }] : []),
+    ...failing.map((text) => ({ code: 'housekeeping' as const, text })),
+  ];
 }
 
 function complaintProblems(facts: Facts): readonly OwnProblem[] {

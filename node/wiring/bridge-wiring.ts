@@ -1,3 +1,4 @@
+import type { CheckReporting } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { NewFormats } from '../../base/new-formats.ts';
 import { cutBinlog } from '../../mysql-bridge/replication/cut/binlog-cut.ts';
@@ -27,7 +28,7 @@ export interface IntakeHolder {
   current: BinlogIntake | null;
 }
 
-export interface BridgeWiring {
+export interface BridgeWiring extends CheckReporting {
   readonly raft: Raft & ReadableLog;
   readonly ledger: TransactionLedger;
   readonly backlog: BridgeParts['backlog'];
@@ -68,7 +69,7 @@ export interface BridgeWiring {
 
 /** Builds the components that the bridge between Raft and MySQL works with. */
 export function bridgeParts(wiring: BridgeWiring): BridgeParts {
-  const { raft, ledger, server, account, world, logger, intake } = wiring;
+  const { raft, ledger, server, account, world, logger, checks, intake } = wiring;
   const { clock, openSession, openDump, files, sizes, createEventManager } = world;
   const connect = (): SqlConnection =>
     new SqlConnection(
@@ -124,8 +125,9 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
       return intake.current;
     },
     ...(createEventManager !== undefined && {
-      createEventManager: () => createEventManager({ connect, log: raft, clock, logger }),
+      createEventManager: () => createEventManager({ connect, log: raft, clock, logger, checks }),
     }),
+    checks,
     otherServers: wiring.otherServers,
     onRefusal: () => wiring.onRefusal?.(),
     ...(wiring.compareAll && { compareAll: wiring.compareAll }),

@@ -3,6 +3,7 @@ import type { CheckHost } from '../../admin/check-routes.ts';
 import type { PeerAccess } from '../../admin/client/peer-request.ts';
 import { answerOf, comparedPeer } from '../../admin/compare-peer.ts';
 import { OperationalError } from '../../base/errors.ts';
+import type { CheckReporting } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import { keepPlan } from '../../cluster/keep-plan.ts';
 import type { CheckStatus, ClusterStatus } from '../../cluster/status/node-status.ts';
@@ -42,7 +43,7 @@ import type { NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 
-export interface CompareWiring {
+export interface CompareWiring extends CheckReporting {
   readonly config: NodeConfig;
   readonly world: Pick<
     World,
@@ -110,6 +111,7 @@ export class NodeComparison implements CheckHost {
     this.#background = new BackgroundCheck({
       clock,
       logger: wiring.logger,
+      checks: wiring.checks,
       file: world.stateFile(dataPath(config.dataDirectory, 'check')),
       pauseMs: pauseMinutes * 60_000,
       share: percent / 100,

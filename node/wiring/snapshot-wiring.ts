@@ -126,7 +126,7 @@ export class NodeSnapshots {
   }
 
   build(
-    parts: Pick<SnapshotParts, 'bridge' | 'ledger' | 'onDamage' | 'raft'> & {
+    parts: Pick<SnapshotParts, 'bridge' | 'checks' | 'ledger' | 'onDamage' | 'raft'> & {
       readonly store: NodeLogStore;
       readonly formats: FormatSwitch;
       readonly transport: NodeTransport;
@@ -153,6 +153,7 @@ export class NodeSnapshots {
       logger,
       storage: this.storage,
       limits,
+      checks: parts.checks,
       onDamage: parts.onDamage,
       formats: parts.formats.since(directoryFormats.withoutSnapshots),
       installation: parts.installation,

@@ -12,9 +12,9 @@ import { extraOptions } from './server-options.ts';
 import type { NodeStorage } from './storage-wiring.ts';
 
 export function buildDiskSpaceWatch(shell: NodeShell, world: World): DiskSpaceWatch {
-  const { clock, config, lifetime, logger } = shell;
+  const { checks, clock, config, lifetime, logger } = shell;
   const read = world.diskUse?.bind(world, config.dataDirectory);
-  return lifetime.own(new DiskSpaceWatch({ read, clock, logger }));
+  return lifetime.own(new DiskSpaceWatch({ read, checks, clock, logger }));
 }
 
 /** Builds the parts that keep statements and writes from filling the disk. */
@@ -54,6 +54,7 @@ export function buildSpace(
     ownUser: internalUser,
     announce: (connectionId, ends) => proxy.announceFillsDisk(connectionId, ends),
     onLevel: (level) => writes.setLevel(level),
+    checks: shell.checks,
     clock,
     logger,
   });

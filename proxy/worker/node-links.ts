@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { SystemClock } from '../../base/clock.ts';
 import { CoalescingClock } from '../../base/coalescing-clock.ts';
+import { dialOutsideReserve } from '../../base/descriptors.ts';
 import { bypassStreams } from '../../base/direct-socket.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import type { LogEvent } from '../../base/log-events.ts';
@@ -93,7 +94,7 @@ export class NodeLinks {
   /** Connects to another node for this client. */
   dial(address: ServerAddress, nodeId: string, origin: ClientOrigin): SessionSocket {
     const socket = connect({ ...address, ...dialOptions(this.#credentials, nodeId), ...protocols });
-    socket.setNoDelay(true);
+    dialOutsideReserve(socket).setNoDelay(true);
     socket.write(writeProxyHeader(origin));
     const link = new SessionLink(socket);
     socket.once('secureConnect', () => {

@@ -28,10 +28,7 @@ export class SourceHosts {
   }
 
   of(client: string, nowMs: number): readonly [string, ...string[]] {
-    if (nowMs >= this.#refreshAtMs) {
-      this.#ownAddresses = this.#world.ownAddresses();
-      this.#refreshAtMs = nowMs + refreshMs;
-    }
+    if (nowMs >= this.#refreshAtMs) this.#refresh(nowMs);
     const { accountHosts } = this;
     const isAnnounced = this.#settings.addressKey !== undefined;
     return sourceHostsFor(client, { ownAddresses: this.#ownAddresses, accountHosts, isAnnounced });
@@ -45,5 +42,14 @@ export class SourceHosts {
     const socket = this.#world.connect({ ...server, localAddress: announcerAddress });
     socket.write(addressAnnouncement(addressKey, { address: sourceHost, port: clientPort }));
     return socket;
+  }
+
+  #refresh(nowMs: number): void {
+    try {
+      this.#ownAddresses = this.#world.ownAddresses();
+      this.#refreshAtMs = nowMs + refreshMs;
+    } catch {
+      // The system call needs a file descriptor. The known addresses serve until the next session.
+    }
   }
 }

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { SystemClock } from '../../base/clock.ts';
+import { dialOutsideReserve } from '../../base/descriptors.ts';
 import { bypassStreams } from '../../base/direct-socket.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { LearnedForecast } from '../core/commit-forecast.ts';
@@ -13,7 +14,7 @@ export const systemWorld: SessionWorld = {
   monotonicNs: () => process.hrtime.bigint(),
   every: (ms, callback) => clock.every(ms, callback),
   connect: (address) => {
-    const socket = connect({ ...address, noDelay: true });
+    const socket = dialOutsideReserve(connect({ ...address, noDelay: true }));
     socket.setKeepAlive(true, keepAliveMs);
     bypassStreams(socket);
     return socket;

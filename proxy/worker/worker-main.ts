@@ -2,6 +2,7 @@ import { createServer, type Socket } from 'node:net';
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { SystemClock } from '../../base/clock.ts';
+import { closeIfInReserve } from '../../base/descriptors.ts';
 import { bypassStreams, enableDirectSockets } from '../../base/direct-socket.ts';
 import { plainAddress } from '../../base/ip-address.ts';
 import { defaultPendingLimits, PendingLogins } from '../../base/pending-logins.ts';
@@ -15,6 +16,7 @@ import { Listeners } from './listeners.ts';
 import { Networks } from './networks.ts';
 import type { Forwarded } from './node-links.ts';
 import { answerProbes } from './probe-link.ts';
+import { portFullError } from './refuse-client.ts';
 import type { SessionSocket } from './session-socket.ts';
 import { SessionTable, sweepMs } from './session-table.ts';
 import { systemWorld } from './system-world.ts';
@@ -46,7 +48,11 @@ class ProxyWorker {
     this.#tls = this.#acceptorFor(settings);
     const spread = new ConnectionSpread(spreadLinks, (socket, name) => this.#accept(socket, name));
     this.#listeners = new Listeners(settings.addresses, (name) =>
-      createServer({ allowHalfOpen: true, noDelay: true }, (socket) => spread.accept(socket, name)),
+      createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+        const lastBytes = isForwarding(name) ? undefined : portFullError;
+        if (closeIfInReserve(socket, 'client', lastBytes)) this.#table.gate.countRefused();
+        else spread.accept(socket, name);
+      }),
     );
   }
 

@@ -17,7 +17,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { patientDeadlines } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { lowPort } from '../support/low-port.ts';
+import { freeBasePort } from '../support/low-port.ts';
 import { prepareServers } from '../support/prepare-servers.ts';
 import { runCommand } from '../support/run-command.ts';
 
@@ -54,16 +54,6 @@ beforeAll(async () => {
   });
 }, 300_000);
 afterAll(() => resources.disposeAsync());
-
-/** The first node uses the ports from `base + 101` to `base + 110`. */
-async function freeBasePort(): Promise<number> {
-  const free: number[] = [];
-  for (;;) {
-    const last = await lowPort();
-    free.push(last);
-    if (free.at(-10) === last - 9) return last - 110;
-  }
-}
 
 async function commit(password: string): Promise<void> {
   const login = { host: '127.0.0.1', port: nodes.ports('n1').readWrite, user: 'app', password };

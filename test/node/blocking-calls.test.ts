@@ -21,6 +21,7 @@ const blockingImport =
 /** The files that may block, by the reason why that does not stop Raft. */
 const allowed = {
   'for /proc, which is on no disk': [
+    'base/descriptors.ts',
     'base/memory-limit.ts',
     'mysql-bridge/replication/server/process/activity-meter.ts',
     'mysql-bridge/replication/server/process/is-ending.ts',

@@ -37,3 +37,13 @@ function isFree(port: number): Promise<boolean> {
     server.listen({ host: '127.0.0.1', port }, () => server.close(() => resolve(true)));
   });
 }
+
+/** A base port for one node, which uses the ports from `base + 101` to `base + 110`. */
+export async function freeBasePort(): Promise<number> {
+  const free: number[] = [];
+  for (;;) {
+    const last = await lowPort();
+    free.push(last);
+    if (free.at(-10) === last - 9) return last - 110;
+  }
+}

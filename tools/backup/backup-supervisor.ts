@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../base/clock.ts';
 import { after } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { passOnErrors } from '../../base/queued-output.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
@@ -25,7 +26,7 @@ interface SupervisorOptions {
  * so: one process gets the lease, and the others wait for it. Null if this node runs no backup.
  */
 export function superviseBackup(options: SupervisorOptions): AsyncDisposable | null {
-  const { config, clock } = options;
+  const { config, clock, logger } = options;
   if (config.backup === null || isWitness(config)) return null;
   const stop = new AbortController();
   const { signal } = stop;
@@ -33,7 +34,10 @@ export function superviseBackup(options: SupervisorOptions): AsyncDisposable | n
     const pause = new RestartDelay();
     while (!signal.aborted) {
       const begunMs = clock.monotonicMs();
-      await runProcess(options, signal);
+      // `spawn` throws some errors, such as ENOMEM, instead of emitting them.
+      await runProcess(options, signal).catch((thrown: unknown) =>
+        logger.error('backup-failed', { code: 'INTERNAL', message: messageOf(thrown) }),
+      );
       await clock
         .delay(pause.after(clock.monotonicMs() - begunMs), { signal })
         .catch(() => undefined);

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { StateFile } from '../../../base/state-file.ts';
@@ -15,7 +16,7 @@ import { type CheckProgress, type CheckSummary, isComplete } from './check-repor
 import type { ComparedNode } from './compare-protocol.ts';
 import { Pacer } from './pacer.ts';
 
-export interface BackgroundCheckOptions {
+export interface BackgroundCheckOptions extends CheckReporting {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Null in the simulation. */
@@ -54,6 +55,7 @@ const dayMs = 86_400_000;
 
 /** Repeatedly compares the data of all nodes, while this node is the primary. */
 export class BackgroundCheck {
+  readonly #check: RepeatedCheck;
   readonly #options: BackgroundCheckOptions;
   readonly #stop = new AbortController();
   #record = emptyCheckRecord;
@@ -63,6 +65,11 @@ export class BackgroundCheck {
 
   constructor(options: BackgroundCheckOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck(
+      'the background comparison of the nodes',
+      options.pauseMs + pollMs,
+      options,
+    );
   }
 
   get status(): BackgroundStatus {
@@ -144,6 +151,7 @@ export class BackgroundCheck {
       logger[level]('nodes-compared', { outcome, differences, notCompared });
       onFindings(summary);
       await this.#end(summary);
+      this.#check.forget();
     } catch (thrown) {
       endOnAssertion(thrown);
       await this.#save();
@@ -155,6 +163,7 @@ export class BackgroundCheck {
 
   async #failed(thrown: unknown): Promise<void> {
     const { clock, logger, pauseMs } = this.#options;
+    this.#check.failed(messageOf(thrown));
     logger.error('check-failed', { reason: messageOf(thrown) });
     this.#pass = null;
     await clock.delay(pauseMs, { signal: this.#stop.signal }).catch(() => undefined);

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
+import type { CheckReporting } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { ReadableLog } from '../../replication/ledger/log-reader.ts';
@@ -13,7 +14,7 @@ import type { VerificationState } from './verification-state.ts';
 import type { VerifiedPeer } from './verification-status.ts';
 
 /** The dependencies of verification on the rest of the node. */
-export interface VerificationParts {
+export interface VerificationParts extends CheckReporting {
   readonly raft: Pick<Raft, 'status'> & ReadableLog;
   readonly ledger: Pick<
     TransactionLedger,

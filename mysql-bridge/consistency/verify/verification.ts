@@ -1,5 +1,6 @@
 import { after } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import type { TableName } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
@@ -32,6 +33,7 @@ const primaryStates: readonly RoleState['kind'][] = [
 export class Verification {
   readonly differences: OwnDifferences;
   readonly guesses: GuessCheck;
+  readonly #check: RepeatedCheck;
   readonly #parts: VerificationParts;
   readonly #saved: VerificationState;
   readonly #statements: StatementLog;
@@ -50,6 +52,7 @@ export class Verification {
 
   constructor(parts: VerificationParts) {
     this.#parts = parts;
+    this.#check = new RepeatedCheck('the verification of statements', saveMs, parts);
     this.#saved = parts.saved;
     this.#statements = new StatementLog({ log: parts.raft, clock: parts.clock }, 0);
     this.differences = new OwnDifferences(parts);
@@ -255,7 +258,7 @@ export class Verification {
       const primary = this.#primary;
       try {
         await clock.delay(pollMs, { signal });
-        await this.#poll();
+        await this.#check.run(() => this.#poll());
       } catch (thrown) {
         endOnAssertion(thrown);
         if (signal.aborted || primary !== this.#primary) continue;

@@ -2,6 +2,7 @@ import { fromUtf8 } from '../../../base/bytes.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { pollUntilAborted } from '../../../base/poll.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
@@ -21,7 +22,7 @@ import {
 } from './former-status.ts';
 import { readBackwards } from './log-tail.ts';
 
-export interface EventManagerParts {
+export interface EventManagerParts extends CheckReporting {
   readonly connect: () => SqlConnection;
   readonly log: ReadableLog;
   readonly clock: Clock;
@@ -42,6 +43,7 @@ const reasons = {
 
 /** Keeps the status of scheduled events for as long as this node's server is the primary. */
 export class EventManager {
+  readonly #check: RepeatedCheck;
   readonly #parts: EventManagerParts;
   readonly #catalog: EventCatalog;
   readonly #stopped = new AbortController();
@@ -54,6 +56,7 @@ export class EventManager {
 
   constructor(parts: EventManagerParts) {
     this.#parts = parts;
+    this.#check = new RepeatedCheck('the check of scheduled events', pollMs, parts);
     this.#catalog = new EventCatalog(parts.connect());
   }
 
@@ -88,7 +91,7 @@ export class EventManager {
 
   async #attempt(work: () => Promise<void>): Promise<void> {
     try {
-      await work();
+      await this.#check.run(work);
       this.#lastFailure = '';
     } catch (thrown) {
       const reason = messageOf(thrown);

@@ -1,4 +1,5 @@
 import { messageOf } from '../../../base/errors.ts';
+import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { poll } from '../../../base/poll.ts';
 import { isServerUp } from '../role/core/role-servers.ts';
@@ -20,7 +21,7 @@ import type { ServerExaminer, TableReader } from './server-examiner.ts';
 
 const pollMs = 2000;
 
-type Parts = Pick<RepairParts, 'clock' | 'compareAll' | 'examiner' | 'logger'>;
+type Parts = Pick<RepairParts, 'checks' | 'clock' | 'compareAll' | 'examiner' | 'logger'>;
 
 interface RepairLink {
   isReplaying(): boolean;
@@ -57,8 +58,10 @@ export class DamageWatch {
     if (examiner === undefined) return;
     this.#file = new DamageFile(examiner.file);
     this.#machine = new DamageMachine(examiner.setup, await this.#file.load());
+    const check = new RepeatedCheck("the check of MySQL's error log", pollMs, this.#parts);
     this.#stopPolls = poll(clock, { everyMs: pollMs }, async () => {
-      if (await examiner.hasComplained().catch(() => false)) this.#step({ kind: 'complained' });
+      const hasComplained = await check.run(() => examiner.hasComplained()).catch(() => false);
+      if (hasComplained) this.#step({ kind: 'complained' });
       this.#step({ kind: 'tick', isReplaying: this.#repairs.isReplaying() });
       await this.#advance();
     });

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
+import type { CheckReporting } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { Gtid } from '../../formats/binlog/gtid.ts';
@@ -11,7 +12,7 @@ import type { RepairRecords } from './repair-records.ts';
 import type { ServerExaminer } from './server-examiner.ts';
 
 /** The dependencies of repairs, which the bridge shares. */
-export interface RepairParts {
+export interface RepairParts extends CheckReporting {
   readonly raft: Raft;
   readonly server: MySqlServer;
   readonly ledger: Ledger;

@@ -1,4 +1,5 @@
 import { messageOf } from '../../../base/errors.ts';
+import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
@@ -16,6 +17,8 @@ import type { ServerFinding } from './core/reaction-policy.ts';
 import { classifyApplierFailure, type Trust } from './core/server-trust.ts';
 import { replicationStopText, reseedText } from './replication-stop-text.ts';
 
+/** How often the monitor calls `poll`. */
+const pollMs = 2000;
 /** One change of the channel should be enough. */
 const channelChangesMax = 3;
 
@@ -45,6 +48,7 @@ export interface ApplierManagerOptions {
  * machine if it keeps failing. The server keeps running.
  */
 export class ApplierManager {
+  readonly #check: RepeatedCheck;
   readonly #options: ApplierManagerOptions;
   readonly #policy = new ApplierPolicy();
   #isPolling = false;
@@ -55,6 +59,7 @@ export class ApplierManager {
 
   constructor(options: ApplierManagerOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the check of a stopped applier', pollMs, options.parts);
   }
 
   get replicationStop(): ReplicationStop | null {
@@ -175,7 +180,7 @@ export class ApplierManager {
     if (this.#isPolling) return;
     this.#isPolling = true;
     try {
-      await work();
+      await this.#check.run(work);
     } catch (thrown) {
       endOnAssertion(thrown);
       this.#options.parts.logger.warn('applier-unknown', { reason: messageOf(thrown) });

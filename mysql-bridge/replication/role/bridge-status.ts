@@ -44,8 +44,6 @@ export interface BridgeStatus {
   readonly condition: ServerCondition;
   /** Why no write succeeds on this primary; null if nothing is known to stop them. */
   readonly writeObstacle: string | null;
-  /** A recent failure of the node's own housekeeping. It affects no client. */
-  readonly warning: string | null;
   /** Why the server does not serve, from its first failure until it does; null while it serves. */
   readonly failure: ServerFailure | null;
   readonly lastCrash: ServerCrash | null;

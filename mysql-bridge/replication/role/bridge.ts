@@ -164,7 +164,6 @@ export class Bridge {
       reseedNotice: this.#watch.reseedNotice,
       condition: this.condition,
       writeObstacle: this.#watch.writeObstacle,
-      warning: this.#reactions.warning,
       failure: this.#failures.failure,
       lastCrash: this.#failures.lastCrash,
       ...this.repairs.damageWatch.status,
@@ -463,6 +462,7 @@ export class Bridge {
     logger.info('role', { ...state, reason });
     this.#reason = reason;
     this.#sinceMs = clock.wallMs();
+    this.#parts.checks?.forget();
     this.#watch.roleChanged();
     this.#marks.roleChanged(state);
     this.repairs.damageWatch.roleChanged(state);

@@ -1,4 +1,5 @@
 import { assertNever } from '../../../base/assert.ts';
+import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import type { BridgeParts } from './bridge-parts.ts';
 import {
   type BetterNode,
@@ -12,7 +13,7 @@ import { writableTerm } from './core/role-machine.ts';
 import { type RoleInput, type RoleState, rebuildCauseOf } from './core/role-types.ts';
 
 interface ReactionContext {
-  readonly parts: Pick<BridgeParts, 'compareAll' | 'logger' | 'otherServers'>;
+  readonly parts: Pick<BridgeParts, 'checks' | 'clock' | 'compareAll' | 'logger' | 'otherServers'>;
   readonly state: () => RoleState;
   readonly condition: () => ServerCondition;
   readonly feed: (input: RoleInput) => void;
@@ -22,11 +23,10 @@ interface ReactionContext {
 }
 
 const othersPollMs = 300;
-/** A warning that is not repeated for this long has passed. */
-const warningMs = 10_000;
 
 /** The shell around the reaction policy: it gathers the situation, and carries out the choice. */
 export class Reactions {
+  readonly #check: RepeatedCheck;
   readonly #context: ReactionContext;
   #faultKind: ServerFault['kind'] | null = null;
   /** Time is counted in ticks, so that a pause of this process adds nothing. */
@@ -36,16 +36,10 @@ export class Reactions {
   #betterSinceMs: ReadonlyMap<string, number> = new Map();
   #polledMs = Number.NEGATIVE_INFINITY;
   #isPolling = false;
-  #warning: { readonly reason: string; readonly atMs: number } | null = null;
 
   constructor(context: ReactionContext) {
     this.#context = context;
-  }
-
-  /** The latest failure of housekeeping, unless it has passed. */
-  get warning(): string | null {
-    const warning = this.#warning;
-    return warning !== null && this.#nowMs - warning.atMs < warningMs ? warning.reason : null;
+    this.#check = new RepeatedCheck('the monitoring of MySQL', 0, context.parts);
   }
 
   report(finding: ServerFinding): void {
@@ -138,7 +132,7 @@ export class Reactions {
   }
 
   #warn(reason: string): void {
-    if (this.warning === null) this.#context.parts.logger.warn('housekeeping-failed', { reason });
-    this.#warning = { reason, atMs: this.#nowMs };
+    if (this.#check.failed(reason))
+      this.#context.parts.logger.warn('housekeeping-failed', { reason });
   }
 }

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { poll } from '../../../base/poll.ts';
 import { clusterSettings, settingsRole } from '../../formats/protocol/cluster-settings.ts';
@@ -20,7 +21,7 @@ const attributeSchema = z
   .object({ settings: texts, revisions: texts })
   .catch({ settings: {}, revisions: {} });
 
-export interface SettingsManagerOptions {
+export interface SettingsManagerOptions extends CheckReporting {
   readonly server: Pick<MySqlServer, 'pid' | 'socketPath'>;
   readonly account: InternalAccount;
   /** Whether the server has started and accepts statements. */
@@ -43,6 +44,7 @@ interface Applied {
  * requests of its sessions.
  */
 export class SettingsManager {
+  readonly #check: RepeatedCheck;
   readonly #options: SettingsManagerOptions;
   readonly #connection: SqlConnection;
   readonly #stop: () => void;
@@ -54,6 +56,7 @@ export class SettingsManager {
     const { account, server, clock } = options;
     const endpoint = { kind: 'socket', path: server.socketPath } as const;
     this.#options = options;
+    this.#check = new RepeatedCheck('the check of cluster-wide settings', periodMs, options);
     this.#connection = new SqlConnection({ ...account, endpoint }, clock);
     this.#stop = poll(clock, { everyMs: periodMs }, () => this.#pollOnce());
   }
@@ -69,7 +72,7 @@ export class SettingsManager {
     if (server.pid !== this.#pid) this.#applied.clear();
     this.#pid = server.pid;
     try {
-      await this.#poll();
+      await this.#check.run(() => this.#poll());
     } catch (thrown) {
       logger.debug('settings-not-read', { reason: messageOf(thrown) });
     }

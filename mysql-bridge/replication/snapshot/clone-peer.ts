@@ -94,6 +94,8 @@ async function openLocalEnd({ openTunnel }: PeerSource, outer: AbortSignal): Pro
   });
   listener.maxConnections = connectionsMax;
   await once(listener.listen(0, host), 'listening');
+  // MySQL tries again after a connection that could not be accepted.
+  listener.on('error', () => undefined);
   const end: LocalEnd = {
     port: (listener.address() as AddressInfo).port,
     receivedBytes: 0,

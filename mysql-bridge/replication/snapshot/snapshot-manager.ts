@@ -1,4 +1,5 @@
 import { messageOf } from '../../../base/errors.ts';
+import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import type { SnapshotMeta } from '../../../raft/core/snapshot.ts';
 import { SnapshotFetchError } from '../../../raft/errors.ts';
@@ -185,12 +186,17 @@ export class SnapshotManager implements SnapshotStore {
   // The poll loop.
 
   async #pollLoop(): Promise<void> {
-    const { logger, nextPoll, raft } = this.#parts;
+    const { limits, logger, nextPoll, raft } = this.#parts;
+    const check = new RepeatedCheck(
+      'the check of snapshots and of the log',
+      limits.pollMs,
+      this.#parts,
+    );
     const { signal } = this.#closing;
     while (!signal.aborted) {
       try {
         const peers = await nextPoll(signal);
-        if (!raft.status.isRemoved) await this.#poll(this.#observe(peers));
+        if (!raft.status.isRemoved) await check.run(() => this.#poll(this.#observe(peers)));
       } catch (thrown) {
         endOnAssertion(thrown);
         if (!signal.aborted) logger.warn('snapshots-not-judged', { reason: messageOf(thrown) });

@@ -1,5 +1,6 @@
 import type { Duplex, Readable } from 'node:stream';
 import type { Clock } from '../../../base/clock.ts';
+import type { CheckReporting } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { NewFormats } from '../../../base/new-formats.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
@@ -53,7 +54,7 @@ export interface Donors {
 }
 
 /** The dependencies of the snapshot code on the rest of the node. */
-export interface SnapshotParts {
+export interface SnapshotParts extends CheckReporting {
   readonly storage: SnapshotStorage;
   readonly limits: SnapshotLimits;
   readonly raft: Pick<Raft, 'status' | 'describeSnapshot' | 'compact'>;

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { createServer, type Socket } from 'node:net';
 import { assert } from '../../../base/assert.ts';
 import type { Clock } from '../../../base/clock.ts';
+import { closeIfInReserve } from '../../../base/descriptors.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { addressText } from '../../../base/host.ts';
 import type { Logger } from '../../../base/logger.ts';
@@ -169,6 +170,8 @@ export class SourceServer implements AsyncDisposable {
     this.setAccounts(options.accounts);
     this.#listener = new PortListener(() =>
       createServer({ noDelay: true }, (socket) => {
+        // The node's own MySQL connects to this port too.
+        if (closeIfInReserve(socket, 'node')) return;
         silentHosts.watch(socket);
         this.#accept(socket);
       }),

@@ -2,6 +2,7 @@ import { stat, statfs } from 'node:fs/promises';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { pollUntilAborted } from '../../../base/poll.ts';
 import type { SqlConnection } from '../server/connection/sql-connection.ts';
@@ -18,7 +19,7 @@ const fullMsMin = 250;
 /** An idle session has this long to send a command, and so to learn why it is ended. */
 const idleSecondsMin = 2;
 
-export interface SpaceGuardOptions {
+export interface SpaceGuardOptions extends CheckReporting {
   readonly server: Pick<MySqlServer, 'dataDirectory' | 'pid' | 'state'>;
   readonly logDirectory: string;
   readonly temporaryDirectories: readonly string[];
@@ -35,6 +36,7 @@ export interface SpaceGuardOptions {
 
 /** Watches the free space of a server's disks, and ends the statements that would use it up. */
 export class SpaceGuard {
+  readonly #check: RepeatedCheck;
   readonly #options: SpaceGuardOptions;
   readonly #stop = new AbortController();
   readonly #owners = new FileOwners();
@@ -48,6 +50,7 @@ export class SpaceGuard {
 
   constructor(options: SpaceGuardOptions) {
     this.#options = options;
+    this.#check = new RepeatedCheck('the check of temporary files', unsettledEveryMs, options);
     const pauseMs = (): number => pollPauseMs(this.#marginBytes);
     void pollUntilAborted(options.clock, { pauseMs, signal: this.#stop.signal }, () =>
       this.#poll(),
@@ -66,11 +69,13 @@ export class SpaceGuard {
   async #poll(): Promise<void> {
     const { clock } = this.#options;
     await this.#measure();
+    // The level stays as it was while no disk can be measured.
+    if (this.#accounts.size === 0) return;
     const accounts = [...this.#accounts.values()];
     const isOld = clock.monotonicMs() - this.#inspectedAtMs >= unsettledEveryMs;
     const isDue = (account: DiskAccount): boolean =>
       account.needsInspection(this.#marginBytes) || (isOld && account.isUnsettled);
-    if (accounts.some(isDue) && (isOld || !this.#hasFailed)) await this.#inspect();
+    if (this.#hasFailed ? isOld : accounts.some(isDue)) await this.#inspect();
     this.#report(accounts.map(({ level }) => level));
   }
 
@@ -114,7 +119,9 @@ export class SpaceGuard {
     const pid = server.state === 'running' ? server.pid : null;
     try {
       const { files, threads } =
-        pid === null ? { files: [], threads: [] } : await inspectServer({ ...this.#options, pid });
+        pid === null
+          ? { files: [], threads: [] }
+          : await this.#check.run(() => inspectServer({ ...this.#options, pid }));
       const owned = this.#owners.assign(files, threads);
       const victims = [...this.#accounts.values()].flatMap((one) => one.inspected(owned, threads));
       await Promise.all(victims.map((victim) => this.#end(victim)));

@@ -1,6 +1,7 @@
 import { assert } from '../../../../base/assert.ts';
 import type { Clock } from '../../../../base/clock.ts';
 import { scaledDeadline } from '../../../../base/deadline.ts';
+import { lacksDescriptors } from '../../../../base/descriptors.ts';
 import { codeOf } from '../../../../base/errors.ts';
 import type { NewFormats } from '../../../../base/new-formats.ts';
 import type { BinlogPosition } from '../../../formats/binlog/position.ts';
@@ -416,8 +417,9 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
         return ask();
       });
       return true;
-    } catch {
-      return false;
+    } catch (thrown) {
+      // A node that cannot open a connection knows nothing against its server.
+      return lacksDescriptors(thrown);
     }
   }
 

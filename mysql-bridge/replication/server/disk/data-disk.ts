@@ -2,6 +2,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, open, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../../base/clock.ts';
+import { lacksDescriptors } from '../../../../base/descriptors.ts';
 import { codeOf, messageOf } from '../../../../base/errors.ts';
 import type { ServerDiskFault } from '../mysql-server.ts';
 
@@ -66,6 +67,8 @@ export class DataDisk {
       else await this.#overwrite();
       return null;
     } catch (thrown) {
+      // That says nothing about the disk, and is a problem of its own in the status.
+      if (lacksDescriptors(thrown)) return null;
       if (codeOf(thrown) === 'ENOENT') return this.#fault('failing', 'the directory is gone');
       if (codeOf(thrown) === 'ENOSPC') return this.#fault('full', 'the disk is full');
       return this.#fault('failing', `the disk takes no write: ${messageOf(thrown)}`);

@@ -36,7 +36,7 @@ export function runProgram(
   const assignments = Object.entries(options.environment ?? {}).map((pair) => pair.join('='));
   const [program = '', ...args] =
     assignments.length === 0 ? command : ['env', ...assignments, ...command];
-  return new Promise((resolve) => {
+  return new Promise<ProgramResult>((resolve) => {
     const child = spawn(program, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
       killSignal: 'SIGKILL',
@@ -54,8 +54,8 @@ export function runProgram(
     }
     const output = { stdout: '', stderr: '' };
     for (const name of ['stdout', 'stderr'] as const) {
-      child[name].setEncoding('utf8');
-      child[name].on('data', (text: string) => {
+      // A child that could not get its descriptors has no streams.
+      child[name]?.setEncoding('utf8').on('data', (text: string) => {
         if (output[name].length < outputBytesMax) output[name] += text;
       });
     }
@@ -64,7 +64,8 @@ export function runProgram(
       const failure = signal === null ? null : `ended by ${signal}`;
       resolve({ ...output, status, failure });
     });
-  });
+    // `spawn` throws some errors, such as ENOMEM, instead of emitting them.
+  }).catch((thrown) => ({ stdout: '', stderr: '', status: null, failure: messageOf(thrown) }));
 }
 
 /** Returns the exit reason of a failed program, for an error message. */

@@ -179,12 +179,15 @@ test('a look at the commits that fails is a warning, which passes', async () => 
 
   node.world.admin.commitWaits = () => Promise.reject(new Error('no answer'));
   await node.pass(30_000);
-  const during = node.bridge.status;
+  const during = { ...node.bridge.status, faults: node.checks.faults };
   node.world.admin.commitWaits = () => Promise.resolve(null);
   await node.pass(11_000);
 
-  expect(during).toMatchObject({ warning: 'monitoring failed: no answer', complaints: [] });
-  expect(node.bridge.status.warning).toBeNull();
+  expect(during).toMatchObject({
+    faults: ['the monitoring of MySQL keeps failing: monitoring failed: no answer'],
+    complaints: [],
+  });
+  expect(node.checks.faults).toEqual([]);
   expect(fenceOf(node)).toEqual([]);
 });
 

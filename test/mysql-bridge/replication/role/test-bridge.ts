@@ -1,10 +1,15 @@
+import { FailingChecks } from '../../../../base/failing-checks.ts';
 import { Bridge } from '../../../../mysql-bridge/replication/role/bridge.ts';
 import { FakeWorld, fakeOptions, settle } from './bridge-fakes.ts';
 
 /** A bridge in a world of fakes. */
 export class TestNode implements AsyncDisposable {
   readonly world: FakeWorld = new FakeWorld();
-  readonly bridge: Bridge = new Bridge(this.world.parts, fakeOptions);
+  readonly checks: FailingChecks = new FailingChecks();
+  readonly bridge: Bridge = new Bridge(
+    Object.assign(this.world.parts, { checks: this.checks }),
+    fakeOptions,
+  );
 
   async pass(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 100) {
