@@ -2,6 +2,7 @@ import { collectDefaultMetrics, Gauge, type Registry } from 'prom-client';
 import type { WatchedBackup } from '../cluster/status/backup-report.ts';
 import { isLate } from '../cluster/status/backup-status.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
+import { readyInMs, serverHealthOf } from '../cluster/status/server-health.ts';
 
 /** Each gauge reads the status at scrape time, so nothing is counted on the hot path for it. */
 const gauges: readonly {
@@ -53,13 +54,16 @@ const gauges: readonly {
   },
   {
     name: 'binraft_mysql_lag_seconds',
-    help: 'Replication lag in seconds: 0 on the primary, and absent while MySQL does not serve.',
+    help: 'Replication lag in seconds: 0 on the primary, and absent while it is unknown.',
     read: ({ mysql }) => mysql.lagSeconds ?? null,
   },
   {
     name: 'binraft_mysql_take_over_seconds',
     help: 'Estimated time that this node needs to apply its backlog before it could be the primary.',
-    read: ({ mysql }) => mysql.takeOverSeconds ?? null,
+    read: (status) =>
+      Number.isFinite(readyInMs(serverHealthOf(status)))
+        ? (status.mysql.takeOverSeconds ?? null)
+        : null,
   },
   {
     name: 'binraft_flow_control_is_slowing',
@@ -103,18 +107,18 @@ const gauges: readonly {
   },
   {
     name: 'binraft_disk_free_bytes',
-    help: 'Free bytes on the data volume; 0 until first measured.',
-    read: ({ disk }) => disk?.freeBytes ?? 0,
+    help: 'Free bytes on the data volume; absent until first measured.',
+    read: ({ disk }) => disk?.freeBytes ?? null,
   },
   {
     name: 'binraft_disk_log_bytes',
     help: 'Size of the Raft log on this node, in bytes.',
-    read: ({ disk }) => disk?.logBytes ?? 0,
+    read: ({ disk }) => disk?.logBytes ?? null,
   },
   {
     name: 'binraft_disk_mysql_bytes',
     help: 'Size of the MySQL data and binlogs on this node, in bytes.',
-    read: ({ disk }) => disk?.mysqlBytes ?? 0,
+    read: ({ disk }) => disk?.mysqlBytes ?? null,
   },
   {
     name: 'binraft_disk_set_aside_bytes',
@@ -158,12 +162,12 @@ const gauges: readonly {
 const backupGauges: readonly {
   readonly name: string;
   readonly help: string;
-  readonly read: (backup: WatchedBackup) => number;
+  readonly read: (backup: WatchedBackup) => number | null;
 }[] = [
   {
     name: 'binraft_backup_lag_seconds',
-    help: 'Seconds since the backup was last up to date.',
-    read: ({ ageMs, silentMs }) => (ageMs ?? silentMs) / 1000,
+    help: 'Seconds since the backup was last up to date; absent until it has reported to this node.',
+    read: ({ report, ageMs, silentMs }) => report && (ageMs ?? silentMs) / 1000,
   },
   {
     name: 'binraft_backup_is_late',
@@ -222,8 +226,10 @@ export function registerMetrics(registry: Registry, status: () => NodeStatus): v
       registers: [registry],
       collect: () => {
         gauge.reset();
-        for (const backup of status().backups ?? [])
-          gauge.set({ target: backup.target }, read(backup));
+        for (const backup of status().backups ?? []) {
+          const value = read(backup);
+          if (value !== null) gauge.set({ target: backup.target }, value);
+        }
       },
     });
   }

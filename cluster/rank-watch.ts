@@ -120,12 +120,18 @@ export class RankWatch {
     const filling = all
       .filter(({ space }) => space?.level === 'nearly-full')
       .map(({ node }) => node);
+    // A disk that has not been measured yet is not known to be faster than this node's.
+    const unproven = all
+      .filter(({ diskSync }) => own.hasSlowDisk && diskSync === null)
+      .map(({ node }) => node);
     const replicas = candidates
       .filter((one) => one !== own && canTakeOver(one, own.takeOverMs + takeOverMsMax))
       .map((one) => ({
         ...one,
         hasFullDisk: one.hasFullDisk || filling.includes(one.node),
-        hasSlowDisk: this.#msSince(this.#lastSlowMs.get(one.node) ?? -Infinity) < slowMemoryMs,
+        hasSlowDisk:
+          unproven.includes(one.node) ||
+          this.#msSince(this.#lastSlowMs.get(one.node) ?? -Infinity) < slowMemoryMs,
       }));
     return bestFirst(replicas).flatMap((one) => {
       const why = whyBetter(one, own);

@@ -62,7 +62,9 @@ export class WriteSpace {
       this.#indexWithSpace = lastIndex;
       this.#isMajorityFull = false;
     } else {
-      const bytes = await this.#options.logBytesAfter(this.#indexWithSpace).catch(() => 0);
+      const bytes = await this.#options
+        .logBytesAfter(this.#indexWithSpace)
+        .catch(() => Number.POSITIVE_INFINITY);
       this.#isMajorityFull ||= bytes > toleratedLogBytes;
     }
     this.#publish();

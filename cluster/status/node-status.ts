@@ -300,8 +300,8 @@ export interface MySqlStatus {
   readonly entriesBehind: number;
   /**
    * How far this replica's data may be behind the primary's, exact to half a second. It also grows
-   * while the node cannot reach a leader. It is 0 on a primary, null on a server that is neither,
-   * and absent on a witness and in version 0.1.0.
+   * while the node cannot reach a leader. It is 0 on a primary, and absent on a witness and in
+   * version 0.1.0. It is null on a server that is neither, and until it has been measured.
    */
   readonly lagSeconds?: number | null;
   /**

@@ -9,10 +9,9 @@ import {
   candidatesOf,
   maySwitchOverAgainst,
   type RankReason,
-  readyInMs,
   whyBetter,
 } from './rank.ts';
-import { couldLead } from './server-health.ts';
+import { couldLead, readyInMs } from './server-health.ts';
 
 // Whether a new leader promotes its own server, or passes leadership to a better node. Pure.
 

@@ -5,7 +5,7 @@ import {
 } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import { slowDisks } from './disk-speed.ts';
 import { type ClusterStatus, type NodeStatus, reachedOf } from './node-status.ts';
-import { couldLead, type ServerHealth, serverHealthOf } from './server-health.ts';
+import { couldLead, readyInMs, type ServerHealth, serverHealthOf } from './server-health.ts';
 import { versionOrder } from './version-order.ts';
 
 // Which node should be the next primary, on every occasion. A rank only prefers: it never stops an
@@ -54,12 +54,22 @@ const rules: readonly (readonly [RankReason, Order])[] = [
 export function candidatesOf(all: readonly NodeStatus[]): readonly Candidate[] {
   const slow = slowDisks(all);
   return all.map((status) => ({
-    ...serverHealthOf(status),
+    ...rankedHealthOf(status),
     node: status.node,
     mysqlVersion: status.mysql.version,
     hasSlowDisk: slow.includes(status),
     priority: status.priority ?? defaultPriority,
   }));
+}
+
+/**
+ * Version 0.4.0 ranks suspect data like data in doubt. If such a node were preferred for that
+ * difference, it would hand leadership back to the other one for its priority, again and again.
+ */
+function rankedHealthOf(status: NodeStatus): ServerHealth {
+  const health = serverHealthOf(status);
+  const isRankedInDoubt = health.data === 'suspect' && status.mysql.dataState === undefined;
+  return isRankedInDoubt ? { ...health, data: 'in-doubt' } : health;
 }
 
 /**
@@ -115,11 +125,6 @@ export function maySwitchOverAgainst(
 ): boolean {
   if (isChosen) return rule !== 'faulty-data' && rule !== 'older-mysql';
   return rule === 'priority' || (rule === 'data-in-doubt' && target.data === 'suspect');
-}
-
-/** How long writes would wait for this node. Nobody knows how long a start takes. */
-export function readyInMs({ phase, takeOverMs }: ServerHealth): number {
-  return phase === 'starting' || phase === 'down' ? Number.POSITIVE_INFINITY : takeOverMs;
 }
 
 /** Whether the node is drained or stopping, and so takes no new client sessions. */

@@ -39,13 +39,13 @@ export interface ServerHealth {
   /** False while the node leaves leadership to one with better data. */
   readonly isElectable: boolean;
   readonly takeOverMs: number;
-  /** Null if it is unknown, as in version 0.1.0. */
+  /** Infinite until a replica has measured it. Null for other servers, and in version 0.1.0. */
   readonly lagMs: number | null;
 }
 
 export function serverHealthOf(status: NodeStatus): ServerHealth {
   const { mysql, raft, verification, problems = [], drain = 'none' } = status;
-  const { role, repair, rebuild = 'none', lagSeconds = null } = mysql;
+  const { role, repair, rebuild = 'none' } = mysql;
   const hang = problems.find(({ code }) => code === 'server-hangs' || code === 'disk-fault');
   const isReplicationStopped = Boolean(mysql.standstill);
   const mayBeDamaged = mysql.isSuspect === true;
@@ -65,8 +65,24 @@ export function serverHealthOf(status: NodeStatus): ServerHealth {
     isRebuilding: rebuild !== 'none',
     isElectable: repair?.mayLead ?? !verification?.reseed,
     takeOverMs: 1000 * (mysql.takeOverSeconds ?? 0),
-    lagMs: lagSeconds === null ? null : 1000 * lagSeconds,
+    lagMs: lagMsOf(mysql),
   };
+}
+
+function lagMsOf({ role, lagSeconds }: NodeStatus['mysql']): number | null {
+  if (typeof lagSeconds === 'number') return 1000 * lagSeconds;
+  return role === 'replica' && lagSeconds === null ? Number.POSITIVE_INFINITY : null;
+}
+
+/** Whether the server is a replica that has started, and does not know its lag yet. */
+export function isLagUnknown({ lagMs }: ServerHealth): boolean {
+  return lagMs === Number.POSITIVE_INFINITY;
+}
+
+/** How long writes would wait for this node. Nobody knows how long a start takes. */
+export function readyInMs(health: ServerHealth): number {
+  const isUnknown = health.phase === 'starting' || health.phase === 'down' || isLagUnknown(health);
+  return isUnknown ? Number.POSITIVE_INFINITY : health.takeOverMs;
 }
 
 function phaseOf(role: string): ServerHealth['phase'] {
@@ -83,8 +99,8 @@ export function couldLead({ isVoter, drain, phase, hang, data }: ServerHealth): 
 
 /** Whether the replica would accept leadership, and serve within `msMax`. */
 export function canTakeOver(health: ServerHealth, msMax: number = takeOverMsMax): boolean {
-  const { phase, isElectable, takeOverMs } = health;
-  return couldLead(health) && phase === 'replica' && isElectable && takeOverMs <= msMax;
+  const { phase, isElectable } = health;
+  return couldLead(health) && phase === 'replica' && isElectable && readyInMs(health) <= msMax;
 }
 
 /** Whether it is worth killing a primary that hangs, to promote this replica. */
@@ -114,7 +130,7 @@ export function isFitForCopies({ phase, isRebuilding, data }: ServerHealth): boo
 
 /** A replica that differs is compared too, because only a comparison ends that state. */
 export function isFitForComparisons(health: ServerHealth): boolean {
-  const { phase, data, takeOverMs } = health;
+  const { phase, data } = health;
   const isReadable = data === 'differs' || !hasKnownFault(data);
-  return phase === 'replica' && isReadable && takeOverMs <= takeOverMsMax;
+  return phase === 'replica' && isReadable && readyInMs(health) <= takeOverMsMax;
 }

@@ -7,10 +7,15 @@ import {
   isOutOfService,
   maySwitchOverAgainst,
   type RankReason,
-  readyInMs,
   whyBetter,
 } from './rank.ts';
-import { couldLead, currentLagMsMax, serverHealthOf } from './server-health.ts';
+import {
+  couldLead,
+  currentLagMsMax,
+  isLagUnknown,
+  readyInMs,
+  serverHealthOf,
+} from './server-health.ts';
 
 // Why a switchover must not go to a node now. Pure.
 
@@ -59,8 +64,10 @@ export function takeOverObstacle(status: NodeStatus): string | null {
 
 /** A replica may need longer for a statement than its estimate says. */
 export function lagObstacle(status: NodeStatus, lagMsMax: number): Obstacle | null {
-  const lagMs = serverHealthOf(status).lagMs ?? 0;
-  if (lagMs <= lagMsMax) return null;
+  const health = serverHealthOf(status);
+  const lagMs = health.lagMs ?? 0;
+  // `serverObstacle` has a better text for an unknown lag.
+  if (lagMs <= lagMsMax || isLagUnknown(health)) return null;
   return { kind: 'backlog', text: `it is ${Math.ceil(lagMs / 1000)} s behind` };
 }
 
@@ -94,7 +101,8 @@ function rankTexts({ node, mysqlVersion }: Candidate): Partial<Record<RankReason
 
 function serverObstacle(status: NodeStatus, backlogMsMax: number): Obstacle | null {
   const { role, reason, standstill, heldBy } = status.mysql;
-  const { phase, hang, takeOverMs } = serverHealthOf(status);
+  const health = serverHealthOf(status);
+  const { phase, hang, takeOverMs } = health;
   if (standstill) {
     const text = `its replication has stopped at ${standstill.gtid}`;
     return standstill.kind === 'passing' ? passing(text) : lasting(text);
@@ -102,7 +110,8 @@ function serverObstacle(status: NodeStatus, backlogMsMax: number): Obstacle | nu
   const roleText = phase === 'replica' ? null : `its MySQL is ${role}, ${reason}`;
   const text = dataFaultOf(status) ?? hang ?? roleText ?? heldBy;
   if (text) return phase === 'down' && role !== 'rebuilding' ? lasting(text) : passing(text);
-  if (takeOverMs <= backlogMsMax) return null;
+  if (takeOverMs <= backlogMsMax)
+    return isLagUnknown(health) ? passing('it has not caught up since its MySQL started') : null;
   const seconds = Math.ceil(takeOverMs / 1000);
   return { kind: 'backlog', text: `it has to apply the log for about ${seconds} s first` };
 }

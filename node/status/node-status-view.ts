@@ -186,11 +186,14 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
   // A server with these faults still serves what it can, and may be the only one.
   const faults = [status.repair.damage, status.repeatedCrashes].filter((fault) => fault !== null);
   const all = [...complaints, ...faults];
+  const health = status.isStopping ? 'down' : healthOf(status, all, raft.status);
+  // Up to version 0.5.0, other nodes take an unknown lag for 0, and go by the health alone.
+  const isUnmeasured = health === 'ok' && lagMs === null;
   return {
     role: status.isStopping ? 'stopping' : status.state.kind,
     reason: status.reason,
     since: new Date(status.sinceMs).toISOString(),
-    health: status.isStopping ? 'down' : healthOf(status, all, raft.status),
+    health: isUnmeasured ? 'starting' : health,
     complaints: all,
     isSuspect: status.mayBeDamaged,
     dataState: status.dataState,

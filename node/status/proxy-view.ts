@@ -100,8 +100,7 @@ function replicasOf(facts: Facts): readonly ReplicaTarget[] {
       if (kind !== wanted || !isConnected || nodeId === raft.leaderId || member === undefined)
         continue;
       const { host, forwardReadOnlyPort: port } = member;
-      // A learner that was just added has no server yet, or one that begins with an empty database.
-      const isFit = (fitness?.get(nodeId) ?? kind === 'voter') && !isBlocked(nodeId, facts);
+      const isFit = fitness?.get(nodeId) === true && !isBlocked(nodeId, facts);
       replicas.push({ nodeId, isFit, target: { kind: 'remote', nodeId, host, port } });
     }
   }

@@ -89,9 +89,10 @@ test.each(rules.slice(0, -1))('the rule "%s" outweighs all later rules', (rule, 
 });
 
 test.each(Object.entries(occasions).filter(([name]) => !name.includes('n3')))(
-  '%s does not wait for a better node that lags',
+  '%s does not wait for a better node that lags, or does not know its lag',
   async (_occasion, choose) => {
-    expect(await choose([{}, { priority: 9, mysql: { takeOverSeconds: 20 } }])).toBe('n2');
+    for (const mysql of [{ takeOverSeconds: 20 }, { lagSeconds: null }])
+      expect(await choose([{}, { priority: 9, mysql }])).toBe('n2');
   },
 );
 
@@ -103,6 +104,18 @@ test.each(rules)(
     expect([crash(followers), await election('n2', followers)]).toEqual(['n2', 'n2']);
   },
 );
+
+test('leadership stays where a suspect primary of version 0.4.0 has sent it for a priority', async () => {
+  const old = { mysql: { isSuspect: true } };
+  const inDoubt = { ...withData['in-doubt'], priority: 9 };
+  const leadsAfter = async (former: NodeChange) => {
+    const replica = { ...former, raft: { role: 'follower' } } as const;
+    return (await new ElectedNode('n2', clusterWith(replica, inDoubt)).lead('transfer'))[0];
+  };
+
+  expect([await leadsAfter(old), await leadsAfter(withData.suspect)]).toEqual(['n2', 'n1']);
+  expect(ranksIn(clusterWith(inDoubt, old)).get('n1')).toBe(0);
+});
 
 function switchover(own: NodeChange, followers: Followers) {
   const { nodes } = clusterWith(own, ...followers);

@@ -60,6 +60,12 @@ test.each<[string, readonly NodeChange[], readonly string[]]>([
   ['a higher priority with a newer MySQL', [old, { priority: 9 }, {}], []],
   ['being drained', [{ drain: 'drained' }, {}, { priority: 2 }], ['0 n3 drained']],
   ['its own slow disk', [syncing(300), syncing(300), syncing(2)], ['0 n3 slow-disk']],
+  [
+    'a disk that is not measured yet',
+    [syncing(300), { diskSync: null }, { ...syncing(2), drain: 'stopping' }],
+    [],
+  ],
+  ['a better node whose lag is unknown', [{ priority: 0 }, { mysql: { lagSeconds: null } }], []],
   ['disks that are all slow', [syncing(900), syncing(300), syncing(250)], []],
   ['its own priority of 0', [{ priority: 0 }, {}, { priority: 0 }], ['0 n2 priority']],
   ['a read replica', [{ priority: 0 }, { raft: { memberKind: 'learner' } }], []],

@@ -19,7 +19,7 @@ export function verifying(change: Partial<VerificationStatus>): NodeChange {
 /** What a node reports in each state of its data. */
 export const withData: Readonly<Record<DataState, NodeChange>> = {
   trusted: {},
-  suspect: { mysql: { isSuspect: true } },
+  suspect: { mysql: { isSuspect: true, dataState: 'suspect' } },
   'in-doubt': verifying({ doubt: { id: 1, reason: 'root set sql_log_bin' } }),
   differs: verifying({ differsIn: ['shop.orders'] }),
   damaged: {

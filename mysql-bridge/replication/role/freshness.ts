@@ -4,6 +4,7 @@ import type { LogIndex } from '../../../raft/core/types.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { Ledger } from '../ledger/ledger.ts';
 import type { ServerAdmin } from '../server/control/server-admin.ts';
+import { isServerUp } from './core/role-servers.ts';
 import type { RoleState } from './core/role-types.ts';
 
 /** A replica asks the leader for its commit index at least this often. */
@@ -53,8 +54,8 @@ export class Freshness {
   /** The marks that the server has not reached yet, oldest first. */
   #marks: Mark[] = [];
   #provenIndex = 0;
-  /** The latest moment at which the server was known to be up to date. A restart keeps it. */
-  #currentAtMs: number;
+  /** The latest moment as of which the server is known to be up to date; null after its start. */
+  #currentAtMs: number | null = null;
   /** The latest moment for which a reader waits; null if none does. */
   #wantedAtMs: number | null = null;
   #role: RoleState['kind'] = 'undecided';
@@ -69,7 +70,6 @@ export class Freshness {
 
   constructor(options: FreshnessOptions) {
     this.#options = options;
-    this.#currentAtMs = options.clock.monotonicMs();
     this.#stopProbes = options.clock.every(probeMs, () => {
       this.#advance();
       this.#onChange();
@@ -79,12 +79,14 @@ export class Freshness {
 
   /**
    * How far the server's data may be behind the primary's, exact to `probeMs`. It also grows while
-   * no leader answers. It is 0 on a primary, and null on a server that is neither.
+   * no leader answers. It is 0 on a primary, and null on a server that is neither. It is also null
+   * until a server that has started reaches its first mark, because its data may be of any age.
    */
   get lagMs(): number | null {
     if (this.#role === 'primary') return 0;
     if (this.#role !== 'replica') return null;
     this.#advance();
+    if (this.#currentAtMs === null) return null;
     return Math.max(0, this.#options.clock.monotonicMs() - this.#currentAtMs - probeMs);
   }
 
@@ -96,10 +98,7 @@ export class Freshness {
     return this.#options.clock.monotonicMs() - oldest.atMs;
   }
 
-  /**
-   * See `MySqlStatus.hasCaughtUp`. A small `lagMs` does not prove this, because it counts from the
-   * start of the node.
-   */
+  /** See `MySqlStatus.hasCaughtUp`. */
   get hasCaughtUp(): boolean {
     return this.#role === 'primary' || this.#hasCaughtUp;
   }
@@ -112,6 +111,7 @@ export class Freshness {
   /** Forgets what was proven, because a server that restarts may lose its newest transactions. */
   roleChanged({ kind }: RoleState): void {
     if (this.#role === 'primary') this.#currentAtMs = this.#options.clock.monotonicMs();
+    if (!isServerUp(kind)) this.#currentAtMs = null;
     this.#role = kind;
     this.#generation += 1;
     this.#marks = [];
@@ -168,7 +168,7 @@ export class Freshness {
     const reached = this.#marks.findLast(({ index }) => index <= appliedIndex);
     if (reached === undefined) return;
     this.#marks.splice(0, this.#marks.indexOf(reached) + 1);
-    this.#currentAtMs = Math.max(this.#currentAtMs, reached.atMs);
+    this.#currentAtMs = Math.max(this.#currentAtMs ?? reached.atMs, reached.atMs);
     this.#hasCaughtUp ||= this.#options.clock.monotonicMs() - reached.atMs < overdueMsMax;
     if (this.#wantedAtMs !== null && reached.atMs >= this.#wantedAtMs) this.#wantedAtMs = null;
     this.#options.publish(reached.atMs);

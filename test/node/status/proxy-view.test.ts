@@ -32,6 +32,7 @@ function view(
     mysqlPort,
     raft: raftStatus({ peers, ...raft }),
     role,
+    fitness: new Map([['n3', true]]),
     forwardingFaults,
   });
 }
@@ -192,4 +193,12 @@ test.each([
     nodeId: 'n3',
     isFit,
   });
+});
+
+test('a replica that has not been polled yet is not fit', () => {
+  const raft = { peers: [peer('n1', true), peer('n3', true)], leaderId: nodeId('n3') };
+
+  expect(view({ kind: 'undecided' }, raft).replicas).toMatchObject([
+    { nodeId: 'n1', isFit: false },
+  ]);
 });

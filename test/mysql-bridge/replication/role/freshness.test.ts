@@ -158,3 +158,29 @@ test('a new replica has caught up once it is nearly up to date, and later lag do
 
   expect(seen).toEqual([false, false, false, true, true, false]);
 });
+
+test('after a start, the lag is unknown until the replica has what was committed before', async () => {
+  const replica = new Replica();
+  await replica.pass(1000);
+  replica.commitIndex = 200_000;
+  replica.freshness.roleChanged({ kind: 'undecided' });
+  replica.freshness.roleChanged({ kind: 'replica' });
+
+  await replica.pass(4000);
+  expect(replica.freshness.lagMs).toBeNull();
+
+  replica.appliedIndex = 200_000;
+  await replica.pass(500);
+  expect(replica.freshness.lagMs).toBe(0);
+});
+
+test('a primary that becomes a replica without a restart knows its lag at once', async () => {
+  const replica = new Replica();
+  replica.freshness.roleChanged({ kind: 'primary', term: 2 });
+  replica.commitIndex = null;
+  replica.freshness.roleChanged({ kind: 'replica' });
+
+  await replica.pass(1500);
+
+  expect(replica.freshness.lagMs).toBe(1000);
+});
