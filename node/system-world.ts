@@ -59,6 +59,7 @@ export function systemWorld(clock: Clock): World {
     findHalfOpenCallers,
     dialPort,
     directoryFormat: { read: formatOf, raise: raiseFormat },
+    freeBytes: freeBytesOf,
     diskUse: async (directory) => ({
       freeBytes: await leastFreeBytes(directory),
       logBytes: await bytesBelow(dataPath(directory, 'log')),

@@ -1,9 +1,12 @@
+import { RepeatedCheck } from '../base/failing-checks.ts';
+import { endOnAssertion } from '../base/fatal.ts';
 import { witnessRole } from '../cluster/status/cluster-summary.ts';
 import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
 import { MemberHolds, witnessHold } from '../mysql-bridge/replication/snapshot/core/log-holds.ts';
 import type { LogHold } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { logIndex } from '../raft/core/types.ts';
+import { dataPath } from './directory/layout.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type ControlPlane, NodeShell } from './shell.ts';
@@ -70,7 +73,11 @@ class Witness {
       }),
     );
     const { pollMs } = { ...snapshotLimits(config), ...world.sizes?.snapshots };
-    this.#control.watch.subscribeEvery(pollMs, (cluster) => this.#compact(cluster));
+    const check = new RepeatedCheck('the compaction of the log', pollMs, shell);
+    const measure = (): Promise<number> => world.freeBytes(dataPath(config.dataDirectory, 'log'));
+    this.#control.watch.subscribeEvery(pollMs, (cluster) => {
+      check.run(async () => this.#compact(cluster, await measure())).catch(endOnAssertion);
+    });
   }
 
   async open(): Promise<void> {
@@ -88,10 +95,11 @@ class Witness {
   }
 
   /** Drops the part of the log that no member can need from this witness any more. */
-  #compact(cluster: ClusterStatus): void {
-    const { raft } = this.#consensus;
+  async #compact(cluster: ClusterStatus, freeBytes: number): Promise<void> {
+    const { raft, store } = this.#consensus;
+    const disk = { freeBytes, logBytes: await store.bytesAfter(0) };
     const peers = snapshotPeers(cluster, raft.status);
-    this.#logHold = witnessHold(peers, this.#holds.observe(peers, raft.status));
+    this.#logHold = witnessHold(peers, this.#holds.observe(peers, raft.status), disk);
     raft.compact(logIndex(this.#logHold.index));
   }
 

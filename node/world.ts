@@ -99,6 +99,7 @@ export interface World {
     read(dataDirectory: string): number;
     raise(dataDirectory: string, format: number): Promise<void>;
   };
+  freeBytes(directory: string): Promise<number>;
   /** Measures the node's disk usage and the free space. */
   diskUse?(dataDirectory: string): Promise<DiskUse>;
   /** Without it the backups that run as commands are forgotten at a restart. */

@@ -94,6 +94,28 @@ test('no client gets an OK for a commit that a shutdown releases while the main 
   );
 });
 
+test('only a witness with a small disk drops entries that the servers keep, and no write is lost', async () => {
+  const kinds = ['power-cut', 'lose-node', 'transfer'];
+  const faults = kinds.map((kind, at) => ({
+    atMs: 2_000 + 7_000 * at,
+    kind,
+    pick: 0,
+    forMs: 4_000,
+  }));
+  const compactions = async (hasSmallDisks: number): Promise<number> => {
+    const knobs = { hasWitness: 1, hasSmallDisks, snapshotEveryBytes: 1e9 };
+    const report = await clusterScenario.run(
+      { scenario: 'cluster', seed: 1, nodeCount: 3, faultyMs: 25_000, knobs, faults },
+      new Trace({ linesMax: 0, level: 'important' }),
+    );
+    expect(report.violation).toBeNull();
+    return report.counts['compactions'] ?? 0;
+  };
+
+  expect(await compactions(0)).toBe(0);
+  expect(await compactions(1)).toBeGreaterThan(0);
+});
+
 test('any node accepts a switchover, forwards it to the leader, and reports the truth (N11)', async () => {
   await expectInSomeRun(
     {

@@ -4,7 +4,7 @@ import { membersMax } from '../../node/config/member-issues.ts';
 import { joined } from '../local/kept-settings.ts';
 import { defaultBasePort, localPorts } from '../local/local-cluster.ts';
 import { firstSettings } from './first-settings.ts';
-import type { NodeSizes } from './sizing.ts';
+import { type NodeSizes, redoLogFor } from './sizing.ts';
 
 /** A `node.yaml` as a record. */
 export type HostSettings = Readonly<Record<string, unknown>>;
@@ -84,17 +84,29 @@ export function withFirstSizes(settings: HostSettings, sizes: NodeSizes): HostSe
 /**
  * Sizes a joining host for itself. A size that differs from what `init` chooses on the inviting
  * host was set on purpose, and stays. So does a field that is absent, because version 0.2.0 and
- * earlier reject `redoLogMiB`. Pure.
+ * earlier reject `redoLogMiB`. A redo log that `init` may have computed, with another memory or
+ * disk than that host has now, is limited by this host's disk. Pure.
  */
 export function resizedSettings(
   settings: HostSettings,
-  sizes: { readonly there: NodeSizes; readonly here: NodeSizes },
+  sizes: {
+    readonly there: NodeSizes;
+    readonly here: NodeSizes;
+    readonly diskBytes?: number | null;
+  },
 ): HostSettings {
   const written = { ...recordOf(settings['mysql']), ...recordOf(settings['proxy']) };
   const chosen = Object.entries(sizes.here).filter(
     ([field]) => written[field] === sizes.there[field as keyof NodeSizes],
   );
-  return withSizes(settings, Object.fromEntries(chosen));
+  const { bufferPoolMiB, redoLogMiB } = written;
+  const isComputed =
+    typeof redoLogMiB === 'number' && redoLogMiB <= redoLogFor(Number(bufferPoolMiB), null);
+  const fittingMiB = redoLogFor(Number.POSITIVE_INFINITY, sizes.diskBytes ?? null);
+  return withSizes(settings, {
+    ...(isComputed && { redoLogMiB: Math.min(redoLogMiB, fittingMiB) }),
+    ...Object.fromEntries(chosen),
+  });
 }
 
 /** The name that the password file of an entry of `accounts.others` gets on a joining host. */

@@ -165,8 +165,9 @@ async function settingsOfThisHost(
   const lacksStaging = there.snapshots.directory !== null && !existsSync(there.snapshots.directory);
   const settings = joinedSettings(welcome.settings, { node: id, listenHost, lacksStaging });
   if (welcome.sizes === undefined) return settings;
-  const here = sizesFor(readCapacity(configOf(settings, configFile).dataDirectory));
-  return resizedSettings(settings, { there: welcome.sizes, here });
+  const capacity = readCapacity(configOf(settings, configFile).dataDirectory);
+  const { diskBytes } = capacity;
+  return resizedSettings(settings, { there: welcome.sizes, here: sizesFor(capacity), diskBytes });
 }
 
 /** The one member that has an address of this machine. Pure. */

@@ -259,6 +259,7 @@ export function nodeSettingsOf(plan: RunPlan): NodeSettings {
     snapshots: snapshotsOf(plan),
     format: directoryFormats[knobOf(plan, 'isUpgraded') === 1 ? 'newest' : 'withJournal'],
     hasSmallDisks: hasSmallDisks(plan),
+    hasSmallWitness: knobOf(plan, 'hasSmallDisks') === 1,
     diesWithParent: knobOf(plan, 'isOrphaning') === 0,
     probeTimeoutMs: 2_000,
     diskTimeoutMs: 5_000,

@@ -66,6 +66,8 @@ export interface NodeSettings {
   readonly format: number;
   /** No disk has space for a second copy of the data. */
   readonly hasSmallDisks: boolean;
+  /** A witness has no space for more of the log than the other members need. */
+  readonly hasSmallWitness: boolean;
   readonly diesWithParent: boolean;
   readonly probeTimeoutMs: number;
   readonly diskTimeoutMs: number;
@@ -135,6 +137,7 @@ export function simWorld(options: SimWorldOptions): World {
     keepMembers: (_, { members }) => options.declaration?.keep(members),
     secretCheck: () => Promise.resolve(''),
     exists: () => mysqld.program !== null,
+    freeBytes: () => Promise.resolve(settings.hasSmallWitness ? 0 : Number.MAX_SAFE_INTEGER),
     directoryFormat: {
       read: () => snapshotDisk.format ?? settings.format,
       raise: (_, format) =>

@@ -70,6 +70,18 @@ test('a joining host chooses its own sizes, and keeps those that a person has se
   expect(resizedSettings(plain, sizes)).toEqual(plain);
 });
 
+test("a redo log that was computed for `init --memory` is limited by the joining host's disk", () => {
+  const small = { ...host(32), diskBytes: 20 * gibibyte };
+  const sizes = { there: sizesFor(host(128)), here: sizesFor(small), diskBytes: small.diskBytes };
+  const first = sizesFor(host(32));
+  const joinedWith = (redoLogMiB: number) =>
+    resizedSettings(withSizes(plain, { ...first, redoLogMiB }), sizes);
+
+  expect(first.redoLogMiB).toBeGreaterThan(2000);
+  expect(joinedWith(first.redoLogMiB)).toEqual(withSizes(plain, { ...first, redoLogMiB: 384 }));
+  expect(joinedWith(10_000)).toEqual(withSizes(plain, { ...first, redoLogMiB: 10_000 }));
+});
+
 test.each<[string, string, Record<string, string>, number]>([
   ['a container with cgroup v2', '0::/', { 'memory.max': '4096\n' }, 4096],
   [

@@ -209,18 +209,22 @@ export function oldestHold(facts: {
 
 /**
  * The hold on a witness's log. A witness has no snapshot, and its log may be the only second copy
- * of an entry, so no byte limit applies. It drops only entries that every member has received, and
- * that the servers have compacted too.
+ * of an entry, so it keeps whatever a member lacks. It also keeps what the servers keep, but only
+ * while that leaves half of its own space free: their limits follow their own disks.
  */
-export function witnessHold(peers: readonly SnapshotPeer[], claims: readonly LogHold[]): LogHold {
+export function witnessHold(
+  peers: readonly SnapshotPeer[],
+  claims: readonly LogHold[],
+  disk: { readonly logBytes: number; readonly freeBytes: number },
+): LogHold {
   const logs = peers.flatMap(({ id, reported }) =>
     reported === null || reported.mysqlVersion === ''
       ? []
       : [{ by: `the log of ${id}`, index: reported.firstIndex - 1 }],
   );
-  return logs.length === 0
-    ? { by: 'members that are away', index: 0 }
-    : oldestOf([...logs, ...claims.map(({ by, index }) => ({ by, index }))]);
+  if (logs.length === 0) return { by: 'members that are away', index: 0 };
+  const needed = claims.map(({ by, index }) => ({ by, index }));
+  return oldestOf(disk.logBytes < disk.freeBytes ? [...logs, ...needed] : needed);
 }
 
 function oldestOf(holds: readonly LogHold[]): LogHold {

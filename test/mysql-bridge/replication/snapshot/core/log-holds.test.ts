@@ -202,13 +202,27 @@ test.each([
   ).toMatchObject({ index });
 });
 
-test('a witness keeps what a member that is away lacks, however far the others have compacted', () => {
+const [ample, short] = [
+  { logBytes: 100, freeBytes: 101 },
+  { logBytes: 100, freeBytes: 99 },
+];
+
+test.each([ample, short])('a witness with %j keeps what a member that is away lacks', (disk) => {
   const holds = new MemberHolds();
   holds.observe([reportingPeer('n2', 40)], log);
   const peers = [reportingPeer('n1', 900, {}, { firstIndex: 800 }), ...away];
 
-  expect(witnessHold(peers, holds.observe(peers, log))).toEqual({
+  expect(witnessHold(peers, holds.observe(peers, log), disk)).toEqual({
     by: 'n2, which is away',
     index: 40,
   });
+});
+
+test('a witness keeps what the servers keep for a consumer only while half of its space is free', () => {
+  const peers = [900, 850].map((index, at) =>
+    reportingPeer(`n${at + 1}`, index, {}, { firstIndex: 11 }),
+  );
+  const claims = new MemberHolds().observe(peers, log);
+
+  expect([ample, short].map((disk) => witnessHold(peers, claims, disk).index)).toEqual([10, 850]);
 });
