@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/errors.ts';
 import { givenIdentity, readClientAuthorities } from '../identity/tls-identity.ts';
-import { secretFileFaults } from './secret-files.ts';
+import { readSecrets, secretFileFaults } from './secret-files.ts';
 
 /** Why files that `node.yaml` names cannot be used, and what to do. */
 export interface FileFaults {
@@ -44,7 +44,11 @@ export function fileFaults(
     absolute(one?.passwordFile),
   );
   const checks = [
-    ...secrets.map((path) => () => secretFileFaults(path, 'secret')),
+    ...secrets.map((path) => () => {
+      // A start also reads the previous secret, if there is one.
+      readSecrets(path);
+      return secretFileFaults(path, 'secret');
+    }),
     ...[...new Set(passwords)]
       .filter((path) => !secrets.includes(path))
       .map((path) => () => secretFileFaults(path, 'password')),

@@ -161,6 +161,9 @@ export function givenIdentity(
   const key = readPem('tls.keyFile', files.keyFile, read);
   try {
     createSecureContext({ cert: certificate, key });
+    // That call accepts a key of another type than the certificate's.
+    if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)))
+      throw new Error('the key does not belong to the certificate');
   } catch (cause) {
     const message = `tls.certificateFile ${files.certificateFile} and tls.keyFile ${files.keyFile} cannot be used together: ${messageOf(cause)}`;
     throw new FatalError('CONFIG_INVALID', message, { cause });
@@ -198,7 +201,9 @@ export function identityFiles({ clientAuthorityFile, tls }: NodeConfig): readonl
 
 function readPem(field: string, path: string, read: ReadFile): string {
   try {
-    return read(path).bytes.toString();
+    const text = read(path).bytes.toString();
+    if (text.trim() === '') throw new Error(`${path} is empty`);
+    return text;
   } catch (cause) {
     throw new FatalError('CONFIG_INVALID', `cannot read ${field}: ${messageOf(cause)}`, { cause });
   }

@@ -1,7 +1,9 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkConfig } from '../../cli/check-config.ts';
+import { clusterAuthority, tlsIdentity } from '../../node/identity/tls-identity.ts';
 import type { Terminal } from '../../tools/text/terminal.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -58,6 +60,43 @@ test('a valid node.yaml is confirmed in one line, and no file is created', async
     'cluster.secret',
     'node.yaml',
   ]);
+});
+
+const identity = tlsIdentity(
+  { node: 'n1', tls: null, members: [] },
+  await clusterAuthority('secret', 'shop-2026'),
+);
+const rsaKey = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({
+  type: 'pkcs8',
+  format: 'pem',
+});
+const ownTls = { tls: { certificateFile: 'own.pem', keyFile: 'own.key' } };
+
+test.each<[string, string, string, (path: string) => object]>([
+  ['an empty certificate', 'own.pem', '', () => ownTls],
+  ['an empty key', 'own.key', '', () => ownTls],
+  ['a key of another type than the certificate', 'own.key', String(rsaKey), () => ownTls],
+  ['an empty authority', 'ca.pem', '', () => ({ clientAuthorityFile: 'ca.pem' })],
+  ['an empty previous secret', 'cluster.secret.old', '', () => ({})],
+  ['an empty backup key', 'key', '', (keyFile) => ({ backup: { target: 's3://b/p', keyFile } })],
+  ['a file as the backup target', 'file', '', (target) => ({ backup: { target } })],
+  [
+    'a file as the directory of proofs',
+    'file',
+    '',
+    (proveIn) => ({ backup: { target: 's3://b/p', proveIn } }),
+  ],
+  ['a file above the snapshots', 'file', '', (path) => ({ snapshots: { directory: `${path}/a` } })],
+])('%s is refused with the name of the file', async (_what, name, text, settings) => {
+  write('own.pem', identity.certificate);
+  write('own.key', identity.key);
+  await check({ ...valid, ...ownTls, backup: { target: join(directory.path, 'new/backup') } });
+  const path = write(name, text);
+
+  await expect(check({ ...valid, ...settings(path) })).rejects.toMatchObject({
+    code: 'CONFIG_INVALID',
+    message: expect.stringContaining(path),
+  });
 });
 
 test('an option that cannot change on existing data is refused by name', async () => {

@@ -1,3 +1,4 @@
+import { accessSync, constants } from 'node:fs';
 import { dirname } from 'node:path';
 import { SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -13,12 +14,15 @@ import { newAddressKey } from '../../mysql-bridge/replication/server/process/cli
 import { validateNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { fileFaults } from '../../node/config/named-files.ts';
+import { readExactPassword } from '../../node/config/secret-files.ts';
 import { checkDataDirectory, isClaimed } from '../../node/directory/data-directory.ts';
 import { dataPath } from '../../node/directory/layout.ts';
+import { isWitness } from '../../node/wiring/raft-wiring.ts';
 import { extraOptions } from '../../node/wiring/server-options.ts';
 import { findPresentMySql, locateMySql, terminalLogger } from '../install/locate-mysql.ts';
 import { confinementAdvice, confinementOf } from '../install/packaged-server.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { nearestExisting } from './host-facts.ts';
 
 /** An option must be safe for the oldest version of MySQL, and for every later one. */
 const versions: readonly MySqlVersion[] = [
@@ -55,6 +59,7 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
   const { clusterId, node, dataDirectory, mysql } = config;
   const checks = [
     () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
+    ...pathChecks(config),
     ...Object.entries(mysql.options).flatMap(([name, value]) =>
       versions.map((version) => () => checkOption(name, String(value), version)),
     ),
@@ -71,6 +76,32 @@ async function startFaults(config: NodeConfig, terminal: Terminal): Promise<read
     }
   }
   return [...found];
+}
+
+/** Checks for the paths that a node first uses when it writes, perhaps long after its start. */
+function pathChecks(config: NodeConfig): readonly (() => unknown)[] {
+  const { backup = null, snapshots = null } = isWitness(config) ? {} : config;
+  const directories = Object.entries({
+    dataDirectory: config.dataDirectory,
+    'snapshots.directory': snapshots?.directory,
+    'backup.target': backup?.target.startsWith('/') ? backup.target : null,
+    'backup.proveIn': backup?.proveIn,
+  });
+  const keyFile = backup?.keyFile;
+  return [
+    ...directories.flatMap(([field, path]) => (path ? () => checkWritable(field, path) : [])),
+    ...(keyFile ? [() => readExactPassword(keyFile)] : []),
+  ];
+}
+
+/** A directory that does not exist must have an ancestor in which it can be created. */
+function checkWritable(field: string, path: string): void {
+  try {
+    // The slash makes the call fail for anything but a directory.
+    accessSync(`${nearestExisting(path)}/`, constants.W_OK | constants.X_OK);
+  } catch (cause) {
+    throw new Error(`${field} ${path} is not a writable directory: ${messageOf(cause)}`, { cause });
+  }
 }
 
 /** The faults of the allowed options that only the data directory and mysqld can reveal. */

@@ -75,7 +75,7 @@ async function readMySql(mysqld: string): Promise<MySqlFact> {
 }
 
 /** The directory itself or, if it does not exist yet, its nearest existing ancestor. */
-function nearestExisting(directory: string): string {
+export function nearestExisting(directory: string): string {
   return existsSync(directory) ? directory : nearestExisting(dirname(directory));
 }
 
