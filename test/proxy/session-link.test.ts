@@ -53,7 +53,7 @@ test.each([1, 3, Infinity])(
   },
 );
 
-test('a paused reader makes its sender wait after one window', async () => {
+test('a paused reader makes its sender wait after one window, within the 1 MiB of a session', async () => {
   const { sender, receiver } = await linkedPair();
   receiver.once('data', () => receiver.pause());
   const piece = new Uint8Array(16 * 1024);
@@ -61,6 +61,8 @@ test('a paused reader makes its sender wait after one window', async () => {
   for (; written < 2 * windowBytes && sender.write(piece); written += piece.length)
     await setImmediate();
   expect(written).toBeLessThan(1.1 * windowBytes);
+  // The buffers of a stopped session's sockets take almost 0.4 MiB more.
+  expect(written / 2 ** 20).toBeLessThan(0.6);
   receiver.resume();
   await once(sender, 'drain');
 });

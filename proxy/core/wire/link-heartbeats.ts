@@ -11,8 +11,11 @@
 /** The ALPN name of such a connection. Its data is that of `framedLinkProtocol`. */
 export const heartbeatLinkProtocol = 'binraft-session/3';
 export const heartbeatMs = 1000;
-/** A node stops writing while the other one's session has this much to read. */
-export const windowBytes: number = 2 * 1024 * 1024;
+/**
+ * A node stops writing while the other one's session has this much to read. That is half of the
+ * 1 MiB that a session may cost, and more than the 256 KiB for which version 0.5.0 gives credit.
+ */
+export const windowBytes: number = 512 * 1024;
 
 /** TCP can double an outage, and one of two thirds of the limit must be only a pause. */
 const outageFactor = 1.5;
