@@ -186,14 +186,11 @@ function mysqlStatus(facts: StatusFacts): MySqlStatus {
   // A server with these faults still serves what it can, and may be the only one.
   const faults = [status.repair.damage, status.repeatedCrashes].filter((fault) => fault !== null);
   const all = [...complaints, ...faults];
-  const health = status.isStopping ? 'down' : healthOf(status, all, raft.status);
-  // Up to version 0.5.0, other nodes take an unknown lag for 0, and go by the health alone.
-  const isUnmeasured = health === 'ok' && lagMs === null;
   return {
     role: status.isStopping ? 'stopping' : status.state.kind,
     reason: status.reason,
     since: new Date(status.sinceMs).toISOString(),
-    health: isUnmeasured ? 'starting' : health,
+    health: status.isStopping ? 'down' : healthOf({ ...status, lagMs }, all, raft.status),
     complaints: all,
     isSuspect: status.mayBeDamaged,
     dataState: status.dataState,
@@ -248,10 +245,15 @@ export function canServe(
 
 /**
  * `starting` is a state that ends by itself. A removed node is `down` instead, because it never
- * learns the commit index that its MySQL needs to start.
+ * learns the commit index that its MySQL needs to start. A replica is `starting` until it knows its
+ * lag, because nodes up to version 0.5.0 would take that for 0, and send it readers.
  */
 export function healthOf(
-  { state, isAppAccountReady }: Pick<BridgeStatus, 'isAppAccountReady' | 'state'>,
+  {
+    state,
+    isAppAccountReady,
+    lagMs,
+  }: Pick<BridgeStatus, 'isAppAccountReady' | 'state'> & Partial<Pick<Freshness, 'lagMs'>>,
   complaints: readonly string[],
   raft: Pick<RaftStatus, 'leaderId' | 'isRemoved'>,
 ): MySqlStatus['health'] {
@@ -259,7 +261,7 @@ export function healthOf(
     case 'primary':
     case 'replica':
       if (complaints.length > 0 || raft.leaderId === null) return 'degraded';
-      return state.kind === 'primary' && !isAppAccountReady ? 'starting' : 'ok';
+      return (state.kind === 'primary' ? isAppAccountReady : lagMs !== null) ? 'ok' : 'starting';
     case 'fencing':
     case 'backing-off':
     case 'condemning':

@@ -95,7 +95,7 @@ async function logIn(): Promise<Connection> {
 
 /** Opens silent connections to each port of the node. */
 async function connectEverywhere(count: number): Promise<readonly Socket[]> {
-  const { mysql: _mysql, mysqlAdmin: _admin, raft: _raft, ...ports } = nodes.ports('n1');
+  const { mysql: _mysql, mysqlAdmin: _admin, ...ports } = nodes.ports('n1');
   const sockets = Object.values(ports).flatMap((port) =>
     Array.from({ length: count }, () =>
       connect(port, '127.0.0.1')

@@ -17,6 +17,14 @@ test('a replica is healthy while it has a leader and no complaints', () => {
   ).toBe('degraded');
 });
 
+test('a replica is starting until it has measured its lag', () => {
+  const healths = [null, 40_000].map((lagMs) =>
+    healthOf({ state: replica, isAppAccountReady: false, lagMs }, [], following),
+  );
+
+  expect(healths).toEqual(['starting', 'ok']);
+});
+
 test('a server that waits for the commit index is starting, or down if its node was removed', () => {
   expect(healthOf({ state: undecided, isAppAccountReady: false }, [], alone)).toBe('starting');
   expect(healthOf({ state: undecided, isAppAccountReady: false }, ['removed'], removed)).toBe(
