@@ -60,9 +60,9 @@ test('a paused reader makes its sender wait after one window, within the 1 MiB o
   let written = 0;
   for (; written < 2 * windowBytes && sender.write(piece); written += piece.length)
     await setImmediate();
-  expect(written).toBeLessThan(1.1 * windowBytes);
-  // The buffers of a stopped session's sockets take almost 0.4 MiB more.
-  expect(written / 2 ** 20).toBeLessThan(0.6);
+  // The stream at each end buffers 64 KiB. The sockets of a session take the rest of its 1 MiB.
+  expect(written).toBeLessThanOrEqual(windowBytes + 128 * 1024);
+  expect(written).toBeLessThanOrEqual(640 * 1024);
   receiver.resume();
   await once(sender, 'drain');
 });
