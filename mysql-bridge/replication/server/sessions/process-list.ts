@@ -2,9 +2,9 @@ import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
 
 /**
- * The only source of the sessions' states that always works. From MySQL 9 on, any query of the
- * table in `information_schema` fails with error 3854 while a running statement has an emoji or a
- * binary value. `performance_schema` has states only with statistics, and never shows `Killed`.
+ * The only source of the sessions' states that always works. Any query of the table in
+ * `information_schema` can fail with error 3854 while a running statement has an emoji or a binary
+ * value. `performance_schema` has states only with statistics, and never shows `Killed`.
  */
 export const processListSql = 'SHOW PROCESSLIST';
 
