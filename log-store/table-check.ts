@@ -1,6 +1,7 @@
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { BytesError } from '../base/bytes.ts';
+import { withDescriptor } from '../base/descriptors.ts';
 import { codeOf } from '../base/errors.ts';
 import { type LogIndex, logIndex } from '../raft/core/types.ts';
 import { logStoreCorrupt } from './errors.ts';
@@ -66,7 +67,7 @@ export async function checkTable(
 
 /** Lists the tables, newest first, because the newest hold the end of the log. */
 async function tablesOf(directory: string): Promise<string[]> {
-  const names = await readdir(directory).catch((thrown: unknown) => {
+  const names = await withDescriptor(() => readdir(directory)).catch((thrown: unknown) => {
     if (codeOf(thrown) === 'ENOENT') return [];
     throw thrown;
   });
@@ -203,7 +204,7 @@ async function readExactly(file: FileHandle, offset: number, length: number): Pr
 
 async function openIfThere(path: string): Promise<FileHandle | null> {
   try {
-    return await open(path, 'r');
+    return await withDescriptor(() => open(path, 'r'));
   } catch (thrown) {
     if (codeOf(thrown) === 'ENOENT') return null;
     throw thrown;

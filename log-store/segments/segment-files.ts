@@ -1,5 +1,6 @@
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { withDescriptor } from '../../base/descriptors.ts';
 import { syncDirectory } from '../../base/durable-files.ts';
 import { codeOf } from '../../base/errors.ts';
 import { logStoreCorrupt } from '../errors.ts';
@@ -28,7 +29,9 @@ export class SegmentFiles {
 
   /** Returns the numbers of the segment files, in ascending order. */
   async numbers(): Promise<number[]> {
-    const names = await readdir(this.#directory).catch(refuseIfGone(this.#directory));
+    const names = await withDescriptor(() => readdir(this.#directory)).catch(
+      refuseIfGone(this.#directory),
+    );
     return names
       .filter((name) => namePattern.test(name))
       .map((name) => Number.parseInt(name, 10))
@@ -42,7 +45,7 @@ export class SegmentFiles {
 
   async read(number: number, start: number, end: number): Promise<Buffer> {
     const path = this.pathOf(number);
-    await using file = await open(path, 'r').catch(refuseIfGone(path));
+    await using file = await withDescriptor(() => open(path, 'r')).catch(refuseIfGone(path));
     const bytes = Buffer.allocUnsafeSlow(end - start);
     for (let done = 0; done < bytes.length; ) {
       const { bytesRead } = await file.read(bytes, done, bytes.length - done, start + done);
@@ -54,7 +57,7 @@ export class SegmentFiles {
 
   /** Durably replaces damaged bytes. */
   async overwrite(number: number, start: number, bytes: Uint8Array): Promise<void> {
-    await using file = await open(this.pathOf(number), 'r+');
+    await using file = await withDescriptor(() => open(this.pathOf(number), 'r+'));
     for (let done = 0; done < bytes.length; )
       done += (await file.write(bytes, done, bytes.length - done, start + done)).bytesWritten;
     await file.datasync();
@@ -62,7 +65,7 @@ export class SegmentFiles {
 
   /** Durably removes what a failed write has left after the first `bytes`. */
   async truncate(number: number, bytes: number): Promise<void> {
-    await using file = await open(this.pathOf(number), 'r+');
+    await using file = await withDescriptor(() => open(this.pathOf(number), 'r+'));
     await file.truncate(bytes);
     await file.sync();
   }

@@ -3,6 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { totalLength } from '../../base/bytes.ts';
+import { withDescriptor } from '../../base/descriptors.ts';
 import { syncDirectory } from '../../base/durable-files.ts';
 import type { Done } from '../accepted-log.ts';
 
@@ -43,12 +44,11 @@ export class SegmentWriter {
     path: string,
     { isEmpty }: { readonly isEmpty: boolean },
   ): Promise<SegmentWriter> {
-    const file = await open(
-      path,
+    const flags =
       constants.O_WRONLY |
-        constants.O_DSYNC |
-        (isEmpty ? constants.O_CREAT | constants.O_TRUNC : 0),
-    );
+      constants.O_DSYNC |
+      (isEmpty ? constants.O_CREAT | constants.O_TRUNC : 0);
+    const file = await withDescriptor(() => open(path, flags));
     try {
       if (isEmpty) await syncDirectory(dirname(path));
       return new SegmentWriter(path, file, (await file.stat()).size);
@@ -92,7 +92,7 @@ export class SegmentWriter {
    * receive the error that a batch has to get.
    */
   async #preallocate(): Promise<void> {
-    await using file = await open(this.#path, constants.O_WRONLY);
+    await using file = await withDescriptor(() => open(this.#path, constants.O_WRONLY));
     const writes = Array.from({ length: preallocatedBytes / zeros.length }, (_, at) =>
       promisify(writeAll)(file, [zeros], this.#size + at * zeros.length),
     );

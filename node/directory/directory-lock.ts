@@ -16,7 +16,7 @@ export function acquireDirectoryLock(
   const name = createHash('sha256').update(realpathSync(directory)).digest('hex').slice(0, 32);
   const { promise, resolve, reject } = Promise.withResolvers<Server>();
   const server = createServer((socket) => socket.destroy());
-  server.once('error', (cause) => {
+  server.on('error', (cause) => {
     if (codeOf(cause) !== 'EADDRINUSE') return reject(cause);
     return reject(new FatalError('DATA_IN_USE', message, { cause }));
   });

@@ -1,5 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
+import { closeIfInReserve } from '../../base/descriptors.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { addressText } from '../../base/host.ts';
@@ -124,6 +125,7 @@ export class InboundServer {
   }
 
   #connected(socket: Socket): void {
+    if (closeIfInReserve(socket, 'node')) return;
     this.#pending.add(socket);
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
