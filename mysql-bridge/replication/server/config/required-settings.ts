@@ -155,6 +155,8 @@ const all: readonly RequiredSetting[] = [
   exactly('skip_name_resolve', 'ON'),
   // Remembers who turned a session's binlog off (H10).
   exactly('performance_schema', 'ON'),
+  // Otherwise SHOW PROCESSLIST lacks the states that the node reads.
+  exactly('performance_schema_show_processlist', 'OFF'),
 ];
 
 /** The settings that this version has and must have. */

@@ -74,6 +74,8 @@ const appliedByNode: readonly string[] = [
 const trackedList = 'session_track_system_variables';
 /** A maximum would also limit the node's dump, which must outlast any stall of the node. */
 const dumpTimeoutMax = /maximum_.*net_write_timeout$/;
+/** Releases up to 0.5.0 accepted this option, so it is left out instead of being refused. */
+const ignored = 'performance_schema_show_processlist';
 const withoutValue: readonly string[] = ['core_file', 'skip_host_cache', 'skip_stack_trace'];
 
 /** Throws FatalError MYSQL_SETTING_UNSAFE for an option that would break a guarantee. */
@@ -85,7 +87,7 @@ export function userOptions(
   const chosen = chosenOptions(options);
   return Object.entries(options).flatMap(([name, value]): readonly Option[] => {
     const plain = plainName(name);
-    if (appliedByNode.includes(plain)) return [];
+    if (appliedByNode.includes(plain) || plain === ignored) return [];
     const setting = required.find((candidate) => candidate.name === plain);
     if (setting !== undefined) return [[plain, requiredValue(setting, name, value)]];
     if (isSetAlready(plain, value)) return [];

@@ -158,6 +158,7 @@ test.for([
   ['innodb_flush_method', 'O_DIRECT', 'O_DIRECT'],
   ['innodb_checksum_algorithm', 'strict_innodb', 'strict_innodb'],
   ['net_write_timeout', '1', '1'],
+  ['performance_schema_show_processlist', 'ON', 'OFF'],
   ['mysqlx', '0', undefined],
   ['skip_mysqlx', '', undefined],
 ] as const)('option %s = %j removes no guard, and is accepted', ([name, value, written]) => {
