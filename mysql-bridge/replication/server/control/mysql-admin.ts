@@ -54,6 +54,7 @@ import {
 import type { ServerAdmin, SourceAddress } from './server-admin.ts';
 import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
 import { stopReplica } from './stop-replica.ts';
+import { waitForGtids } from './wait-for-gtids.ts';
 
 export interface MySqlAdminOptions {
   readonly adminPort: number;
@@ -80,8 +81,6 @@ const followTimeoutMs = scaledDeadline(30_000);
 const holdingsTimeoutMs = scaledDeadline(60_000);
 /** STOP REPLICA waits for the current transaction, which may be an ALTER TABLE of hours. */
 const stopTimeoutMs = scaledDeadline(60_000);
-/** Extra time after a server-side timeout, for the response to arrive. */
-const answerGraceMs = scaledDeadline(1_000);
 /**
  * In effect no timeout, which would replace the connection. A shutdown can overlook a connection
  * that is made just as it begins.
@@ -517,18 +516,6 @@ async function kill(connection: SqlConnection, sql: string): Promise<void> {
     const isGone = thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownThread;
     if (!isGone) throw thrown;
   }
-}
-
-async function waitForGtids(
-  connection: SqlConnection,
-  gtidSet: string,
-  timeoutMs: number,
-): Promise<boolean> {
-  const [row] = await connection.query('SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?) AS is_late', {
-    values: [gtidSet, timeoutMs / 1000],
-    timeoutMs: timeoutMs + answerGraceMs,
-  });
-  return textOf(row, 'is_late') === '0';
 }
 
 function formatEach(faults: readonly SettingFault[]): readonly string[] {

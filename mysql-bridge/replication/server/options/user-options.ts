@@ -93,12 +93,15 @@ export function userOptions(
     if (isSetAlready(plain, value)) return [];
     checkOrdinary(name, value, required);
     if (isComponentOption(plain, chosen)) return [];
-    if (plain === trackedList) return [[plain, withTrackedVariables(value)]];
-    if (plain === 'sql_mode') return [[plain, value.replace(/\bANSI\b/i, ansiModes)]];
-    return [
-      [spelledName(name), withoutValue.includes(plain) && isSwitchedOn(value) ? null : value],
-    ];
+    return [asWritten(name, value)];
   });
+}
+
+function asWritten(name: string, value: string): Option {
+  const plain = plainName(name);
+  if (plain === trackedList) return [plain, withTrackedVariables(value)];
+  if (plain === 'sql_mode') return [plain, value.replace(/\bANSI\b/i, ansiModes)];
+  return [spelledName(name), withoutValue.includes(plain) && isSwitchedOn(value) ? null : value];
 }
 
 /** A reserved option that asks for the node's own value. */
