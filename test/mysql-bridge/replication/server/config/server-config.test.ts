@@ -329,7 +329,7 @@ test('the redo log is sized by the option that the version knows, and only if as
       ...parsed(
         serverConfig({ ...optionsWith({}, version), tuning: { ...defaultTuning, ...tuning } }),
       ),
-    ].filter(([name]) => /^innodb_(?:redo_)?log_/.test(name));
+    ].filter(([name]) => /^innodb_(?:redo_)?log_(?!checksums)/.test(name));
   expect(redoOf(newest, { redoLogBytes: 2048 })).toEqual([['innodb_redo_log_capacity', '2048']]);
   expect(redoOf(oldest, { redoLogBytes: 2048 })).toEqual([['innodb_log_file_size', '1024']]);
   expect(redoOf(newest, {})).toEqual([]);
