@@ -4,6 +4,7 @@ import {
   type MovedSchemas,
 } from '../../../mysql-bridge/replication/consumers/way-back.ts';
 import { quotedAccount } from '../core/accounts.ts';
+import { listSessions } from '../process-list.ts';
 import { listEvents, setEvents } from './events.ts';
 import { forClusterOnly, type RunSql } from './sql.ts';
 
@@ -87,12 +88,9 @@ export async function listSchemas(run: RunSql, condition = 'TRUE'): Promise<read
 
 async function endSessions(run: RunSql, { accounts, schemas }: ClusterFence): Promise<void> {
   const users = accounts.map((name) => name.slice(0, name.lastIndexOf('@')));
-  const sessions = await run(
-    'SELECT id AS id, user AS user, db AS db FROM information_schema.processlist',
-  );
-  for (const { id, user, db } of sessions) {
+  for (const { id, user, db } of await listSessions(run)) {
     // The session may have ended by itself, or may belong to the node.
-    if (users.includes(String(user)) || schemas.some((name) => name === db))
+    if (users.includes(user) || schemas.some((name) => name === db))
       await run(`KILL ${id}`).catch(() => undefined);
   }
 }

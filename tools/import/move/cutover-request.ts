@@ -4,6 +4,7 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { readAllowedSenders } from '../../../mysql-bridge/replication/settings/request-senders.ts';
 import type { Terminal } from '../../text/terminal.ts';
 import { ImportError, type ImportErrorCode } from '../errors.ts';
+import { listSessions } from '../process-list.ts';
 import { requestTable } from './move-record.ts';
 import { literal, type RunSql, readValue } from './sql.ts';
 import type { WayBackSsl } from './way-back-channel.ts';
@@ -52,11 +53,10 @@ export async function holdCommandLock(run: RunSql): Promise<void> {
  * nobody holds it, as after a failover.
  */
 async function isAskedByAdministrator(run: RunSql): Promise<boolean | null> {
-  const ofOwnUser = await run(
-    `SELECT 1 FROM information_schema.processlist WHERE id = IS_USED_LOCK(${commandLock})
-     AND CAST(user AS BINARY) = (SELECT user FROM information_schema.processlist WHERE id = CONNECTION_ID())`,
-  );
-  if (ofOwnUser.length > 0) return true;
+  const [ids] = await run(`SELECT IS_USED_LOCK(${commandLock}) AS holder, CONNECTION_ID() AS own`);
+  const users = new Map((await listSessions(run)).map(({ id, user }) => [id, user]));
+  const ownUser = users.get(Number(ids?.['own']));
+  if (ownUser !== undefined && users.get(Number(ids?.['holder'])) === ownUser) return true;
   const [holder] = await run(
     `SELECT processlist_user AS user, processlist_host AS host FROM performance_schema.threads
      WHERE processlist_id = IS_USED_LOCK(${commandLock})`,

@@ -12,6 +12,7 @@ import {
   type SourceClient,
 } from '../login-obstacles.ts';
 import type { OldServer } from '../old-server.ts';
+import { listSessions } from '../process-list.ts';
 import { readRetainedHashes } from '../retained-passwords.ts';
 import { ownPasswordsOf } from '../target.ts';
 import type { FollowingOptions } from './following.ts';
@@ -108,13 +109,14 @@ async function readSessions(server: OldServer): Promise<Rows | null> {
   if (threads.length > 0) return threads;
   // Like the whole process list, this table needs the privilege PROCESS.
   const probe = await server
-    .query('SELECT 1 FROM information_schema.innodb_trx LIMIT 1')
+    .query('SELECT 1 FROM information_schema.innodb_metrics LIMIT 1')
     .catch(() => null);
   if (probe === null) return null;
-  const listed =
-    await server.query(`SELECT user AS user, host AS host, db AS db FROM information_schema.processlist
-    WHERE command IN ('Sleep', 'Query', 'Execute') AND user <> 'system user'`);
-  return listed.map((row) => ({ ...row, host: String(row['host']).replace(/:\d+$/, '') }));
+  return (await listSessions((sql) => server.query(sql)))
+    .filter(
+      ({ command, user }) => /^(?:Sleep|Query|Execute)$/.test(command) && user !== 'system user',
+    )
+    .map(({ user, host, db }) => ({ user, host, db }));
 }
 
 async function clientsOf(rows: Rows, server: OldServer): Promise<readonly SourceClient[]> {

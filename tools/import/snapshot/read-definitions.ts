@@ -14,12 +14,14 @@ import {
 } from '../core/stored-definition.ts';
 import { TableDefinition } from '../core/table-definition.ts';
 import { ImportError } from '../errors.ts';
-import type { NamedTextRow, SnapshotSession } from './snapshot-session.ts';
+import { type NamedTextRow, refusalNumber, type SnapshotSession } from './snapshot-session.ts';
 
 // Reads the definitions of schemas, with queries that MySQL 5.7 to 9 and MariaDB all understand.
 
 /** The errors for a schema, table, routine, view, trigger or event that has just been dropped. */
 export const droppedErrors: readonly number[] = [1049, 1146, 1305, 1347, 1360, 1539];
+/** MySQL 5.7 can store a view with a name that it then refuses to read. */
+const invalidText = 1300;
 
 /** Each query lists one kind of objects. Further columns are properties. */
 const listings = [
@@ -74,7 +76,12 @@ export async function showCreate(
   object: StoredDefinition,
 ): Promise<StoredDefinition | null> {
   const show = `SHOW CREATE ${object.kind} ${tableSql(object)}`;
-  const [row] = (await session.askUnless(droppedErrors, show, 'latin1')) ?? [];
+  const rows = await session.askUnless(droppedErrors, show, 'latin1').catch((cause: unknown) => {
+    if (refusalNumber(cause) !== invalidText) throw cause;
+    const message = `${session.name} cannot open ${labelOf(object)}, because a name in it is not valid text; drop it at the source`;
+    throw new ImportError('IMPORT_SOURCE_FAILED', message, cause);
+  });
+  const [row] = rows ?? [];
   if (row === undefined) return null;
   const sql = row[`create ${object.kind}`] ?? row['sql original statement'];
   if (sql === undefined) {
