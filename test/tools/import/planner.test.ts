@@ -91,6 +91,29 @@ test('a table of another engine or server comes with what InnoDB and MySQL have'
   expect(notes).toHaveLength(4);
 });
 
+test.each([
+  [
+    'CREATE TABLE t (a INT) /*!50100 TABLESPACE `x` */ COMMENT "a"',
+    'CREATE TABLE t (a INT) /*!50100 */ COMMENT "a"',
+  ],
+  [
+    'CREATE TABLE t (a INT) PARTITION BY HASH (a) (PARTITION p TABLESPACE = innodb_system, PARTITION q)',
+    'CREATE TABLE t (a INT) PARTITION BY HASH (a) (PARTITION p, PARTITION q)',
+  ],
+  [
+    'ALTER TABLE t ADD tablespace INT, TABLESPACE x',
+    'ALTER TABLE t ADD tablespace INT, TABLESPACE innodb_file_per_table',
+  ],
+  [
+    'ALTER TABLE t ADD PARTITION (PARTITION r TABLESPACE = x)',
+    'ALTER TABLE t ADD PARTITION (PARTITION r TABLESPACE = innodb_file_per_table)',
+  ],
+])('a table leaves its shared tablespace: %s', (given, sent) => {
+  const { script, notes } = planned(`USE shop; ${given};`);
+  expect(script.at(-1)).toBe(sent);
+  expect(notes).toEqual([expect.stringContaining('a file of its own')]);
+});
+
 test('rows of what cannot come are left out with it, and each reason is told once', () => {
   const { sql, missing } = planned(`USE shop;
     CREATE TABLE \`s\` (a INT\n) ENGINE=InnoDB SEQUENCE=1; INSERT INTO \`s\` VALUES (1);

@@ -25,6 +25,8 @@ const textForTypes: ReadonlyMap<string, string> = new Map([
 const largeType = /(?:text|blob)$|^(?:json|geometry|point|linestring|polygon)$/;
 const currentTime = /^(?:current_timestamp|now|localtime|localtimestamp)$/;
 const keyWords = /^(?:primary|unique|key|index|fulltext|spatial|foreign|check|constraint)$/;
+/** In these parts of an ALTER TABLE, `tablespace` is a name. */
+const changeOfColumns = /^(?:add|alter|change|drop|modify|order|rename) (?!partition$)/;
 const ariaOption = /^(?:page_checksum|transactional|insert_method)$/;
 const myisamOption = /^(?:row_format|key_block_size|pack_keys|delay_key_write)$/;
 
@@ -134,6 +136,7 @@ export class TableDefinition {
     }
     if (this.#sql.word(0) === 'create')
       for (const at of this.#sql.topLevel(this.options)) this.#adaptOption(at, engine !== null);
+    for (const at of this.#tablespaceTokens()) this.#leaveTablespace(at);
     return { refusal: null, notes: [...this.#notes] };
   }
 
@@ -213,6 +216,26 @@ export class TableDefinition {
       .filter((at) =>
         isCreate ? !/^(?:innodb)?$/i.test(sql.name(at)) : otherEngine.test(sql.name(at)),
       );
+  }
+
+  /** The indexes of the TABLESPACE options. Each partition may have one. */
+  #tablespaceTokens(): readonly number[] {
+    const sql = this.#sql;
+    return sql
+      .items(this.options)
+      .filter(({ from }) => !changeOfColumns.test(`${sql.word(from)} ${sql.word(from + 1)}`))
+      .flatMap(({ from, to }) => Array.from({ length: to - from }, (_, index) => from + index))
+      .filter((at) => sql.word(at) === 'tablespace' && sql.name(this.#valueAt(at)) !== '');
+  }
+
+  /** No account of a cluster may create a general tablespace. */
+  #leaveTablespace(at: number): void {
+    const sql = this.#sql;
+    const value = this.#valueAt(at);
+    if (/^innodb_(?:file_per_table|temporary)$/.test(sql.name(value))) return;
+    if (sql.word(0) === 'create') sql.remove({ from: at, to: value + 1 });
+    else sql.replace(value, 'innodb_file_per_table');
+    this.#notes.add('stored in a file of its own instead of a shared tablespace');
   }
 
   /** The index of an option's value; the equals sign is optional. */
