@@ -79,14 +79,18 @@ export class PageScanner {
     const found: DamagedPage[] = [];
     while (format !== null && rest.length >= format.bytes) {
       const page = rest.subarray(0, format.bytes);
-      if (isDamagedPage(page, this.#nextPage, format))
-        found.push({ file: this.#file, page: this.#nextPage });
+      if (this.#isDamaged(page, format)) found.push({ file: this.#file, page: this.#nextPage });
       else this.#trackUse(page, format);
       this.#nextPage += 1;
       rest = rest.subarray(format.bytes);
     }
     this.#partial = Buffer.from(rest);
     return found[0]?.page === 0 ? this.#stop(found.slice(0, 1)) : found;
+  }
+
+  #isDamaged(page: Buffer, format: PageFormat): boolean {
+    const number = this.#nextPage;
+    return !this.#use?.isDoublewrite(number) && isDamagedPage(page, number, format);
   }
 
   #trackUse(page: Buffer, format: PageFormat): void {

@@ -12,7 +12,10 @@ export const pagesPerByte = 4;
 /** Lower states mean that the extent is not initialised, or is free. */
 const firstUsedState = 2;
 const systemSpace = 0;
-/** These extents of the system tablespace are reserved for a doublewrite buffer, and stay empty. */
+/**
+ * Before MySQL 8.0.20, these extents of the system tablespace were the doublewrite buffer. They keep
+ * its last copies of other pages through every upgrade, and are empty in newer servers.
+ */
 const doublewriteExtents: readonly number[] = [1, 2];
 
 export function spaceIdOf(firstPage: Buffer): number {
@@ -54,6 +57,12 @@ export class PageUse {
       this.#descriptors = { number, page: plainPageOf(Buffer.from(page)) };
   }
 
+  /** Whether the page is reserved, so that InnoDB never reads it as a page of this tablespace. */
+  isDoublewrite(number: number): boolean {
+    const extent = Math.floor(number / this.#format.extentPages);
+    return this.space === systemSpace && doublewriteExtents.includes(extent);
+  }
+
   /** False also if the descriptor page is not the one that was observed last. */
   isInUse(number: number): boolean {
     const { extentPages } = this.#format;
@@ -62,8 +71,7 @@ export class PageUse {
     if (number === first) return true;
     const page = this.#descriptors?.number === first ? this.#descriptors.page : null;
     const extent = Math.floor(number / extentPages);
-    if (page === null || (this.space === systemSpace && doublewriteExtents.includes(extent)))
-      return false;
+    if (page === null || this.isDoublewrite(number)) return false;
     const descriptorBytes = descriptor.bitmap + extentPages / pagesPerByte;
     const at = descriptorsOffset + (extent - first / extentPages) * descriptorBytes;
     const bit = 2 * (number % extentPages);
