@@ -119,7 +119,7 @@ describe.each([...sourceSeries, 'of the cluster'] as const)('MySQL %s', (series)
   else
     test('an adoption has no objection', async () => {
       const findings = new FindingList();
-      await findObjections(server, { files: null, options: {} }, findings);
+      await findObjections(server, {}, findings);
       expect(findings.all).toEqual([]);
     });
 

@@ -28,10 +28,14 @@ export interface AdoptionState {
   readonly next: AdoptionStep;
 }
 
+/** An adoption whose copy the user has removed begins again. */
 export async function readAdoption(dataDirectory: string): Promise<AdoptionState | null> {
   const path = dataPath(dataDirectory, 'adoption');
   if (!(await exists(path))) return null;
-  return decodeChecked(await readFile(path, 'utf8')) as AdoptionState;
+  const state = decodeChecked(await readFile(path, 'utf8')) as AdoptionState;
+  const hasCopy =
+    state.next.step === 'found' || (await exists(dataPath(dataDirectory, 'restoring')));
+  return hasCopy ? state : null;
 }
 
 export async function writeAdoption(dataDirectory: string, state: AdoptionState): Promise<void> {

@@ -5,21 +5,21 @@ import { ownAddresses } from '../../base/own-addresses.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { AppAccount } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
 import { dataDirectoryOf } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
-import { chosenOptions } from '../../mysql-bridge/replication/server/options/option-names.ts';
 import { verifyClone } from '../../mysql-bridge/replication/snapshot/write-copy.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { isClaimed } from '../../node/directory/data-directory.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { deriveUuid } from '../../node/identity/secrets.ts';
-import { extraOptions } from '../../node/wiring/server-options.ts';
 import { importedAccounts } from '../import/core/accounts.ts';
 import { FindingList } from '../import/core/findings.ts';
 import { hostFindings } from '../import/login-obstacles.ts';
+import { moveSystemEvents } from '../import/move/events.ts';
 import { importProgress } from '../import/progress.ts';
 import type { ImportReport } from '../import/report.ts';
 import { installFounder } from '../restore/found-cluster.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type AdoptionState, type AdoptionStep, writeAdoption } from './adoption-state.ts';
+import { computingOptions } from './computing-settings.ts';
 import { convertAccounts, type FailedStep } from './convert-accounts.ts';
 import {
   type ConversionPlan,
@@ -31,6 +31,7 @@ import {
 import { isLinked, unlinkDataFiles } from './data-files.ts';
 import { dataOptions, withoutDefaults } from './data-options.ts';
 import { AdoptError, adoptRefused } from './errors.ts';
+import { rebuildFulltext } from './fulltext-indexes.ts';
 import type { PrivateServerOptions } from './private-server.ts';
 import { removeServerState } from './server-state.ts';
 import type { AdoptingHost, CopyOrigin, PhysicalSource } from './source.ts';
@@ -126,9 +127,7 @@ export class Adoption {
     await recoverCopy(this.#server, findings);
     this.#parts.report.findings(findings.all, 'Cannot be adopted');
     if (findings.missingCount > 0)
-      throw adoptRefused(
-        'the copy has problems that the check did not see. Fix the source, and run the same command again',
-      );
+      throw adoptRefused('the copy has the problems above, which the check did not see');
   }
 
   async #convert(origin: CopyOrigin, earlier: ConversionPlan | null): Promise<AdoptionResult> {
@@ -148,13 +147,19 @@ export class Adoption {
     terminal.line('… converting accounts and stored programs');
     await removeServerState((sql) => server.query(sql));
     const failed = await convertAccounts(server, plan, { own, clock: host.clock }, findings);
+    await moveSystemEvents((sql) => server.query(sql), plan.zone ?? null);
     if (failed.length > 0)
       await replaceFile(dataPath(config.dataDirectory, 'notAdopted'), scriptOf(failed));
     const names = importedAccounts(plan.accounts, host.ownAccounts).map(({ name }) => name);
     const hosts = hostFindings(names, config.mysql.clientAddresses ? 'any' : ownAddresses());
     report.findings([...findings.all, ...hosts], 'Not adopted');
+    for (const one of plan.fulltext ?? []) {
+      terminal.line(`… building the full-text indexes of ${one.table.schema}.${one.table.name}`);
+      await rebuildFulltext((sql) => server.query(sql), one);
+    }
     terminal.line('… recording the position');
-    await recordAdoption(server, plan, { ...host, uuid: origin.uuid, gtids: this.#gtids });
+    const { upstream } = this.#state.survey;
+    await recordAdoption(server, plan, { ...host, ...origin, upstream, gtids: this.#gtids });
     await copy.stop();
     const missing = failed.map(({ what, why }) => ({ kind: 'missing', what, why }) as const);
     return { step: 'found', position: plan.position, missing };
@@ -174,10 +179,15 @@ export class Adoption {
     return result;
   }
 
-  /** A refused copy is removed, unless it is the only one. */
+  /** A whole copy is never removed. The links of a take-over are, while the source has the files. */
   async #explain(thrown: unknown): Promise<unknown> {
     const isOnlyCopy = !(await this.#isSourceWhole());
     if (codeOf(thrown) === 'ADOPT_REFUSED' && !isOnlyCopy) {
+      if (!this.#state.isTakenOver && this.#state.next.step !== 'copy')
+        return adoptRefused(
+          `${messageOf(thrown)}. The copy is kept in ${this.#directory}. When the source is fixed, remove that directory, and run the same command again`,
+          thrown,
+        );
       await this.#record({ step: 'copy' });
       await rm(this.#directory, { recursive: true, force: true });
       await rm(dataPath(this.#parts.config.dataDirectory, 'adoption'));
@@ -212,8 +222,11 @@ export class Adoption {
   }
 
   get #server(): PrivateServerOptions {
-    const { config, host } = this.#parts;
-    const configured = dataOptions(chosenOptions(extraOptions(config)));
+    const { host } = this.#parts;
+    const configured = {
+      ...dataOptions(host.clusterOptions),
+      ...computingOptions(host.clusterOptions),
+    };
     const options = withoutDefaults({ ...configured, ...this.#state.survey.options });
     return { ...host, directory: this.#directory, options };
   }

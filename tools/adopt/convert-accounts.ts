@@ -4,6 +4,7 @@ import {
   type AppAccount,
   ensureAppAccount,
 } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
+import { ownSessionSettings } from '../../mysql-bridge/replication/server/connection/session-settings.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import { readClusterAccounts } from '../import/cluster-accounts.ts';
@@ -17,6 +18,7 @@ import { type OldAccount, planAccounts } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { permissiveSettingsSql } from '../import/core/stored-definition.ts';
 import { OldServer } from '../import/old-server.ts';
+import { keepOnlyAccounts } from './orphaned-privileges.ts';
 import type { ProgramChange } from './stored-programs.ts';
 
 // Gives a copy the accounts of a new cluster, and then imports the source's as its administrator.
@@ -34,7 +36,7 @@ export interface AccountConversion {
 export type ConversionStep = Pick<ProgramChange, 'what' | 'statements'>;
 export type FailedStep = ConversionStep & { readonly why: string };
 
-const mysqlUsers = ["'mysql.sys'", "'mysql.session'", "'mysql.infoschema'"];
+const mysqlUsers = ['mysql.sys', 'mysql.session', 'mysql.infoschema'];
 
 /** It can be repeated after any interruption. The first of `own` is the administrator. */
 export async function convertAccounts(
@@ -54,6 +56,7 @@ export async function convertAccounts(
 
   const [{ user, password }] = own;
   const administrator = closers.use(await OldServer.open({ ...copy.address, user, password }));
+  await administrator.query(ownSessionSettings);
   const cluster = {
     ...(await readClusterAccounts({ run: (sql) => administrator.query(sql) }, [])),
     objects: new Set(objects),
@@ -85,13 +88,12 @@ export async function convertAccounts(
 
 /** `root` and the node's account have been created anew when the server started. */
 async function dropAccounts(copy: OldServer): Promise<void> {
-  const kept = `Host = 'localhost' AND User IN ('root', '${internalUser}', ${mysqlUsers})`;
-  const rows = await copy.query(
-    `SELECT CONCAT(QUOTE(User), '@', QUOTE(Host)) AS name FROM mysql.user WHERE NOT (${kept})`,
-  );
-  for (const { name } of rows) await copy.query(`DROP USER IF EXISTS ${name}`);
+  const kept = ['root', internalUser, ...mysqlUsers].map((user) => `${user}@localhost`);
+  await keepOnlyAccounts((sql) => copy.query(sql), kept);
+  // Those that MySQL 5.7 has created still have a plugin that newer servers do not load.
+  const closed = 'IDENTIFIED WITH caching_sha2_password BY RANDOM PASSWORD ACCOUNT LOCK';
   for (const user of mysqlUsers)
-    await copy.query(`ALTER USER IF EXISTS ${user}@localhost ACCOUNT LOCK`);
+    await copy.query(`ALTER USER IF EXISTS '${user}'@localhost ${closed}`);
 }
 
 async function runSteps(

@@ -8,20 +8,22 @@ import {
   rootPasswordName,
   writeSecret,
 } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
+import { absentFrom } from '../../mysql-bridge/replication/server/innodb/missing-tablespaces.ts';
 import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import { loadTimeZones } from '../../node/time-zones.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import { importedAccounts } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import type { SourcePosition } from '../import/core/source-position.ts';
-import { ImportRecord } from '../import/import-record.ts';
+import { type AdoptedCopy, ImportRecord } from '../import/import-record.ts';
 import { accountDigests, unlockedAccounts } from '../import/move/move-accounts.ts';
 import { executedGtids, type RunSql } from '../import/move/sql.ts';
 import type { OldServer } from '../import/old-server.ts';
 import { listObjects } from '../import/stored-objects.ts';
 import type { AccountConversion } from './convert-accounts.ts';
 import { copyPosition } from './copy-position.ts';
-import { findObjections } from './objections.ts';
+import { type FulltextRebuild, planFulltextRebuild } from './fulltext-indexes.ts';
+import { findObjections, refuseMissing } from './objections.ts';
 import {
   type PrivateServer,
   type PrivateServerOptions,
@@ -29,6 +31,7 @@ import {
 } from './private-server.ts';
 import { emptyServerTables } from './server-state.ts';
 import type { AdoptingHost, CopyOrigin, PhysicalSource, SourceSurvey } from './source.ts';
+import { recoveryFlags } from './source-binlog.ts';
 import { isStrayProgram, planPrograms } from './stored-programs.ts';
 
 // Turns the copy of a plain server into the data of a node.
@@ -37,6 +40,17 @@ import { isStrayProgram, planPrograms } from './stored-programs.ts';
 export interface ConversionPlan extends AccountConversion {
   readonly schemas: readonly string[];
   readonly position: SourcePosition | null;
+  /** The zone of the source's host, if events need it. Version 0.5.0 stored no optional field. */
+  readonly zone?: string | null;
+  readonly fulltext?: readonly FulltextRebuild[];
+}
+
+interface KnownFacts {
+  readonly source: PhysicalSource;
+  readonly host: AdoptingHost;
+  readonly survey: SourceSurvey;
+  readonly origin: CopyOrigin;
+  readonly loadsZones: boolean;
 }
 
 /**
@@ -47,10 +61,13 @@ export async function recoverCopy(
   server: PrivateServerOptions,
   findings: FindingList,
 ): Promise<void> {
-  await using started = await startPrivateServer(server, ['--skip-grant-tables']);
   const files = dataDirectoryOf(server.directory);
-  await findObjections(started.server, { files, options: server.options }, findings);
-  await emptyServerTables((sql) => started.server.query(sql));
+  const flags = ['--skip-grant-tables', ...(await recoveryFlags(files))];
+  await using started = await startPrivateServer(server, flags);
+  const run: RunSql = (sql) => started.server.query(sql);
+  const tablespaces = await findObjections(started.server, server.options, findings);
+  refuseMissing(await absentFrom(files, tablespaces), findings);
+  if (findings.missingCount === 0) await emptyServerTables(run);
   await started.stop();
 }
 
@@ -78,24 +95,13 @@ export async function openCopy(server: PrivateServerOptions): Promise<PrivateSer
 
 export async function planConversion(
   copy: OldServer,
-  known: {
-    readonly source: PhysicalSource;
-    readonly host: AdoptingHost;
-    readonly survey: SourceSurvey;
-    readonly origin: CopyOrigin;
-    readonly loadsZones: boolean;
-  },
+  known: KnownFacts,
   findings: FindingList,
 ): Promise<ConversionPlan> {
-  const { source, host, survey, origin } = known;
+  const { host, survey, origin } = known;
   const run: RunSql = (sql) => copy.query(sql);
   const [schemas, accounts] = [await copy.schemas(), await copy.accounts()];
   const kept = importedAccounts(accounts, host.ownAccounts).map(({ name }) => name);
-  const systemZone = async (): Promise<string | null> => {
-    // Without the tables the zone stays unknown, which the plan notes.
-    if (known.loadsZones) await loadZones(copy, host).catch(() => undefined);
-    return await source.systemZone(run);
-  };
   const definers = new Set([...host.ownAccounts, ...kept]);
   const [cloned] = await run(
     "SELECT binlog_file AS file, binlog_position AS position FROM performance_schema.clone_status WHERE binlog_file <> ''",
@@ -107,11 +113,34 @@ export async function planConversion(
   return {
     schemas,
     accounts,
-    programs: await planPrograms(copy, { definers, systemZone }, findings),
+    fulltext: await Array.fromAsync(survey.rebuilt ?? [], (one) => planFulltextRebuild(run, one)),
+    programs: await planPrograms(copy, definers),
+    zone: await zoneOfEvents(copy, known, findings),
     objects: objects.map(({ label }) => label.toLowerCase()),
     patternSchemas: survey.hasLiteralGrants ? undefined : schemas,
     position: copyPosition(origin, { lastCommit, executed: await executedGtids(run) }),
   };
+}
+
+async function zoneOfEvents(
+  copy: OldServer,
+  { source, host, loadsZones }: KnownFacts,
+  findings: FindingList,
+): Promise<string | null> {
+  const events = await copy.query(
+    `SELECT CONCAT('event ', event_schema, '.', event_name) AS label FROM information_schema.events
+     WHERE time_zone = 'SYSTEM' AND event_schema NOT IN ('mysql', 'sys')`,
+  );
+  if (events.length === 0) return null;
+  // Without the tables the zone stays unknown.
+  if (loadsZones) await loadZones(copy, host).catch(() => undefined);
+  const zone = await source.systemZone((sql) => copy.query(sql));
+  for (const { label } of zone === null ? events : [])
+    findings.note(
+      String(label),
+      "its time zone SYSTEM is UTC in a cluster; a move gives it the zone of the source's host, and without one, create the event again in that zone",
+    );
+  return zone;
 }
 
 async function loadZones(
@@ -129,8 +158,7 @@ async function loadZones(
 export async function recordAdoption(
   copy: OldServer,
   { schemas, accounts, position }: ConversionPlan,
-  known: {
-    readonly uuid: string;
+  known: Pick<AdoptedCopy, 'uuid' | 'writer' | 'upstream'> & {
     readonly ownAccounts: ReadonlySet<string>;
     readonly gtids: GtidSet;
   },
@@ -142,6 +170,8 @@ export async function recordAdoption(
       schemas,
       position,
       uuid: known.uuid,
+      writer: known.writer,
+      upstream: known.upstream,
       accounts: kept.map(({ name }) => name),
       unlockedAccounts: unlockedAccounts(kept),
       accountDigests: accountDigests(accounts),

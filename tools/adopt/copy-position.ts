@@ -9,7 +9,7 @@ import type { CopyOrigin } from './source.ts';
  * `lastCommit` and `executed` are what a server on the copy reports. Pure.
  */
 export function copyPosition(
-  { position: earliest, clone }: CopyOrigin,
+  { position: earliest, clone, writer }: CopyOrigin,
   {
     lastCommit,
     executed,
@@ -22,7 +22,9 @@ export function copyPosition(
   const all = executed.union(GtidSet.parse(earliest?.gtids ?? '')).toString();
   // A clone lacks the GTIDs of statements that changed nothing, such as a DROP TABLE IF EXISTS.
   // They must not be applied after later ones, so a set with gaps cannot say where to go on.
-  const gtids = all === '' || /:(?!1\b)\d/.test(all) ? null : all;
+  // With its binlog, a copy has all GTIDs of the source, whose own set may have gaps.
+  const mayLackSome = writer === undefined && /:(?!1\b)\d/.test(all);
+  const gtids = all === '' || mayLackSome ? null : all;
   return position === null && gtids === null ? null : { file: '', position: 0, ...position, gtids };
 }
 

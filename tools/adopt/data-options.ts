@@ -5,6 +5,7 @@ import { chosenOptions } from '../../mysql-bridge/replication/server/options/opt
 import { inDigits } from '../../mysql-bridge/replication/server/options/option-values.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import type { MySqlOptions } from '../restore/restore-options.ts';
+import { inOneDirectory } from './source-layout.ts';
 
 // An import builds files and indexes anew, under the cluster's options. Adopted ones were built
 // under the source's, so the cluster must have those. Pure.
@@ -25,7 +26,7 @@ const defaults: MySqlOptions = {
 
 /** Those of these settings on which stored data depends. */
 export function dataOptions(settings: Iterable<readonly [string, string]>): MySqlOptions {
-  return Object.fromEntries([...settings].filter(([name]) => Object.hasOwn(defaults, name)));
+  return inOneDirectory([...settings].filter(([name]) => Object.hasOwn(defaults, name)));
 }
 
 export function withoutDefaults(options: MySqlOptions): MySqlOptions {

@@ -1,15 +1,19 @@
+import { normalize } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { ownSessionSettings } from '../../mysql-bridge/replication/server/connection/session-settings.ts';
 import { canClone } from '../../mysql-bridge/replication/snapshot/core/data-versions.ts';
 import { grantablePrivileges } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { checkFollowable, checkLoggedFully } from '../import/follow/check-source.ts';
-import { findSystemZone } from '../import/follow/system-zone.ts';
+import { findFixedOffset, findSystemZone } from '../import/follow/system-zone.ts';
 import { nameOf, OldServer, type OldServerAddress } from '../import/old-server.ts';
 import { checkRetention } from '../import/source-checks.ts';
-import { cloneSource } from './clone-source.ts';
+import { readSourceSettings } from '../import/source-settings.ts';
+import { cloneSource, rehearseClone } from './clone-source.ts';
 import { dataOptions } from './data-options.ts';
 import { physicalSeconds } from './estimate.ts';
+import { refuseMissing } from './objections.ts';
+import { checkBuild, percona } from './server-build.ts';
 import { notePersisted } from './server-state.ts';
 import type { AdoptingHost, PhysicalSource, SourceSurvey } from './source.ts';
 import { surveyServer } from './survey-server.ts';
@@ -24,6 +28,11 @@ export function liveSource(address: OldServerAddress, host: AdoptingHost): Physi
     name: nameOf(address),
     method: 'CLONE',
     check: (findings) => checkLiveSource(address, host, findings),
+    rehearse: () => rehearseClone(address, host),
+    settings: async () => {
+      using server = await OldServer.open(address);
+      return await readSourceSettings(server);
+    },
     copy: (target, _survey, onBytes) => cloneSource(address, host, { target, onBytes }),
     systemZone: async (run) => {
       using server = await OldServer.open(address);
@@ -34,9 +43,10 @@ export function liveSource(address: OldServerAddress, host: AdoptingHost): Physi
 
 async function checkLiveSource(
   address: OldServerAddress,
-  { installation, ownAccounts, mebibytesPerSecond }: AdoptingHost,
+  host: AdoptingHost,
   findings: FindingList,
 ): Promise<SourceSurvey | null> {
+  const { installation, mebibytesPerSecond } = host;
   using server = await OldServer.open(address);
   if (server.isMariaDb || !canClone(server.version, installation.version))
     findings.refuse(
@@ -47,11 +57,23 @@ async function checkLiveSource(
   await server.query(ownSessionSettings);
   const variables = await server.variables();
   checkCloneable(address, variables, findings);
+  await checkBuild(percona.test(variables.get('version_comment') ?? ''), installation, findings);
   if (!(await checkAccount(server, findings))) return null;
   const options = dataOptions(variables);
   const hasLiteralGrants = variables.get('partial_revokes') === 'ON';
-  const known = { files: null, options, hasLiteralGrants, ownAccounts };
-  const survey = await surveyServer(server, known, findings);
+  const zone = (await findFixedOffset(server)) ?? variables.get('time_zone') ?? '';
+  const settings = new Map([...variables, ['default_time_zone', zone]]);
+  const known = { ...host, options, settings, hasLiteralGrants };
+  const { tablespaces, ...survey } = await surveyServer(server, known, findings);
+  // CLONE would leave such a table out without a warning.
+  const unopened = await server.query(
+    'SELECT file_name AS file FROM information_schema.files WHERE extent_size IS NULL',
+  );
+  const lacking = new Set(unopened.map(({ file }) => normalize(String(file))));
+  refuseMissing(
+    tablespaces.filter(({ file }) => lacking.has(normalize(file))),
+    findings,
+  );
   const persisted = await server.query(
     'SELECT variable_name AS name FROM performance_schema.persisted_variables',
   );

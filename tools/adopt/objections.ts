@@ -1,16 +1,16 @@
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
-import { absentFrom } from '../../mysql-bridge/replication/server/innodb/missing-tablespaces.ts';
+import type { Tablespace } from '../../mysql-bridge/replication/server/innodb/missing-tablespaces.ts';
 import { wireText } from '../import/cluster-connection.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema, objectLabel } from '../import/core/statement-target.ts';
 import type { OldServer } from '../import/old-server.ts';
 import { throughProxy } from '../import/through-proxy.ts';
 import type { MySqlOptions } from '../restore/restore-options.ts';
+import { encryptedFlag } from './innodb-state.ts';
 
 // What a cluster cannot have, and a copy of files cannot leave out. The queries read only the data
 // dictionary, so they also work on a server that lacks the files of its tables.
 
-export const encryptedFlag: number = 1 << 13;
 export const encryptedText = `it is encrypted, and a cluster has no keyring; at the source, alter it with ENCRYPTION = 'N'`;
 
 /** Each query lists objects, as `kind`, `owner` and `name`. */
@@ -58,12 +58,12 @@ const definitionListings: readonly string[] = [
    FROM information_schema.check_constraints`,
 ];
 
-/** `files` is the directory that must have all tables; null if it is on another host. */
+/** Returns the tablespaces of tables that must have a file in the data directory. */
 export async function findObjections(
   server: OldServer,
-  { files, options }: { readonly files: string | null; readonly options: MySqlOptions },
+  options: MySqlOptions,
   findings: FindingList,
-): Promise<void> {
+): Promise<readonly Tablespace[]> {
   for (const [listing, why] of rules)
     for (const { kind, owner, name } of await server.query(`SELECT ${listing}`))
       findings.refuse(`${kind} ${owner}${name ? `.${name}` : ''}`, why);
@@ -72,21 +72,29 @@ export async function findObjections(
       `XA transaction ${JSON.stringify(String(data))}`,
       'it is prepared, and a cluster refuses XA; at the source, run XA COMMIT or XA ROLLBACK',
     );
-  await checkTablespaces(server, files, findings);
+  const tablespaces = await checkTablespaces(server, findings);
   await checkDefinitions(server, options, findings);
+  return tablespaces;
 
   /** At a running source, the missing privilege is an objection of its own. */
   function unlessDenied(thrown: unknown): [] {
-    if (files !== null || findings.missingCount === 0) throw thrown;
+    if (findings.missingCount === 0) throw thrown;
     return [];
   }
 }
 
+export function refuseMissing(tablespaces: readonly Tablespace[], findings: FindingList): void {
+  for (const { file } of tablespaces)
+    findings.refuse(
+      `file ${file}`,
+      'it is missing, discarded or empty; at the source, restore it or drop its table',
+    );
+}
+
 async function checkTablespaces(
   server: OldServer,
-  files: string | null,
   findings: FindingList,
-): Promise<void> {
+): Promise<readonly Tablespace[]> {
   const rows = await server.query(
     `SELECT CAST(space AS UNSIGNED) AS space, name AS name, path AS path, CAST(flag AS UNSIGNED) AS flags
      FROM information_schema.innodb_tablespaces_brief WHERE path LIKE '%.ibd'`,
@@ -104,11 +112,7 @@ async function checkTablespaces(
       );
     else inside.push({ space: Number(space), file: String(path) });
   }
-  for (const { file } of files === null ? [] : await absentFrom(files, inside))
-    findings.refuse(
-      `file ${file}`,
-      'it is missing, discarded or empty; at the source, restore it or drop its table',
-    );
+  return inside;
 }
 
 /** An import sends each definition through the proxy, so these must pass the same guard. */

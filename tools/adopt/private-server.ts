@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { exists } from '../../base/file-reader.ts';
+import { ownSessionSettings } from '../../mysql-bridge/replication/server/connection/session-settings.ts';
 import { dataDirectoryOf } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import { runAs } from '../../mysql-bridge/replication/server/machine.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
@@ -55,11 +56,12 @@ export interface PrivateServerOptions {
 /** Disposal kills the server. */
 export interface PrivateServer extends AsyncDisposable {
   readonly server: OldServer;
+  readonly logPath: string;
   /** Rejects unless the shutdown is clean. */
   stop(): Promise<void>;
 }
 
-/** Runs mysqld on a copy, with a socket that only this user can reach. */
+/** Runs mysqld on a copy, with a socket that only this user can reach. `flags` come last. */
 export async function startPrivateServer(
   options: PrivateServerOptions,
   flags: readonly string[],
@@ -104,10 +106,11 @@ export async function startPrivateServer(
   const connected = connect();
   const server = (await whileActive(connected, activity)) ? await connected : null;
   if (server === null) throw await failure('started');
-  closers.use(server);
+  await closers.use(server).query(`${ownSessionSettings}, SESSION sql_log_bin = OFF`);
   const kept = closers.move();
   return {
     server,
+    logPath,
     stop: async () => {
       server[Symbol.dispose]();
       child.kill('SIGTERM');

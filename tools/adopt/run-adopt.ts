@@ -2,22 +2,12 @@ import { existsSync } from 'node:fs';
 import { rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
-import { counted } from '../../base/counted.ts';
-import { messageOf } from '../../base/errors.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
-import { sizeText } from '../../base/size-text.ts';
-import { spanText } from '../../base/span-text.ts';
-import {
-  bytesBelow,
-  freeBytesOf,
-} from '../../mysql-bridge/replication/server/disk/data-directory.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import { chosenOptions } from '../../mysql-bridge/replication/server/options/option-names.ts';
 import { removeRecipientServer } from '../../mysql-bridge/replication/snapshot/recipient-server.ts';
-import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { dataPath } from '../../node/directory/layout.ts';
-import { extraOptions } from '../../node/wiring/server-options.ts';
-import { FindingList } from '../import/core/findings.ts';
 import type { OldServerAddress } from '../import/old-server.ts';
 import { ImportReport } from '../import/report.ts';
 import { type Founder, foundedLines, founderIn, readFounder } from '../restore/found-cluster.ts';
@@ -26,13 +16,13 @@ import { asTyped } from '../text/own-command.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { Adoption, type AdoptionParts, type AdoptionResult } from './adoption.ts';
 import { type AdoptionState, readAdoption } from './adoption-state.ts';
-import { checkDataOptions, withoutDefaults } from './data-options.ts';
+import { checkAdoption, neededOptions } from './check-adoption.ts';
+import { withoutDefaults } from './data-options.ts';
 import { checkApart, checkDestination, ownAccountNames, readOwnAccounts } from './destination.ts';
 import { type AdoptedDirectory, directorySource } from './directory-source.ts';
-import { AdoptError, adoptRefused } from './errors.ts';
-import { physicalSeconds } from './estimate.ts';
+import { AdoptError } from './errors.ts';
 import { liveSource } from './live-source.ts';
-import type { AdoptingHost, SourceSurvey } from './source.ts';
+import type { AdoptingHost } from './source.ts';
 
 export interface AdoptRequest extends Pick<AdoptingHost, 'given' | 'mebibytesPerSecond'> {
   readonly from: OldServerAddress | AdoptedDirectory;
@@ -52,8 +42,6 @@ type Parts = Omit<AdoptionParts, 'config' | 'own' | 'configure'>;
 
 /** Each object has to be fixed at the source, so the user needs all their names. */
 const objectionNamesMax = 1000;
-/** For the temporary server, the redo log, and the node's first start. */
-const spareBytes = 512 * 1024 * 1024;
 
 /** `binraft adopt`: checks the source, and founds a cluster on its files. */
 export async function runAdopt(request: AdoptRequest, shell: AdoptShell): Promise<void> {
@@ -62,15 +50,18 @@ export async function runAdopt(request: AdoptRequest, shell: AdoptShell): Promis
   const config = readFounder(into)?.config ?? null;
   if ('path' in from) checkApart(from.path, into, config);
   await using closers = new AsyncDisposableStack();
-  // This fails unless a check or a refusal has left the new directory empty.
-  if (!existsSync(into)) closers.defer(() => rmdir(into).catch(() => undefined));
-  makeDirectory(into);
+  const directory = config?.dataDirectory ?? into;
+  for (const path of [into, directory]) closers.use(ensureDirectory(path));
   const lock = await acquireDirectoryLock(into, 'adopt', `another binraft adopt uses ${into}`);
   closers.defer(() => void lock.close());
-  const scratch = join(into, 'adopt.tmp');
+  const scratch = join(directory, 'adopt.tmp');
   await removeRecipientServer(scratch, clock);
   const installation = await shell.findMySql(config?.mysql.mysqld ?? '');
-  const host = { ...request, installation, scratch, clock, ownAccounts: ownAccountNames(config) };
+  const host = {
+    ...{ ...request, installation, scratch, clock },
+    ownAccounts: ownAccountNames(config),
+    clusterOptions: chosenOptions({ ...config?.mysql.options, ...request.given }),
+  };
   const source = 'path' in from ? directorySource(from, host) : liveSource(from, host);
   const parts = { source, host, terminal, report: new ImportReport(terminal, objectionNamesMax) };
   const isTakenOver = 'path' in from && from.isTakenOver;
@@ -79,13 +70,20 @@ export async function runAdopt(request: AdoptRequest, shell: AdoptShell): Promis
   checkDestination(into, earlier, wanted);
   const resumed = earlier?.next.step === 'copy' ? null : earlier;
   if (resumed !== null) terminal.line(`An earlier run has fetched the files of ${source.name}.`);
-  const survey = resumed?.survey ?? (await check(parts, { config, into, isTakenOver }));
+  const survey = resumed?.survey ?? (await checkAdoption(parts, { config, directory }));
   if (request.isCheck) return terminal.line('The check is complete. Nothing was changed.');
   const state: AdoptionState = resumed ?? { ...wanted, survey, next: { step: 'copy' } };
   await adopt(request, parts, {
     state,
     keepsFiles: resumed !== null || continuesCopy(earlier, state),
   });
+}
+
+/** Disposal removes a new directory again if a check or a refusal has left it empty. */
+function ensureDirectory(path: string): AsyncDisposable | null {
+  const isNew = !existsSync(path);
+  makeDirectory(path);
+  return isNew ? { [Symbol.asyncDispose]: () => rmdir(path).catch(() => undefined) } : null;
 }
 
 /** The links of a take-over must never pass for copies. */
@@ -107,7 +105,7 @@ async function adopt(
   const own = readOwnAccounts(founder.config);
   makeDirectory(dataDirectory);
   if (!keepsFiles) await rm(dataPath(dataDirectory, 'restoring'), { recursive: true, force: true });
-  const options = withoutDefaults({ ...given, ...state.survey.options });
+  const options = withoutDefaults(neededOptions(given, state.survey));
   const configure = (): void => {
     for (const file of founder.configFiles) addOptionsTo(file, options);
   };
@@ -119,48 +117,6 @@ async function adopt(
     result,
     { founder, options, server: 'path' in from ? 'USER@HOST:PORT' : state.source },
     parts,
-  );
-}
-
-/** Prints what the adoption would do. Rejects after it has named all objections. */
-async function check(
-  { source, host, report }: Parts,
-  {
-    config,
-    into,
-    isTakenOver,
-  }: { readonly config: NodeConfig | null; readonly into: string; readonly isTakenOver: boolean },
-): Promise<SourceSurvey> {
-  const findings = new FindingList();
-  const survey = await source.check(findings).catch((thrown: unknown) => {
-    findings.refuse('the source', messageOf(thrown));
-    return null;
-  });
-  if (survey !== null) {
-    const { bytes, options } = survey;
-    const needed = { ...host.given, ...options };
-    for (const chosen of [host.given, config === null ? {} : extraOptions(config)])
-      checkDataOptions(needed, chosen, findings);
-    const directory = config?.dataDirectory ?? into;
-    const free =
-      (await freeBytesOf(directory)) + (await bytesBelow(dataPath(directory, 'restoring')));
-    const space = spareBytes + (isTakenOver ? 0 : bytes);
-    if (free < space)
-      findings.refuse(directory, `it has ${sizeText(free)} free, and needs ${sizeText(space)}`);
-    const time = spanText(1000 * physicalSeconds(bytes, host.mebibytesPerSecond));
-    report.field('Source', ...survey.description);
-    report.field('Schemas', survey.schemas.join(', ') || 'none');
-    report.field('Method', `${source.method} of ${sizeText(bytes)}, in about ${time}`);
-    report.field(
-      'Options',
-      ...Object.entries(withoutDefaults(needed)).map((pair) => pair.join('=')),
-    );
-  }
-  report.findings(findings.all, 'Cannot be adopted');
-  if (survey !== null && findings.missingCount === 0) return survey;
-  const rest = survey === null ? ', could not check the rest' : '';
-  throw adoptRefused(
-    `found ${counted(findings.missingCount, 'problem')}${rest}, and changed nothing. Fix what is listed, or use binraft import`,
   );
 }
 

@@ -1,9 +1,7 @@
-import { escape as quote } from 'mysql2';
 import { tableSql } from '../../mysql-bridge/formats/sql/table-sql.ts';
 import { wireText } from '../import/cluster-connection.ts';
 import { adaptDefinition } from '../import/core/adapt-definition.ts';
 import { creationScript } from '../import/core/creation-script.ts';
-import type { FindingList } from '../import/core/findings.ts';
 import { missingFunctionsIn } from '../import/core/other-dialects.ts';
 import { isSystemSchema, targetOf } from '../import/core/statement-target.ts';
 import {
@@ -12,7 +10,7 @@ import {
   parseDefinition,
   type StoredDefinition,
 } from '../import/core/stored-definition.ts';
-import { type RunSql, readValue } from '../import/move/sql.ts';
+import type { RunSql } from '../import/move/sql.ts';
 import type { OldServer } from '../import/old-server.ts';
 import { readDefinitions } from '../import/snapshot/read-definitions.ts';
 import { SnapshotSession } from '../import/snapshot/snapshot-session.ts';
@@ -37,23 +35,13 @@ export function isStrayProgram({ kind, schema, definer }: StoredObject): boolean
 
 export async function planPrograms(
   copy: OldServer,
-  wanted: { readonly definers: ReadonlySet<string>; systemZone(): Promise<string | null> },
-  findings: FindingList,
+  definers: ReadonlySet<string>,
 ): Promise<readonly ProgramChange[]> {
   const run: RunSql = (sql) => copy.query(sql);
   using session = await SnapshotSession.atSource(copy);
-  const stored = await readDefinitions(session, []);
-  const zone = stored.some(isInSystemZone) ? await wanted.systemZone() : null;
-  const definitions: DetailedDefinition[] = [];
-  for (const one of stored.filter(({ kind }) => kind !== 'table')) {
-    if (isInSystemZone(one) && zone === null)
-      findings.note(
-        labelOf(one),
-        "its time zone SYSTEM is UTC in a cluster; if the source's host has another, create the event again in that zone",
-      );
-    const isMoved = isInSystemZone(one) && zone !== null && zone !== '+00:00';
-    definitions.push(adapted(isMoved ? await inZone(one, zone, run) : one, wanted.definers));
-  }
+  const definitions = (await readDefinitions(session, []))
+    .filter(({ kind }) => kind !== 'table')
+    .map((one) => adapted(one, definers));
   const changed = new Set(
     definitions.filter((one) => one.exactSql !== one.sql || one.kind === 'event').map(groupOf),
   );
@@ -86,24 +74,4 @@ function adapted(definition: StoredDefinition, definers: ReadonlySet<string>): D
   const functions = new Set(missingFunctionsIn(sql));
   if (target !== null) adaptDefinition(sql, target, { definers, functions, isCopy: true });
   return asProxied({ ...definition, exactSql: wireText(sql.edited), columns: [], primaryKey: [] });
-}
-
-function isInSystemZone({ properties }: StoredDefinition): boolean {
-  return properties['time_zone'] === 'SYSTEM';
-}
-
-/** The copy runs in UTC, and has printed the event's schedule in that zone. */
-async function inZone(
-  event: StoredDefinition,
-  zone: string,
-  run: RunSql,
-): Promise<StoredDefinition> {
-  const sql = parseDefinition(event, event.sql);
-  for (const at of sql.topLevel({ from: 0, to: sql.find(sql.rest(0), 'completion') })) {
-    if (!/^(?:at|starts|ends)$/.test(sql.word(at))) continue;
-    const local = `CAST(CONVERT_TZ(${sql.written(at + 1)}, '+00:00', ${quote(zone)}) AS DATETIME)`;
-    sql.replace(at + 1, quote(await readValue(run, `SELECT ${local}`)));
-  }
-  const properties = { ...event.properties, time_zone: zone };
-  return { ...event, sql: wireText(sql.edited), properties };
 }

@@ -1,14 +1,17 @@
 import { administratorPrivileges } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
+import type { Tablespace } from '../../mysql-bridge/replication/server/innodb/missing-tablespaces.ts';
 import { importedAccounts, planAccounts } from '../import/core/accounts.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema } from '../import/core/statement-target.ts';
 import type { RunSql } from '../import/move/sql.ts';
 import type { OldServer } from '../import/old-server.ts';
 import { listObjects } from '../import/stored-objects.ts';
-import type { MySqlOptions } from '../restore/restore-options.ts';
+import { checkComputedIndexes } from './computed-indexes.ts';
+import { checkFulltextIndexes } from './fulltext-indexes.ts';
 import { findObjections } from './objections.ts';
+import { noteOrphanedPrivileges } from './orphaned-privileges.ts';
 import { noteServerState } from './server-state.ts';
-import type { SourceSurvey } from './source.ts';
+import type { AdoptingHost, SourceSurvey } from './source.ts';
 import { isStrayProgram } from './stored-programs.ts';
 
 const nativePassword = 'mysql_native_password';
@@ -16,19 +19,26 @@ const nativePassword = 'mysql_native_password';
 /** Names all objections to a server's data, and what its adoption would change. Only reads. */
 export async function surveyServer(
   server: OldServer,
-  known: {
-    readonly files: string | null;
-    readonly options: MySqlOptions;
-    readonly hasLiteralGrants: boolean;
-    readonly ownAccounts: ReadonlySet<string>;
-  },
+  known: Pick<AdoptingHost, 'ownAccounts' | 'clusterOptions'> &
+    Pick<SourceSurvey, 'options' | 'hasLiteralGrants'> & {
+      /** Those of the source's settings that are known, by the names of their options. */
+      readonly settings: ReadonlyMap<string, string>;
+    },
   findings: FindingList,
-): Promise<Pick<SourceSurvey, 'schemas' | 'options' | 'hasLiteralGrants'>> {
-  const { options, hasLiteralGrants, ownAccounts: existing } = known;
+): Promise<
+  Pick<SourceSurvey, 'schemas' | 'options' | 'hasLiteralGrants' | 'rebuilt'> & {
+    readonly tablespaces: readonly Tablespace[];
+  }
+> {
+  const { options, settings, hasLiteralGrants, ownAccounts: existing } = known;
   const run: RunSql = (sql) => server.query(sql);
-  await findObjections(server, known, findings);
+  const tablespaces = await findObjections(server, options, findings);
+  const cluster = new Map([...known.clusterOptions, ...Object.entries(options)]);
+  await checkComputedIndexes(run, { source: settings, cluster }, findings);
+  const rebuilt = await checkFulltextIndexes(run, settings, findings);
   await noteServerState(run, findings);
   const [schemas, accounts] = [await server.schemas(), await server.accounts()];
+  await noteOrphanedPrivileges(run, accounts, findings);
   const older = server.version.startsWith('8.') ? [nativePassword] : [];
   const planned = planAccounts(accounts, {
     existing,
@@ -45,6 +55,8 @@ export async function surveyServer(
     kept.some(({ definition }) => definition.includes(` IDENTIFIED WITH '${nativePassword}'`));
   return {
     schemas,
+    tablespaces,
+    rebuilt,
     hasLiteralGrants,
     options: { ...options, ...(needsNative && { [nativePassword]: 'ON' }) },
   };

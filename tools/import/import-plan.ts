@@ -16,6 +16,7 @@ import {
 } from './core/accounts.ts';
 import type { InputSurvey } from './core/input-survey.ts';
 import { ImportPlanner, type PlannerOptions } from './core/planner.ts';
+import { ownFileNote } from './core/table-definition.ts';
 import { ImportError } from './errors.ts';
 import { checkLoggedFully } from './follow/check-source.ts';
 import type { ImportRecord } from './import-record.ts';
@@ -127,7 +128,9 @@ export async function planImport(context: ImportContext): Promise<ImportPlan> {
       { run, requiresTls, isCheck: choices.isCheck },
       report,
     );
-  report.findings(findings.all, 'Cannot be imported');
+  // Adopted tables stay in their tablespaces.
+  const shown = findings.all.filter(({ why }) => !record.isAdopted || why !== ownFileNote);
+  report.findings(shown, 'Cannot be imported');
   if (findings.missingCount > 0 && !choices.isForced) {
     const message = `found ${counted(findings.missingCount, 'problem')}, and wrote nothing. Fix the source, or use --force to import the rest`;
     throw new ImportError('IMPORT_INCOMPLETE', message);

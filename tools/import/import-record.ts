@@ -2,7 +2,7 @@ import type { SchemaObject } from './cluster-schemas.ts';
 import type { ClusterSession, RowsNote } from './cluster-session.ts';
 import type { ImportFinding } from './core/findings.ts';
 import type { CopyPiece, RecordedPiece } from './core/resumption.ts';
-import type { SourcePosition } from './core/source-position.ts';
+import type { BinlogWriter, SourcePosition } from './core/source-position.ts';
 
 /** This schema is dropped when no import is unfinished. */
 export const recordSchema = 'binraft_import';
@@ -26,6 +26,10 @@ export interface AdoptedCopy {
   readonly uuid: string;
   /** The file is empty if only the GTIDs are known. */
   readonly position: SourcePosition;
+  /** Known if the copy came with the binlog file of `position`. */
+  readonly writer?: BinlogWriter | null | undefined;
+  /** The UUIDs of the servers from which the copied one replicated, if they are known. */
+  readonly upstream?: readonly string[] | undefined;
   readonly schemas: readonly string[];
   readonly accounts: readonly string[];
   readonly unlockedAccounts: readonly string[];

@@ -16,6 +16,7 @@ import {
 } from '../../mysql-bridge/replication/client/ssl-mode.ts';
 import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import { socketOf } from '../client/driver-socket.ts';
+import { errorNumber } from './cluster-connection.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';
@@ -41,6 +42,7 @@ export interface OldServerSizes {
 const connectTimeoutMs = scaledDeadline(20_000);
 /** No other server can take the source's place, and its snapshot ends with the connection. */
 const silentSources = new SilentHosts(scaledDeadline(120_000));
+const unknownAccount = 1396;
 const systemSchemas = "'mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo'";
 
 /** `user@host`, `user@host:port`, `user@[::1]:port` or `user@/path/of/socket`; null: a file. */
@@ -178,7 +180,10 @@ export class OldServer implements Disposable {
     for (const { user, host } of rows.map(accountOf)) {
       const isRole = this.isMariaDb && host === '';
       const quoted = isRole ? quote(user) : `${quote(user)}@${quote(host)}`;
-      const definition = isRole ? [] : await this.query(`SHOW CREATE USER ${quoted}`);
+      const definition = isRole
+        ? []
+        : await this.query(`SHOW CREATE USER ${quoted}`).catch(unlessIgnored);
+      if (definition === null) continue;
       const grants = await this.query(`SHOW GRANTS FOR ${quoted}`);
       accounts.push({
         name: `${user}@${host}`,
@@ -229,6 +234,12 @@ async function connect(options: ConnectionOptions, server: SslServer): Promise<C
 
 export function nameOf({ user, host, port }: OldServerAddress): string {
   return `${user}@${host.startsWith('/') ? host : addressText(host, port)}`;
+}
+
+/** A server ignores a row of `mysql.user` that lacks a plugin or a valid hash. */
+function unlessIgnored(thrown: ImportError): null {
+  if (errorNumber(thrown.cause) !== unknownAccount) throw thrown;
+  return null;
 }
 
 function accountOf(row: Row): { readonly user: string; readonly host: string } {

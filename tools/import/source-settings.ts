@@ -6,6 +6,7 @@ import { oldestSupportedVersion } from '../../mysql-bridge/replication/server/my
 import { initialOptionNames } from '../../mysql-bridge/replication/server/options/initial-options.ts';
 import { sessionsMaxOf } from '../../node/wiring/server-options.ts';
 import {
+  type BothSettings,
   nodeSettings,
   providerOf,
   type SettingDifference,
@@ -44,24 +45,37 @@ export async function printSettingDifferences(
   }: { readonly run: RunSql; readonly requiresTls: boolean; readonly isCheck?: boolean },
   report: Pick<ImportReport, 'field'>,
 ): Promise<void> {
-  const source = await readSettings((sql) => server.query(sql));
   const cluster = await readSettings(run);
   // The proxy enforces these two.
   cluster.set(secureTransport, requiresTls ? 'ON' : 'OFF');
   cluster.set('max_connections', String(sessionsMaxOf(Number(cluster.get('max_connections')))));
-  const differences = settingDifferences({ source, cluster, chosen: await readChosen(server) });
+  const differences = settingDifferences({ ...(await readSourceSettings(server)), cluster });
+  const options = isCheck
+    ? ['Add this to each node.yaml and run binraft restart, before any data is copied:']
+    : [
+        'This command changes no setting. Some, such as those of full-text indexes, affect only tables that are created later.',
+        'To make them equal, add this to each node.yaml and run binraft restart:',
+      ];
+  const usual = hasZone(differences) ? (await findZones(server, { run })).usual : null;
+  const zone =
+    usual === null
+      ? "The cluster does not know the source's time zone; set mysql.timeZones, and check again"
+      : `Run this in the cluster: SET GLOBAL time_zone = ${quote(usual)};`;
+  report.field('Settings', ...differenceLines(differences, { options, zone }));
+}
+
+/** `advice` has the lines before the part of `node.yaml`, and the line about the time zone. */
+export function differenceLines(
+  differences: readonly SettingDifference[],
+  advice: { readonly options: readonly string[]; readonly zone: string },
+): readonly string[] {
   const lines = differences.map(describe);
   const settings = nodeSettings(
     differences.filter((one) => one.name !== timeZone && isSettable(one) && !isTlsNew(one)),
   );
   if (settings !== null)
     lines.push(
-      ...(isCheck
-        ? ['Add this to each node.yaml and run binraft restart, before any data is copied:']
-        : [
-            'This command changes no setting. Some, such as those of full-text indexes, affect only tables that are created later.',
-            'To make them equal, add this to each node.yaml and run binraft restart:',
-          ]),
+      ...advice.options,
       ...stringify(settings, { lineWidth: 0 })
         .trimEnd()
         .split('\n')
@@ -73,15 +87,20 @@ export async function printSettingDifferences(
     );
   if (differences.some(isTlsNew))
     lines.push('Make sure that every client uses TLS before it moves');
-  if (differences.some(({ name }) => name === timeZone)) {
-    const { usual } = await findZones(server, { run });
-    lines.push(
-      usual === null
-        ? "The cluster does not know the source's time zone; set mysql.timeZones, and check again"
-        : `Run this in the cluster: SET GLOBAL time_zone = ${quote(usual)};`,
-    );
-  }
-  report.field('Settings', ...lines);
+  return hasZone(differences) ? [...lines, advice.zone] : lines;
+}
+
+export async function readSourceSettings(
+  server: OldServer,
+): Promise<Omit<BothSettings, 'cluster'>> {
+  return {
+    source: await readSettings((sql) => server.query(sql)),
+    chosen: await readChosen(server),
+  };
+}
+
+function hasZone(differences: readonly SettingDifference[]): boolean {
+  return differences.some(({ name }) => name === timeZone);
 }
 
 function describe(difference: SettingDifference): string {
@@ -117,7 +136,7 @@ async function readChosen(server: OldServer): Promise<ReadonlySet<string>> {
 }
 
 /** A time zone is given by its offsets in January and July, because SYSTEM can mean any zone. */
-async function readSettings(run: RunSql): Promise<Map<string, string>> {
+export async function readSettings(run: RunSql): Promise<Map<string, string>> {
   const rows = await run('SHOW GLOBAL VARIABLES');
   const settings = new Map(rows.map((row) => [String(row['Variable_name']), String(row['Value'])]));
   const offsets = ['01', '07'].map((month) => {

@@ -32,3 +32,10 @@ test.each([
   const copy = { lastCommit: null, executed: GtidSet.parse(`${uuid}:${numbers}`) };
   expect(copyPosition({ uuid, position: null, clone: null }, copy) !== null).toBe(isEnough);
 });
+
+test("a copy that came with its binlog keeps the gaps of the source's own GTIDs", () => {
+  const origin = { uuid, position: at(2), clone: null, writer: { serverId: 1, timestamp: 1 } };
+  const gtids = `${uuid}:1-8:10-20`;
+  const copy = { lastCommit: null, executed: GtidSet.parse(gtids) };
+  expect(copyPosition(origin, copy)).toEqual({ ...at(2), gtids });
+});

@@ -30,6 +30,8 @@ const changeOfColumns = /^(?:add|alter|change|drop|modify|order|rename) (?!parti
 const ariaOption = /^(?:page_checksum|transactional|insert_method)$/;
 const myisamOption = /^(?:row_format|key_block_size|pack_keys|delay_key_write)$/;
 
+export const ownFileNote = 'stored in a file of its own instead of a shared tablespace';
+
 export function storesRows(engine: string): boolean {
   return !engineWithoutRows.test(engine);
 }
@@ -235,7 +237,7 @@ export class TableDefinition {
     if (/^innodb_(?:file_per_table|temporary)$/.test(sql.name(value))) return;
     if (sql.word(0) === 'create') sql.remove({ from: at, to: value + 1 });
     else sql.replace(value, 'innodb_file_per_table');
-    this.#notes.add('stored in a file of its own instead of a shared tablespace');
+    this.#notes.add(ownFileNote);
   }
 
   /** The index of an option's value; the equals sign is optional. */

@@ -44,12 +44,10 @@ export async function findSystemZones(
   server: OldServer,
   cluster: Cluster,
 ): Promise<readonly string[]> {
-  const rows = await server.query(`SELECT utc, ${offsetSql('utc', "'SYSTEM'")} AS shift FROM
-    (SELECT TIMESTAMP '1970-01-08 00:00:00' + INTERVAL a.n * 60 + b.n WEEK AS utc
-     FROM ${digits} a, ${digits} b ORDER BY utc LIMIT ${weeks}) moments ORDER BY utc DESC`);
+  const rows = await weeklyOffsets(server, "'SYSTEM'");
+  const fixed = fixedOffset(rows);
+  if (fixed !== null) return [fixed];
   const offsets = rows.map(({ shift }) => String(shift));
-  const [last = ''] = offsets;
-  if (offsets.every((offset) => offset === last)) return [last.replace(/^\d/, '+$&').slice(0, 6)];
   const conditions = rows
     .filter(
       (_, at) =>
@@ -63,6 +61,22 @@ export async function findSystemZones(
      ORDER BY Name NOT REGEXP '^(Africa|America|Asia|Australia|Europe|Pacific)/', Name`,
   );
   return found.map(({ name }) => String(name));
+}
+
+/** The offset of the server's default zone, such as `+09:00`; null if it has had several. */
+export async function findFixedOffset(server: OldServer): Promise<string | null> {
+  return fixedOffset(await weeklyOffsets(server, '@@GLOBAL.time_zone'));
+}
+
+function weeklyOffsets(server: OldServer, zone: string): ReturnType<RunSql> {
+  return server.query(`SELECT utc, ${offsetSql('utc', zone)} AS shift FROM
+    (SELECT TIMESTAMP '1970-01-08 00:00:00' + INTERVAL a.n * 60 + b.n WEEK AS utc
+     FROM ${digits} a, ${digits} b ORDER BY utc LIMIT ${weeks}) moments ORDER BY utc DESC`);
+}
+
+function fixedOffset(rows: Awaited<ReturnType<RunSql>>): string | null {
+  const [offset = '', ...others] = new Set(rows.map(({ shift }) => String(shift)));
+  return others.length > 0 ? null : offset.replace(/^\d/, '+$&').slice(0, 6);
 }
 
 /** Replaces the zone SYSTEM in a QUERY event by the result of `findSystemZone`. */

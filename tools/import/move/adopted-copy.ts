@@ -1,14 +1,28 @@
+import { isDeepStrictEqual } from 'node:util';
 import { escape as quote } from 'mysql2';
+import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { messageOf } from '../../../base/errors.ts';
+import { EventType } from '../../../mysql-bridge/formats/binlog/event-types.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { firstBinlogOffset } from '../../../mysql-bridge/formats/protocol/commands.ts';
 import type { FoundPorts } from '../../changes/find-ports.ts';
-import type { SourcePosition } from '../core/source-position.ts';
+import { type BinlogWriter, type SourcePosition, writerOf } from '../core/source-position.ts';
 import { ImportError } from '../errors.ts';
-import { bytesAfter, findStart, readBinlogFacts } from '../follow/check-source.ts';
+import {
+  type BinlogFacts,
+  bytesAfter,
+  findStart,
+  readBinlogFacts,
+} from '../follow/check-source.ts';
+import { SourceEvents } from '../follow/source-events.ts';
+import { openDump } from '../follow/source-link.ts';
 import { storePosition } from '../follow/stored-position.ts';
+import { findSystemZone } from '../follow/system-zone.ts';
 import type { ImportContext, ImportPlan } from '../import-plan.ts';
 import type { AdoptedCopy } from '../import-record.ts';
 import type { OldServer } from '../old-server.ts';
+import { moveSystemEvents } from './events.ts';
 import { type MoveRecord, writeMove } from './move-record.ts';
 import { OtherWriters } from './other-writers.ts';
 import { executedGtids, type RunSql, readValue } from './sql.ts';
@@ -29,15 +43,16 @@ export async function checkAdoptedCopy(
 ): Promise<AdoptedCopy> {
   const { position } = adopted;
   const facts = await readBinlogFacts(server);
-  // Neither a clone nor a backup names its server.
-  const isOwn =
-    [facts.uuid, ''].includes(adopted.uuid) && (await isBetweenTransactions(server, position));
-  const uuid = isOwn ? facts.uuid : '';
-  // The refusals of `findStart` advise a new copy, which no import makes of adopted data.
+  const uuid = (await isOwnBinlog(adopted, server, facts, context.clock)) ? facts.uuid : '';
   const state = { ...position, server: uuid, pending: null };
+  // The refusals of `findStart` advise a new copy, which no import makes of adopted data.
   if ((await findStart(server, facts, state).catch(() => null)) === null) {
     const place = position.gtids ?? `${position.file}:${position.position}`;
-    const message = `the binlog of ${server.name} does not continue the adopted data, which ends at ${place}. Name the server that was copied. If it has purged that binlog, keep binlogs for longer, and adopt it again`;
+    const lacking = GtidSet.parse(position.gtids ?? '').subtract(facts.executed);
+    const why = lacking.isEmpty
+      ? ''
+      : `, and has the transactions ${lacking} that this server lacks`;
+    const message = `the binlog of ${server.name} does not continue the adopted data, which ends at ${place}${why}. Name the server that was copied. If it has purged that binlog, keep binlogs for longer, and adopt it again`;
     throw new ImportError('IMPORT_SOURCE_FAILED', message);
   }
   if (!context.choices.isForced) await checkUnused(adopted, context, ports);
@@ -48,8 +63,11 @@ export async function checkAdoptedCopy(
 export async function beginAdoptedMove(
   adopted: AdoptedCopy,
   { session, record }: ImportContext,
-  move: MoveRecord,
+  { move, server }: { readonly move: MoveRecord; readonly server: OldServer },
 ): Promise<void> {
+  const run: RunSql = (sql) => session.run(sql);
+  // A directory does not tell the zone of its host.
+  await moveSystemEvents(run, await findSystemZone(server, { run }));
   const { uuid, schemas, accounts, unlockedAccounts, accountDigests } = adopted;
   const clusterFence = { ...move.details.clusterFence, accounts: unlockedAccounts };
   const details = {
@@ -58,7 +76,7 @@ export async function beginAdoptedMove(
     imported: { schemas, accounts },
     clusterFence,
   };
-  await writeMove((sql) => session.run(sql), { ...move, details });
+  await writeMove(run, { ...move, details });
   await storePosition(session, uuid, adopted.position);
   await record.beginFollowing([], { uuid, missing: [] });
 }
@@ -72,6 +90,52 @@ export function checkNotAdopted({ schemas }: ImportPlan, { record }: ImportConte
   if (adopted.length === 0) return;
   const message = `this import needs a new copy of ${adopted.map(({ name }) => name).join(', ')}, and does not remove adopted data. Adopt the source again into a new cluster, or drop those schemas to copy them with SQL`;
   throw new ImportError('IMPORT_TARGET_TAKEN', message);
+}
+
+/** A position means something only on the server that wrote it. */
+async function isOwnBinlog(
+  { uuid, position, writer, upstream }: AdoptedCopy,
+  server: OldServer,
+  facts: BinlogFacts,
+  clock: Clock,
+): Promise<boolean> {
+  if (![facts.uuid, ''].includes(uuid) || !(await isBetweenTransactions(server, position)))
+    return false;
+  // A server that was started on a copy of the files has the same UUID, but a binlog of its own.
+  if (writer) return isDeepStrictEqual(writer, await readWriter(server, facts, position, clock));
+  if (uuid !== '') return true;
+  // A clone does not name its server, so its GTIDs decide if it has any.
+  if (facts.hasGtids && position.gtids) return false;
+  if (upstream === undefined) return true;
+  const channels = await server.query('SHOW REPLICA STATUS');
+  return (
+    !upstream.includes(facts.uuid) &&
+    channels.every((channel) => upstream.includes(String(channel['Source_UUID'])))
+  );
+}
+
+/** No statement shows the time of an event. */
+async function readWriter(
+  server: OldServer,
+  { uuid }: BinlogFacts,
+  { file }: SourcePosition,
+  clock: Clock,
+): Promise<BinlogWriter> {
+  try {
+    await using dump = await openDump(server, uuid, clock);
+    const events = new SourceEvents(
+      dump,
+      { file, offset: BigInt(firstBinlogOffset) },
+      clock,
+    ).read();
+    for (;;) {
+      const { header } = (await events.next()).value;
+      if (header.type === EventType.formatDescription) return writerOf(header);
+    }
+  } catch (cause) {
+    const message = `cannot read ${file} of ${server.name}: ${messageOf(cause)}`;
+    throw new ImportError('IMPORT_SOURCE_FAILED', message, cause);
+  }
 }
 
 async function isBetweenTransactions(server: OldServer, place: SourcePosition): Promise<boolean> {

@@ -78,7 +78,7 @@ export async function runMove(
   const { address } = server;
   const cluster = oneAtATime((sql) => session.run(sql));
   const fresh = await newMove(plan, context, server);
-  if (adopted !== null) await beginAdoptedMove(adopted, context, fresh);
+  if (adopted !== null) await beginAdoptedMove(adopted, context, { move: fresh, server });
   const resumed = await resumableCopy(context, server);
   if (resumed !== null)
     terminal.line('The copy exists already, so following resumes where it stopped');

@@ -8,6 +8,8 @@ import { scaledDeadline } from '../../../../base/deadline.ts';
 import { messageOf } from '../../../../base/errors.ts';
 import { silentLogger } from '../../../../base/logger.ts';
 import { defaultTuning } from '../config/server-config.ts';
+import { SqlConnection } from '../connection/sql-connection.ts';
+import type { SqlRow } from '../connection/sql-session.ts';
 import { pathExists } from '../machine.ts';
 import type { MySqlInstallation } from '../mysql-server.ts';
 import { MysqldProcess } from '../process/mysqld-process.ts';
@@ -46,6 +48,8 @@ interface TrialContext {
   /** See `MysqldOptions.addressKey`. */
   readonly addressKey?: string | undefined;
   readonly signal?: AbortSignal;
+  /** Queries the server while it runs. */
+  readonly inspect?: (run: (sql: string) => Promise<readonly SqlRow[]>) => Promise<void>;
 }
 
 export interface OptionTrial {
@@ -114,7 +118,7 @@ function trialDirectory({ parent = tmpdir() }: TrialContext): ReturnType<typeof 
 async function startIn(
   directory: string,
   extraOptions: Options,
-  { installation, clock, signal, addressKey }: TrialContext,
+  { installation, clock, signal, addressKey, inspect }: TrialContext,
 ): Promise<OptionTrial & { readonly log: string }> {
   const tried = Object.fromEntries(
     Object.entries(extraOptions).filter(([name]) => plainName(name) !== temporaryTables),
@@ -141,15 +145,19 @@ async function startIn(
     clock,
     logger: silentLogger,
   });
+  const endpoint = { kind: 'socket', path: server.socketPath } as const;
+  const connection = new SqlConnection({ ...account, endpoint }, clock);
   let fault: string | null = null;
   try {
     await rm(server.errorLogPath, { force: true });
     await server.prepare();
     signal?.throwIfAborted();
     await server.start();
+    await inspect?.((sql) => connection.query(sql, { timeoutMs: startTimeoutMs }));
   } catch (thrown) {
     fault = faultOf(messageOf(thrown), extraOptions);
   } finally {
+    connection.close();
     await server.kill();
   }
   const log = await readFile(server.errorLogPath, 'utf8').catch(() => '');
