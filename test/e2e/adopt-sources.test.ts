@@ -1,15 +1,11 @@
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  makeClusterDirectory,
-  planLocalCluster,
-  writeLocalCluster,
-} from '../../tools/local/local-cluster.ts';
 import {
   allowAdoption,
   askCluster,
   contentsOf,
+  setUpOneNode,
   untilPrinted,
   Workplace,
 } from '../support/adopting.ts';
@@ -97,18 +93,7 @@ afterAll(async () => {
 
 /** Sets up a new cluster of one node, and returns the command that adopts into it. */
 function adopting(...args: readonly string[]): readonly string[] {
-  rmSync(into, { recursive: true, force: true });
-  const options = {
-    directory: into,
-    nodeCount: 1,
-    appPassword: null,
-    basePort,
-    mysqld: '',
-    reads: 'read-index',
-    tickMs: null,
-  } as const;
-  makeClusterDirectory(into);
-  writeLocalCluster(planLocalCluster(options), options);
+  setUpOneNode(into, basePort);
   return ['adopt', ...args, '--into', into];
 }
 

@@ -1,101 +1,73 @@
 import { readFileSync, rmSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
-import { createPool, type RowDataPacket } from 'mysql2/promise';
+import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { grantTables } from '../../mysql-bridge/formats/sql/grant-tables.ts';
 import { mysqldOfSeries } from '../run/other-mysql.ts';
-import { allowAdoption, askCluster, untilPrinted, Workplace } from '../support/adopting.ts';
+import {
+  allNodesServe,
+  allowAdoption,
+  askCluster,
+  untilPrinted,
+  Workplace,
+} from '../support/adopting.ts';
+import { agedTables, startAgedServer } from '../support/aged-server.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
-import { eventually, lastResortMs, until } from '../support/eventually.ts';
+import { eventually, lastResortMs } from '../support/eventually.ts';
 import { runAt } from '../support/followed-source.ts';
+import { writeHidden } from '../support/hidden-write.ts';
+import { OrderWriters } from '../support/order-writers.ts';
 import { killAndAwait, whilePaused } from '../support/processes.ts';
 import { connectRoot } from '../support/root-connection.ts';
-import { mustSucceed, whileRunning } from '../support/run-command.ts';
+import { mustSucceed, runCommand, whileRunning } from '../support/run-command.ts';
 import { sourcePassword, startSource } from '../support/source-server.ts';
 import type { StockMySql } from '../support/stock-mysql.ts';
 
-// A MySQL 8.4 under writes is adopted, moves to three nodes and back, and is restored from their
-// backup. For a larger one, set BINRAFT_TEST_ADOPT_MIB=5120, and TMPDIR to a disk.
+// An old server under writes is adopted by CLONE, and moves to three nodes and back. Every reader
+// of InnoDB's files gets its data. For a larger one, set BINRAFT_TEST_ADOPT_MIB=5120, and TMPDIR to
+// a disk.
 
 vi.stubEnv('BINRAFT_MYSQLD', mysqldOfSeries('8.4'));
 const mebibytes = Number(process.env['BINRAFT_TEST_ADOPT_MIB'] ?? 16);
 const timeoutMs = lastResortMs + 200 * mebibytes;
 const basePort = basePortOf('cutover') + 60;
 const place = new Workplace();
-const acknowledged: number[] = [];
-const stop = new AbortController();
-let writers: Promise<unknown>;
-let lastId = 0;
+const writers = new OrderWriters();
 let source: StockMySql;
 let from: string;
+let adoptOutput: string;
 let cluster: BinraftCluster;
 
 beforeAll(async () => {
-  source = await startSource({
-    series: '8.4',
-    zone: 'Europe/Berlin',
-    options: ['--innodb-redo-log-capacity=256M'],
-  });
+  source = await startAgedServer({ options: ['--innodb-redo-log-capacity=256M'] });
   from = await allowAdoption(source);
   // Three rows fill a page.
   const fourMebibytes = `INSERT INTO shop.bulk (body) WITH RECURSIVE n (i) AS
     (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 768) SELECT REPEAT(RANDOM_BYTES(1000), 5) FROM n`;
   await runAt(
     source,
-    'CREATE DATABASE shop',
     'CREATE DATABASE doomed',
-    'CREATE TABLE shop.orders (id INT PRIMARY KEY)',
     'CREATE TABLE shop.bulk (id INT AUTO_INCREMENT PRIMARY KEY, body VARBINARY(5000))',
-    'CREATE VIEW shop.total AS SELECT COUNT(*) AS n FROM shop.orders',
-    "CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY STARTS '2035-07-01 03:00:00' DO DO 0",
-    `CREATE USER clerk IDENTIFIED BY '${sourcePassword}', leaver IDENTIFIED BY '${sourcePassword}'`,
-    'GRANT ALL ON shop.* TO clerk',
+    'SET GLOBAL group_concat_max_len = 4096',
     'SET sql_log_bin = 0',
     ...Array.from({ length: mebibytes / 4 }, () => fourMebibytes),
   );
-  writers = Promise.all([write(source.port), write(source.port)]);
+  writers.start(source.port, source.port);
 });
 
 afterAll(async () => {
-  stop.abort();
+  void writers.stop();
   await source?.[Symbol.asyncDispose]();
   await cluster?.[Symbol.asyncDispose]();
   place[Symbol.dispose]();
 });
 
-/** An application that goes on whatever fails, and so writes to whichever side accepts it. */
-async function write(port: number): Promise<void> {
-  const pool = createPool({ host: '127.0.0.1', port, user: 'clerk', password: sourcePassword });
-  while (!stop.signal.aborted) {
-    lastId += 1;
-    const id = lastId;
-    const isDone = await pool.query(`INSERT INTO shop.orders VALUES (${id})`).catch(() => null);
-    if (isDone) acknowledged.push(id);
-    await delay(isDone ? 20 : 500);
-  }
-  await pool.end();
-}
-
-async function moreWrites(): Promise<void> {
-  const wanted = acknowledged.length + 20;
-  await until(() => acknowledged.length >= wanted, 'more writes are acknowledged');
-}
-
-async function allNodesServe(): Promise<void> {
-  const haveRoles = async (): Promise<true | null> => {
-    const statuses = await Promise.all(cluster.nodes.map(({ id }) => cluster.nodeStatus(id)));
-    const roles = statuses.map(({ mysql }) => mysql.role).sort();
-    return roles.join() === 'primary,replica,replica' || null;
-  };
-  await eventually(haveRoles, 'the primary has two replicas', timeoutMs);
-}
-
-async function lostWrites(
-  ask: (sql: string) => Promise<RowDataPacket[]>,
-  wanted = [...acknowledged],
-) {
-  const found = new Set((await ask('TABLE shop.orders')).map(({ id }) => id));
-  return wanted.filter((id) => !found.has(id));
+function changes(note: string): readonly string[] {
+  return agedTables.flatMap((table) => [
+    `INSERT INTO shop.${table} (note) VALUES ('${note}')`,
+    `UPDATE shop.${table} SET note = '${note}' WHERE id = 1`,
+    `DELETE FROM shop.${table} WHERE id > 2 ORDER BY id LIMIT 1`,
+  ]);
 }
 
 function asking(...args: readonly string[]): readonly string[] {
@@ -133,6 +105,8 @@ test('a server under writes is adopted in little memory', async () => {
   if ('BINRAFT_TEST_ADOPT_MIB' in process.env)
     process.stdout.write(`${adopt.output}${JSON.stringify(figures)}\n`);
   expect(peakMiB).toBeLessThan(512);
+  expect(adopt.output).toMatch(/privileges of ghost@%, .*''@%.*lost@%: left out/);
+  adoptOutput = adopt.output;
 });
 
 test('two more nodes get the data', async () => {
@@ -143,7 +117,7 @@ test('two more nodes get the data', async () => {
     isPatient: true,
     isFirstStart: true,
   });
-  await allNodesServe();
+  await allNodesServe(cluster, timeoutMs);
   for (const node of cluster.nodes) {
     const root = await connectRoot(node);
     const [rows] = await root
@@ -153,22 +127,45 @@ test('two more nodes get the data', async () => {
   }
 });
 
+test('the adoption has printed the same differences of settings as the import does', async () => {
+  const differences = (output: string) => output.match(/\w+ is ".*" at the source.*/g);
+  const printed = differences(await place.run(asking('import', from, '--follow', '--check')));
+  expect(printed).toEqual([
+    expect.stringMatching(/^group_concat_max_len/),
+    expect.stringMatching(/^time_zone/),
+  ]);
+  expect(differences(adoptOutput)).toEqual(printed);
+});
+
+test('a new account with the name of a deleted one has no privileges', async () => {
+  await askCluster(cluster, `CREATE USER ghost IDENTIFIED BY '${sourcePassword}'`);
+  expect((await askCluster(cluster, 'SHOW GRANTS', 'ghost')).flatMap(Object.values)).toEqual([
+    'GRANT USAGE ON *.* TO `ghost`@`%`',
+  ]);
+  await askCluster(cluster, 'DROP USER ghost');
+  for (const [table, owner] of grantTables) {
+    const orphans = `${owner} NOT IN (SELECT CONCAT(User, '@', Host) FROM mysql.user)`;
+    expect(await askCluster(cluster, `SELECT * FROM mysql.${table} WHERE ${orphans}`)).toEqual([]);
+  }
+});
+
 test('following brings all that has changed since the copy, and the cutover loses no write', async () => {
   await runAt(source, 'DROP DATABASE doomed', 'CREATE DATABASE later', 'DROP USER leaver');
+  await runAt(source, ...changes('followed'));
   const following = place.start(asking('import', from, '--follow', '--until-cutover'));
   await untilPrinted(following, /Compared|Differences/, timeoutMs);
-  expect(following.output).toContain('the checksums of 2 of 2 tables equal');
+  expect(following.output).toContain('the checksums of 12 of 12 tables equal');
   await expect(askCluster(cluster, 'DO 0', 'clerk')).rejects.toThrow(/locked/);
-  writers = Promise.all([writers, ...cluster.nodes.map((node) => write(node.readWritePort))]);
+  writers.start(...cluster.nodes.map((node) => node.readWritePort));
 
   const output = await place.run(asking('cutover', '--reuse-comparison', '--timeout', '120'));
 
   expect(output).toMatch(/^ {2}leaver@%: created, changed or dropped/m);
   expect(await following.ended, following.output).toBe(0);
-  await moreWrites();
-  expect(await lostWrites((sql) => askCluster(cluster, sql))).toEqual([]);
+  await writers.more();
+  expect(await writers.lost((sql) => askCluster(cluster, sql))).toEqual([]);
   await expect(askCluster(cluster, 'DO 0', 'leaver')).rejects.toThrow(/locked/);
-  expect(await askCluster(cluster, 'SHOW EVENTS FROM shop')).toMatchObject([
+  expect(await askCluster(cluster, "SHOW EVENTS FROM shop LIKE 'nightly'")).toMatchObject([
     {
       Status: 'ENABLED',
       Starts: '2035-07-01 03:00:00',
@@ -177,11 +174,32 @@ test('following brings all that has changed since the copy, and the cutover lose
   ]);
 });
 
+test('the old tables take writes, are equal on all nodes, and go into a snapshot', async () => {
+  for (const sql of changes('moved')) await askCluster(cluster, sql);
+  expect(await mustSucceed(asking('check'), { timeoutMs })).toMatch(/^EQUAL/m);
+  await mustSucceed(asking('snapshot'), { timeoutMs });
+});
+
+test('a replica that differs in old tables is repaired, by rows and by a new copy', async () => {
+  // A trigger rules out a repair of single rows.
+  for (const table of ['in_system', 'redundant']) {
+    const statuses = await Promise.all(cluster.nodes.map(({ id }) => cluster.nodeStatus(id)));
+    const replica = statuses.find(({ mysql }) => mysql.role === 'replica');
+    if (replica === undefined) throw new Error('the cluster has no replica');
+    const wrong = `UPDATE shop.${table} SET note = 'wrong' WHERE id = 2`;
+    await writeHidden(cluster.node(replica.node), replica, [wrong]);
+    const check = () => runCommand(asking('check', `shop.${table}`), { timeoutMs });
+    expect((await check()).output).toContain('NOT EQUAL');
+    await eventually(async () => (await check()).status === 0 || null, 'the repair', timeoutMs);
+    await allNodesServe(cluster, timeoutMs);
+  }
+});
+
 test('no write is lost when the leader is killed', async () => {
   await killAndAwait((await cluster.leader()).pid);
-  await moreWrites();
-  await allNodesServe();
-  expect(await lostWrites((sql) => askCluster(cluster, sql))).toEqual([]);
+  await writers.more();
+  await allNodesServe(cluster, timeoutMs);
+  expect(await writers.lost((sql) => askCluster(cluster, sql))).toEqual([]);
 });
 
 test('the way back leaves a silent node before one default timeout of MySQL has passed', async () => {
@@ -199,12 +217,12 @@ test('the way back leaves a silent node before one default timeout of MySQL has 
     );
     expect(performance.now() - beganMs).toBeLessThan(60_000);
   });
-  await moreWrites();
-  await allNodesServe();
+  await writers.more();
+  await allNodesServe(cluster, timeoutMs);
 });
 
 test('a backup restores the adopted rows and the later ones', async () => {
-  const before = [...acknowledged];
+  const before = [...writers.acknowledged];
   await mustSucceed(asking('backup', place.path('backup')), { timeoutMs });
   const restore = [
     'restore',
@@ -218,20 +236,20 @@ test('a backup restores the adopted rows and the later ones', async () => {
   await whileRunning(restore, /Ctrl-C/, async () => {
     const root = await connectRoot({ directory: place.path('restored') });
     const ask = async (sql: string) => (await root.query<RowDataPacket[]>(sql))[0];
-    expect(await lostWrites(ask, before)).toEqual([]);
-    const checksum = 'CHECKSUM TABLE shop.bulk';
+    expect(await writers.lost(ask, before)).toEqual([]);
+    const checksum = `CHECKSUM TABLE ${['bulk', ...agedTables].map((name) => `shop.${name}`)}`;
     const [restored, original] = await Promise.all([ask(checksum), runAt(source, checksum)]);
-    expect(String(restored[0]?.['Checksum'])).toBe(String(original[0]?.['Checksum']));
+    const sums = (rows: RowDataPacket[]) => rows.map((row) => `${row['Table']} ${row['Checksum']}`);
+    expect(sums(restored)).toEqual(sums(original));
     root.destroy();
   });
 });
 
 test('after the way back, the source has every acknowledged write and its own settings', async () => {
   await place.run(asking('cutover', '--back', '--timeout', '120'));
-  await moreWrites();
-  stop.abort();
-  await writers;
-  expect(await lostWrites((sql) => runAt(source, sql))).toEqual([]);
+  await writers.more();
+  await writers.stop();
+  expect(await writers.lost((sql) => runAt(source, sql))).toEqual([]);
   expect(await runAt(source, 'SELECT @@replica_net_timeout AS seconds')).toEqual([{ seconds: 60 }]);
   expect(await runAt(source, 'TABLE performance_schema.persisted_variables')).toEqual([]);
 });

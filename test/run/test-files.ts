@@ -59,6 +59,7 @@ const longest: readonly string[] = [
   'cutover',
   'adopt-sources',
   'adopt',
+  'adopt-backups',
   'backup',
   'import-replay',
   'snapshots',

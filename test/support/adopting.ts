@@ -5,6 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import {
+  makeClusterDirectory,
+  planLocalCluster,
+  writeLocalCluster,
+} from '../../tools/local/local-cluster.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { runAt } from './followed-source.ts';
@@ -113,6 +118,31 @@ export async function askCluster(
     dateStrings: true,
   });
   return (await connection.query<RowDataPacket[]>(sql).finally(() => connection.destroy()))[0];
+}
+
+export async function allNodesServe(cluster: BinraftCluster, timeoutMs?: number): Promise<void> {
+  const haveRoles = async (): Promise<true | null> => {
+    const statuses = await Promise.all(cluster.nodes.map(({ id }) => cluster.nodeStatus(id)));
+    const roles = statuses.map(({ mysql }) => mysql.role).sort();
+    return roles.join() === 'primary,replica,replica' || null;
+  };
+  await eventually(haveRoles, 'the primary has two replicas', timeoutMs);
+}
+
+/** Sets up a new cluster of one node, for `binraft adopt --into`. */
+export function setUpOneNode(directory: string, basePort: number): void {
+  rmSync(directory, { recursive: true, force: true });
+  const options = {
+    directory,
+    basePort,
+    nodeCount: 1,
+    appPassword: null,
+    mysqld: '',
+    reads: 'read-index',
+    tickMs: null,
+  } as const;
+  makeClusterDirectory(directory);
+  writeLocalCluster(planLocalCluster(options), options);
 }
 
 /** The names and hashes of everything below a directory. */

@@ -97,6 +97,10 @@ export function awkwardSchema(series: SourceSeries, name = 'odd'): readonly stri
     "SET NAMES utf8mb4, sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES', time_zone = '+05:30'",
     `CREATE DATABASE ${name} CHARSET utf8mb4`,
     `USE ${name}`,
+    `CREATE TABLESPACE ${name} ADD DATAFILE '${name}.ibd'`,
+    ...[name, 'innodb_system'].map(
+      (one, at) => `CREATE TABLE shared${at} (a INT, KEY (a)) TABLESPACE ${one}`,
+    ),
     ...[
       numbers,
       texts,

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { constants } from 'node:fs';
-import { cp, mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
+import { cp, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
@@ -17,7 +17,6 @@ import {
   type ServerTuning,
 } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { pathExists } from '../../mysql-bridge/replication/server/machine.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
@@ -27,7 +26,7 @@ import { derivePassword } from '../../node/identity/secrets.ts';
 import { makeServerIdentity, type ServerIdentity } from '../../node/identity/server-identity.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import { defaultCacheDirectory, findMySql } from '../../tools/install/find-mysql.ts';
-import { withLockFile } from '../../tools/install/lock-file.ts';
+import { cachedDirectory } from './cached-directory.ts';
 import { lowPort } from './low-port.ts';
 
 // Starts a real mysqld for a test in about a second. The first test on a machine initialises a data
@@ -201,22 +200,7 @@ async function initialisedTemplate(installation: MySqlInstallation): Promise<str
     new URL('../../mysql-bridge/replication/server/disk/data-directory.ts', import.meta.url),
   );
   const digest = hash('sha256', `${testAccount.password} ${recipe}`).slice(0, 12);
-  const cache = join(homedir(), '.cache', 'binraft-tests');
-  await mkdir(cache, { recursive: true });
-  const location = join(cache, `mysql-${installation.version}-${digest}`);
-  if (await pathExists(location)) return location;
-  return await withLockFile({ path: `${location}.lock`, clock }, async () => {
-    if (await pathExists(location)) return location;
-    const draft = await mkdtemp(`${location}-`);
-    try {
-      const directory = join(draft, 'server');
-      await mkdir(directory);
-      const server = await newServer({ installation, directory });
-      await server.prepare();
-      await rename(directory, location);
-      return location;
-    } finally {
-      await rm(draft, { recursive: true, force: true });
-    }
+  return await cachedDirectory(`mysql-${installation.version}-${digest}`, async (directory) => {
+    await (await newServer({ installation, directory })).prepare();
   });
 }

@@ -19,6 +19,9 @@ export interface SourceOptions {
   readonly zone?: string;
   /** Further arguments of mysqld. */
   readonly options?: readonly string[];
+  /** See `StockMySql.start`. Such files have their accounts already. */
+  readonly files?: string;
+  readonly elsewhere?: Readonly<Record<string, string>>;
 }
 
 /** Managed services withhold SUPER. Without RELOAD, there is no global read lock either. */
@@ -35,6 +38,7 @@ export async function startSource(wanted: SourceOptions): Promise<StockMySql> {
   // The package of 5.7 does not find its error messages by itself.
   const messages = `--lc-messages-dir=${join(mysqld, '../../share/mysql')}`;
   const server = await StockMySql.start({
+    ...wanted,
     installation: {
       mysqldCommand: [...(wanted.zone ? ['env', `TZ=${wanted.zone}`] : []), mysqld],
       mysqldOptions: [messages],
@@ -46,6 +50,7 @@ export async function startSource(wanted: SourceOptions): Promise<StockMySql> {
       ...(wanted.options ?? []),
     ],
   });
+  if (wanted.files !== undefined) return server;
   const root = await server.connect();
   await root.query('SET sql_log_bin = OFF');
   for (const [user, privileges] of Object.entries({ mover: 'ALL', managed: managedPrivileges })) {

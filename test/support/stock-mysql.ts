@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
@@ -37,6 +37,10 @@ export class StockMySql implements AsyncDisposable {
       readonly options?: readonly string[];
       /** The parent of the server's directory. The default is the temporary directory. */
       readonly parent?: string;
+      /** Has a `data` directory, on a copy of which the server starts instead of a new one. */
+      readonly files?: string;
+      /** Options that name a path, which they get below `disk` beside the data directory. */
+      readonly elsewhere?: Readonly<Record<string, string>>;
     } = {},
   ): Promise<StockMySql> {
     const installation = wanted.installation ?? (await testInstallation());
@@ -54,10 +58,18 @@ export class StockMySql implements AsyncDisposable {
         ...(process.getuid?.() === 0 ? ['--user=root'] : []),
       ],
     ];
-    const options = wanted.options ?? [];
-    execFileSync(program, [...own, ...options, '--skip-log-bin', '--initialize-insecure'], {
-      stdio: 'ignore',
-    });
+    const options = [...(wanted.options ?? [])];
+    for (const [name, path] of Object.entries(wanted.elsewhere ?? {})) {
+      mkdirSync(join(directory, 'disk', path.replace(/[^/]*$/, '')), { recursive: true });
+      // The path of the temporary tablespace must be relative to that of the system tablespace.
+      const base = name === 'innodb_temp_data_file_path' ? '..' : directory;
+      options.push(`--${name}=${join(base, 'disk', path)}`);
+    }
+    if (wanted.files === undefined)
+      execFileSync(program, [...own, ...options, '--skip-log-bin', '--initialize-insecure'], {
+        stdio: 'ignore',
+      });
+    else cpSync(wanted.files, directory, { recursive: true });
     const port = await lowPort();
     const network = [`--port=${port}`, '--loose-mysqlx=0', `--socket=${join(directory, 'socket')}`];
     const replication = ['--server-id=4000001', '--gtid-mode=ON', '--enforce-gtid-consistency=ON'];

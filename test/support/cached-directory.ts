@@ -1,0 +1,30 @@
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { SystemClock } from '../../base/clock.ts';
+import { pathExists } from '../../mysql-bridge/replication/server/machine.ts';
+import { withLockFile } from '../../tools/install/lock-file.ts';
+
+/** Returns the directory of this name, which the first test on a machine lets `fill` fill. */
+export async function cachedDirectory(
+  name: string,
+  fill: (directory: string) => Promise<void>,
+): Promise<string> {
+  const cache = join(homedir(), '.cache', 'binraft-tests');
+  await mkdir(cache, { recursive: true });
+  const location = join(cache, name);
+  if (await pathExists(location)) return location;
+  return await withLockFile({ path: `${location}.lock`, clock: new SystemClock() }, async () => {
+    if (await pathExists(location)) return location;
+    const draft = await mkdtemp(`${location}-`);
+    try {
+      const directory = join(draft, 'server');
+      await mkdir(directory);
+      await fill(directory);
+      await rename(directory, location);
+      return location;
+    } finally {
+      await rm(draft, { recursive: true, force: true });
+    }
+  });
+}
