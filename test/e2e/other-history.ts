@@ -10,7 +10,6 @@ import { readNodeConfig } from '../../node/config/config.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { fetchCluster } from '../../tools/client/admin-client.ts';
 import { installFounder } from '../../tools/restore/found-cluster.ts';
-import { refuseSecondFounding } from '../../tools/restore/one-founding.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { releases } from '../support/released-data.ts';
@@ -41,10 +40,12 @@ export function otherHistoryTests(basePort: number): void {
     released?.[Symbol.dispose]();
   });
 
-  test('a command that would found the cluster again is refused while its nodes run', async () => {
-    await expect(refuseSecondFounding(configOfStray())).rejects.toThrow(
-      /exists already, and runs on n2 and n3/,
-    );
+  test('an adoption is refused while the nodes of the cluster run', async () => {
+    nodes.empty('n1');
+    const adopt = ['adopt', strayCopy(), '--into', nodes.directoryOf('n1')];
+    const { output } = await runCommand(adopt);
+
+    expect(output.replaceAll(/\s+/g, ' ')).toContain('exists already, and runs on n2 and n3');
   });
 
   test('a stray node of version 0.5.0 counts for nothing', async () => {

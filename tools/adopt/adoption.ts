@@ -17,6 +17,7 @@ import { moveSystemEvents } from '../import/move/events.ts';
 import { importProgress } from '../import/progress.ts';
 import type { ImportReport } from '../import/report.ts';
 import { installFounder } from '../restore/found-cluster.ts';
+import { refuseSecondFounding } from '../restore/one-founding.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { type AdoptionState, type AdoptionStep, writeAdoption } from './adoption-state.ts';
 import { computingOptions } from './computing-settings.ts';
@@ -169,6 +170,7 @@ export class Adoption {
     const { config, host, terminal } = this.#parts;
     if (isClaimed(config.dataDirectory)) return result;
     terminal.line('… founding the cluster');
+    await refuseSecondFounding(config);
     this.#parts.configure();
     const { mysqlVersion } = this.#state;
     await installFounder(

@@ -12,6 +12,7 @@ import { extraOptions } from '../../node/wiring/server-options.ts';
 import { FindingList } from '../import/core/findings.ts';
 import { settingDifferences } from '../import/core/setting-differences.ts';
 import { differenceLines } from '../import/source-settings.ts';
+import { refuseSecondFounding } from '../restore/one-founding.ts';
 import { type MySqlOptions, optionsNotIn } from '../restore/restore-options.ts';
 import type { AdoptionParts } from './adoption.ts';
 import { clusterSettings } from './cluster-settings.ts';
@@ -41,6 +42,10 @@ export async function checkAdoption(parts: Parts, destination: Destination): Pro
     findings.refuse('the source', messageOf(thrown));
     return null;
   };
+  if (destination.config !== null)
+    await refuseSecondFounding(destination.config).catch((thrown: unknown) =>
+      findings.refuse('node.yaml', messageOf(thrown)),
+    );
   const survey = await source.check(findings).catch(refuse);
   if (survey !== null) {
     await checkCopy(survey, parts, destination, findings);

@@ -4,12 +4,12 @@ import {
   eventScheduler,
   strictMode,
 } from '../../mysql-bridge/replication/server/config/role-settings.ts';
+import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import {
   chosenOptions,
   isSwitchedOn,
 } from '../../mysql-bridge/replication/server/options/option-names.ts';
 import { tryOptions } from '../../mysql-bridge/replication/server/options/option-trial.ts';
-import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { readSettings } from '../import/source-settings.ts';
