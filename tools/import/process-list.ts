@@ -10,7 +10,7 @@ export interface ListedSession {
 }
 
 /**
- * The sessions that this account may see. Any query of `information_schema.PROCESSLIST` can fail
+ * The sessions that this account may see. Any query of the table `PROCESSLIST` can fail
  * with error 3854 while some session runs a statement with an emoji or a binary value.
  */
 export async function listSessions(run: RunSql): Promise<readonly ListedSession[]> {

@@ -49,7 +49,7 @@ export async function beginAtPosition(request: PositionRequest): Promise<Require
   }
   const remedy = isDenied
     ? 'Grant the account LOCK TABLES'
-    : 'End the long transactions that information_schema.innodb_trx lists';
+    : 'End the long transactions that INNODB_TRX in information_schema lists';
   const message = `${server.name} commits without a pause, and its tables could not be locked to begin a snapshot. ${remedy}, then run the same command again`;
   throw new ImportError('IMPORT_SOURCE_FAILED', message);
 }
