@@ -181,7 +181,7 @@ export class Adoption {
     return result;
   }
 
-  /** A whole copy is never removed. The links of a take-over are, while the source has the files. */
+  /** A whole copy is never removed. A take-over's links are, while the source has the files. */
   async #explain(thrown: unknown): Promise<unknown> {
     const isOnlyCopy = !(await this.#isSourceWhole());
     if (codeOf(thrown) === 'ADOPT_REFUSED' && !isOnlyCopy) {

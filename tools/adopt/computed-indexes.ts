@@ -9,8 +9,8 @@ import {
   differingSettings,
 } from './computing-settings.ts';
 
-// InnoDB stores the values of an index on an expression or a virtual column, and computes them again
-// to find an entry. Under other settings it misses entries, and returns wrong rows.
+// InnoDB stores the values of an index on an expression or a virtual column, and computes them
+// again to find an entry. Under other settings it misses entries, and returns wrong rows.
 
 interface TableColumn {
   readonly name: string;

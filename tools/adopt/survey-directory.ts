@@ -109,7 +109,7 @@ async function checkBinlog(
 
 /**
  * Refuses tables without a file. Returns the files and directories that belong to no table or
- * schema: on the first node alone, they would keep a table or schema of that name from being created.
+ * schema: on the first node alone, they would stand in the way of a table or schema of that name.
  */
 async function compareFiles(
   { kind, found }: DirectoryFacts,

@@ -1,6 +1,6 @@
 import type { RunSql } from './move/sql.ts';
 
-export interface ListedSession {
+export interface ProcessListRow {
   readonly id: number;
   readonly user: string;
   /** Without the port. */
@@ -13,7 +13,7 @@ export interface ListedSession {
  * The sessions that this account may see. Any query of the table `PROCESSLIST` can fail
  * with error 3854 while some session runs a statement with an emoji or a binary value.
  */
-export async function listSessions(run: RunSql): Promise<readonly ListedSession[]> {
+export async function listSessions(run: RunSql): Promise<readonly ProcessListRow[]> {
   return (await run('SHOW PROCESSLIST')).map((row) => ({
     id: Number(row['Id']),
     user: String(row['User']),

@@ -6,7 +6,7 @@ export interface SourcePosition {
   readonly gtids?: string | null;
 }
 
-/** Tells apart the binlog files of one name that different servers, or their copies, have written. */
+/** Tells apart the binlog files of one name that different servers or their copies have written. */
 export interface BinlogWriter {
   readonly serverId: number;
   /** When the server began the file, in seconds. */

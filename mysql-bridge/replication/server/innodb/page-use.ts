@@ -13,8 +13,8 @@ export const pagesPerByte = 4;
 const firstUsedState = 2;
 const systemSpace = 0;
 /**
- * Before MySQL 8.0.20, these extents of the system tablespace were the doublewrite buffer. They keep
- * its last copies of other pages through every upgrade, and are empty in newer servers.
+ * Before MySQL 8.0.20, these extents of the system tablespace were the doublewrite buffer. They
+ * keep its last copies of other pages through every upgrade, and are empty in newer servers.
  */
 const doublewriteExtents: readonly number[] = [1, 2];
 
