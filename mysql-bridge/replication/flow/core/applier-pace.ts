@@ -11,7 +11,12 @@ export type KnownCosts = Pick<LogCosts, 'between' | 'lastIndex' | 'next'>;
  */
 export type ApplierState =
   | { readonly kind: 'keeping-up' | 'long-statement' | 'stuck' }
-  | { readonly kind: 'slow'; readonly slowness: number; readonly backlogMs: number };
+  | {
+      readonly kind: 'slow';
+      readonly slowness: number;
+      readonly meanSlowness: number;
+      readonly backlogMs: number;
+    };
 
 /** The last poll at which the replica had made progress, or had nothing to apply. */
 interface LastProgress {
@@ -86,7 +91,7 @@ export class ApplierPace {
 
   state(costs: KnownCosts, nowMs: number): ApplierState {
     const appliedIndex = this.#lastProgress?.appliedIndex ?? costs.lastIndex;
-    const { slowness, isFresh } = this.#speed;
+    const { slowness, meanSlowness, isFresh } = this.#speed;
     const stalledMs = this.stalledMs(nowMs);
     const next = costs.next(appliedIndex);
     if (isLong(next, slowness)) {
@@ -97,7 +102,7 @@ export class ApplierPace {
     if (!this.#isSaturated || !isFresh) return { kind: 'keeping-up' };
     // The replica is taken to have gone on since its last report.
     const backlogMs = Math.max(0, durationMs(costs.between(appliedIndex), slowness) - stalledMs);
-    return { kind: 'slow', slowness, backlogMs };
+    return { kind: 'slow', slowness, meanSlowness, backlogMs };
   }
 
   /** The server was restarted or replaced. Only the speed of its machine is remembered. */

@@ -7,7 +7,8 @@ export interface SpeedSample {
 /** Samples that cover less time are too uncertain to go by. */
 const windowMsMin = 400;
 /** The short window notices a slowdown soon. The long one sees past a run of cheap transactions. */
-const windowsMs = [3000, 12_000];
+const shortWindowMs = 3000;
+const longWindowMs = 12_000;
 /** A window is this many times its longest sample, so that one pause does not dominate it. */
 const longestSampleFactor = 4;
 const samplesMax = 160;
@@ -17,11 +18,17 @@ export class ApplySpeed {
   /** The newest comes first. */
   #samples: SpeedSample[] = [];
   #slowness = 1;
+  #meanSlowness = 1;
   #isFresh = false;
 
   /** How many times as long as an ordinary replica this one takes; 1 until it was measured. */
   get slowness(): number {
     return this.#slowness;
+  }
+
+  /** The same over the long window alone, which errs on neither side. */
+  get meanSlowness(): number {
+    return this.#meanSlowness;
   }
 
   /** Whether `slowness` comes from samples since the last `restart`. */
@@ -31,9 +38,10 @@ export class ApplySpeed {
 
   add(sample: SpeedSample): void {
     this.#samples = [sample, ...this.#samples.slice(0, samplesMax - 1)];
-    const sums = windowsMs.map((windowMs) => this.#sum(windowMs));
-    if (sums.some(({ tookMs }) => tookMs < windowMsMin)) return;
-    this.#slowness = Math.max(...sums.map(({ tookMs, nominalMs }) => tookMs / nominalMs));
+    const [short, long] = [this.#sum(shortWindowMs), this.#sum(longWindowMs)];
+    if (short.tookMs < windowMsMin) return;
+    this.#meanSlowness = long.tookMs / long.nominalMs;
+    this.#slowness = Math.max(short.tookMs / short.nominalMs, this.#meanSlowness);
     this.#isFresh = true;
   }
 

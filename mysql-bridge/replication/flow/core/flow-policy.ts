@@ -22,8 +22,10 @@ export interface CommitThrottle {
  * transaction. With the default limit, a switchover also finds a replica ready.
  */
 const targetShare = 0.3;
-/** Commits keep half of the replica's speed however far it is behind, so writes never stop. */
-const factorMax = 2;
+/** Commits keep half of the replica's mean speed however far it is behind, so writes never stop. */
+const meanFactorMax = 2;
+/** After a sudden slowdown the mean is too high. The backlog must shrink nevertheless. */
+const shrinkingFactor = 1.5;
 
 /** Decides for which replica commits are slowed, and by how much. */
 export class FlowPolicy {
@@ -55,7 +57,8 @@ export class FlowPolicy {
       .filter(({ isElectable, state }) => isElectable && state.kind !== 'stuck')
       .toSorted((left, right) => right.appliedIndex - left.appliedIndex);
     if (best?.state.kind !== 'slow') return null;
-    const { slowness, backlogMs } = best.state;
+    const { slowness, meanSlowness, backlogMs } = best.state;
+    const factorMax = Math.max(shrinkingFactor, (meanFactorMax * meanSlowness) / slowness);
     return { replica: best.id, slowness, factor: Math.min(factorMax, backlogMs / this.#targetMs) };
   }
 }

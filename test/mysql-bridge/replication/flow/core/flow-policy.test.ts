@@ -180,3 +180,15 @@ test('commits are at full speed again within seconds when the replicas recover',
 
   expect(cluster.run(10).waitMsMax).toBe(0);
 });
+
+test('a replica that is far behind, and whose speed swings, leaves writes about half of its mean speed', () => {
+  const cluster = new ModelledCluster().slowAll(10).commit(40_000, smallCost);
+  // The replicas apply 200 transactions a second in one phase, and 50 in the other.
+  for (const replica of cluster.replicas) replica.runs = (ms) => ms % 8000 < 4000 || ms % 400 < 100;
+  cluster.addSessions(20, { cost: smallCost, thinkMs: 20 }).run(24);
+
+  const { commitsPerSecond } = cluster.run(64);
+
+  expect(commitsPerSecond).toBeGreaterThan(0.45 * 125);
+  expect(commitsPerSecond).toBeLessThan(0.6 * 125);
+});
