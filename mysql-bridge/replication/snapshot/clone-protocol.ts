@@ -10,9 +10,12 @@ const silentPollsMin = 12;
 /** MySQL resumes a clone for five minutes, and another donor may be waiting. */
 const silentPollsMax = 36;
 
-/** Either side gives up after this long without a message from the other. */
+/**
+ * Either side gives up after this long without a message from the other. `workedMs` is the time
+ * until the last message, after which the copy may have gone on for one more poll.
+ */
 export function cloneSilenceMs(workedMs: number, pollMs: number): number {
-  const wantedMs = Math.max(silentPollsMin * pollMs, absenceMsAfter(workedMs));
+  const wantedMs = Math.max(silentPollsMin * pollMs, absenceMsAfter(workedMs + pollMs));
   return Math.min(silentPollsMax * pollMs, wantedMs);
 }
 
