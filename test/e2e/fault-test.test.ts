@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { FaultTestResult } from '../../fault-test/report/result-text.ts';
 import { kill, processesNaming } from '../../tools/scratch/processes.ts';
@@ -160,6 +161,20 @@ describe("on the user's cluster", () => {
     await existing.exits(1);
     await existing.printed(/shop already exists/);
     expect(await query('SHOW TABLES IN shop')).toHaveLength(1);
+  });
+
+  test('a locked account is refused at once', async () => {
+    const administrator = await createConnection({
+      host: '127.0.0.1',
+      port: cluster.node('n1').readWritePort,
+      user: 'administrator',
+      password: readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim(),
+    });
+    await administrator
+      .query('CREATE USER locked IDENTIFIED BY ? ACCOUNT LOCK', [cluster.appPassword])
+      .finally(() => administrator.destroy());
+    await using locked = load('--user', 'locked');
+    await locked.printed(/TARGET_REFUSED: .*Account is locked.* check --user/);
   });
 
   test('the load outlasts a total outage, and Ctrl-C gives a verdict and drops the schema', async () => {

@@ -10,11 +10,11 @@ import type { Tablespace } from '../../mysql-bridge/replication/server/innodb/mi
 import { readSpaceId } from '../../mysql-bridge/replication/server/innodb/tablespace-files.ts';
 import { isSwitchedOn } from '../../mysql-bridge/replication/server/options/option-names.ts';
 import { removeRecipientServer } from '../../mysql-bridge/replication/snapshot/recipient-server.ts';
-import { errorNumber } from '../import/cluster-connection.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema } from '../import/core/statement-target.ts';
 import type { OldServer } from '../import/old-server.ts';
 import type { MySqlOptions } from '../restore/restore-options.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
 import { bytesOf, copyDataFiles, fingerprintOf, isInPlace } from './data-files.ts';
 import { dataOptions } from './data-options.ts';
 import { type DirectoryFacts, dictionary } from './directory-facts.ts';

@@ -4,7 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { connectToSqlPort } from '../client/sql-tls.ts';
-import type { SqlAddress } from '../scratch/sql-target.ts';
+import { errorNumber, type SqlAddress } from '../scratch/sql-target.ts';
 import { neutralSchema } from './core/planner.ts';
 import { ImportError } from './errors.ts';
 
@@ -128,12 +128,6 @@ export async function readWarnings(connection: Connection): Promise<readonly Ser
 export function wireText(sql: Uint8Array | string): string {
   if (typeof sql === 'string') return sql;
   return Buffer.from(sql.buffer, sql.byteOffset, sql.length).toString('latin1');
-}
-
-/** MySQL's error number; 0 for any other failure. */
-export function errorNumber(thrown: unknown): number {
-  const isNumbered = typeof thrown === 'object' && thrown !== null && 'errno' in thrown;
-  return isNumbered ? Number(thrown.errno) : 0;
 }
 
 /** The number and the text of a server's error. The driver has read the text as Latin-1. */

@@ -2,9 +2,9 @@ import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise'
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
 import {
   connectToCluster,
-  errorNumber,
   hasLostConnection,
   type ImportTarget,
   readWarnings,

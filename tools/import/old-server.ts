@@ -16,7 +16,7 @@ import {
 } from '../../mysql-bridge/replication/client/ssl-mode.ts';
 import { versionNumber } from '../../mysql-bridge/replication/server/mysql-version.ts';
 import { socketOf } from '../client/driver-socket.ts';
-import { errorNumber } from './cluster-connection.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
 import type { OldAccount } from './core/accounts.ts';
 import type { SourcePosition } from './core/source-position.ts';
 import { ImportError } from './errors.ts';

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { errorNumber, serverError } from './cluster-connection.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
+import { serverError } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import type { ImportPlanner, ImportStep } from './core/planner.ts';
 import type { CopyPiece, PieceAction, Resumption } from './core/resumption.ts';

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../base/errors.ts';
-import { errorNumber, serverError, wireText } from './cluster-connection.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
+import { serverError, wireText } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
 import { type ImportPlanner, type ImportStep, neutralSchema } from './core/planner.ts';
 import type { TableDefinition } from './core/table-definition.ts';

@@ -3,12 +3,8 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { OperationalError } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
 import type { ImportTarget } from '../import/cluster-connection.ts';
-import {
-  connectToCluster,
-  errorNumber,
-  serverError,
-  wireText,
-} from '../import/cluster-connection.ts';
+import { connectToCluster, serverError, wireText } from '../import/cluster-connection.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
 import { renderTable } from '../text/table.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { onceObjects } from './once-objects.ts';

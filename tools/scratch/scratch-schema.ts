@@ -4,8 +4,15 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { quoteName } from '../../base/quote-name.ts';
+import { refusalsOfAccount } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { Terminal } from '../text/terminal.ts';
-import { connectTo, type SqlAddress, type SqlTarget, sqlStateOf } from './sql-target.ts';
+import {
+  connectTo,
+  errorNumber,
+  type SqlAddress,
+  type SqlTarget,
+  sqlStateOf,
+} from './sql-target.ts';
 
 // A schema that a command creates for itself, in a cluster that may fail over at any time.
 
@@ -143,8 +150,9 @@ async function attempt(
 /** Null if another attempt may succeed. */
 function adviceFor(thrown: unknown): string | null {
   const state = sqlStateOf(thrown);
-  if (state === '28000') return 'check --user and --password-file';
   if (state?.startsWith('42')) return 'the account needs all privileges on this schema';
+  if (state === '28000' || refusalsOfAccount.has(errorNumber(thrown)))
+    return 'check --user and --password-file';
   if (codeOf(thrown) === 'ER_OPTION_PREVENTS_STATEMENT') return '--cluster needs a read-write port';
   const isUnverified =
     codeOf(thrown) === 'HANDSHAKE_SSL_ERROR' && messageOf(thrown).includes('certificate');

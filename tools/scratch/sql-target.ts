@@ -54,3 +54,9 @@ export function sqlStateOf(thrown: unknown): string | null {
   const hasState = typeof thrown === 'object' && thrown !== null && 'sqlState' in thrown;
   return hasState && thrown.sqlState ? String(thrown.sqlState) : null;
 }
+
+/** MySQL's error number; 0 for any other failure. */
+export function errorNumber(thrown: unknown): number {
+  const isNumbered = typeof thrown === 'object' && thrown !== null && 'errno' in thrown;
+  return isNumbered ? Number(thrown.errno) : 0;
+}

@@ -177,6 +177,17 @@ export const ErrorNumber = {
   accountBlockedByPasswordLock: 3955,
 } as const;
 
+/** The errors with which a server refuses the login of an account, and would refuse it again. */
+export const refusalsOfAccount: ReadonlySet<number> = new Set<number>([
+  ErrorNumber.dbAccessDenied,
+  ErrorNumber.accessDenied,
+  ErrorNumber.pluginNotLoaded,
+  ErrorNumber.hostNotPrivileged,
+  ErrorNumber.accessDeniedNoPassword,
+  ErrorNumber.accountLocked,
+  ErrorNumber.accountBlockedByPasswordLock,
+]);
+
 /** `utf8mb4_general_ci`: known to every server version and to every client library. */
 export const utf8mb4GeneralCi = 45;
 

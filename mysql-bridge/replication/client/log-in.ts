@@ -21,6 +21,7 @@ import {
   Capability,
   ErrorNumber,
   ResponseHeader,
+  refusalsOfAccount,
   utf8mb4GeneralCi,
 } from '../../formats/protocol/constants.ts';
 import { isErr, readErr } from '../../formats/protocol/err-packet.ts';
@@ -102,15 +103,6 @@ const transientRefusals: ReadonlySet<number> = new Set<number>([
   ErrorNumber.netReadInterrupted,
   ErrorNumber.tooManyUserConnections,
   ErrorNumber.serverOfflineMode,
-]);
-const refusalsOfAccount: ReadonlySet<number> = new Set<number>([
-  ErrorNumber.dbAccessDenied,
-  ErrorNumber.accessDenied,
-  ErrorNumber.pluginNotLoaded,
-  ErrorNumber.hostNotPrivileged,
-  ErrorNumber.accessDeniedNoPassword,
-  ErrorNumber.accountLocked,
-  ErrorNumber.accountBlockedByPasswordLock,
 ]);
 
 /**

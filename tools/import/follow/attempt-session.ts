@@ -3,9 +3,9 @@ import { messageOf } from '../../../base/errors.ts';
 import { ownSessionSettings } from '../../../mysql-bridge/replication/server/connection/session-settings.ts';
 import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
 import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
+import { errorNumber } from '../../scratch/sql-target.ts';
 import {
   connectToCluster,
-  errorNumber,
   hasLostConnection,
   type ImportTarget,
   serverError,

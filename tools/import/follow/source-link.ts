@@ -7,7 +7,7 @@ import { DumpClient } from '../../../mysql-bridge/replication/client/dump-client
 import { MySqlConnectionError } from '../../../mysql-bridge/replication/client/errors.ts';
 import type { MySqlEndpoint } from '../../../mysql-bridge/replication/client/mysql-connection.ts';
 import { nodeTlsOptions } from '../../../mysql-bridge/replication/client/ssl-mode.ts';
-import { errorNumber } from '../cluster-connection.ts';
+import { errorNumber } from '../../scratch/sql-target.ts';
 import { ImportError } from '../errors.ts';
 import { OldServer, type OldServerAddress } from '../old-server.ts';
 import { ConnectionLost } from './interruptions.ts';

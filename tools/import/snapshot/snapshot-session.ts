@@ -1,9 +1,9 @@
 import type { Connection as StreamingConnection } from 'mysql2';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
+import { errorNumber } from '../../scratch/sql-target.ts';
 import {
   connectToCluster,
-  errorNumber,
   hasLostConnection,
   type ImportTarget,
   wireText,
