@@ -288,6 +288,11 @@ export class NodeProxy implements ProxyContract {
     this.#pool?.postAll({ kind: 'suspects', suspects });
   }
 
+  /** Sets how many reads on the local primary go to `ProxyOptions.onReads`, at most. */
+  sampleReads(perSecond: number): void {
+    this.#pool?.postAll({ kind: 'sample-reads', perSecond: perSecond / this.#options.workers });
+  }
+
   /** Applies to new connections. */
   setCertificates(certificates: ProxyCertificates): void {
     this.#pool?.postAll({ kind: 'certificates', certificates });
@@ -416,6 +421,9 @@ export class NodeProxy implements ProxyContract {
         break;
       case 'statement-cut':
         this.#options.onStatement?.({ ...message, kind: 'cut' });
+        break;
+      case 'reads':
+        this.#options.onReads?.(message.samples);
         break;
       case 'read-only-ended':
         this.#readOnlyEnded(worker);

@@ -5,6 +5,7 @@ import type { NodeCredentials } from '../base/node-tls.ts';
 import type { ListenAddress } from '../base/port-listener.ts';
 import type { Signer } from '../base/x509.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
+import type { ReadSamples } from '../mysql-bridge/formats/protocol/sampled-read.ts';
 import type {
   CommitQuestion,
   CommitVerdict,
@@ -146,6 +147,8 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly readHoldings?: () => Promise<ServerHoldings | null>;
   /** Receives the reports of sessions about statements that may crash servers. */
   readonly onStatement?: (event: StatementCrashEvent) => void;
+  /** Receives the samples that `NodeProxy.sampleReads` has asked for. */
+  readonly onReads?: (samples: ReadSamples) => void;
   /** Applications may use TLS. It is not offered when this is left out. */
   readonly tls?: TlsIdentity | null;
   /** Without it, accounts that ask for TLS are refused. */

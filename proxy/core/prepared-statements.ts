@@ -2,6 +2,7 @@ import { bytesEqual, fromLatin1 } from '../../base/bytes.ts';
 import {
   Capability,
   CommandCode,
+  wireHeaderBytes,
   wirePayloadBytesMax,
 } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { ProxyClientError } from './client-error.ts';
@@ -10,6 +11,7 @@ import { namesStatement } from './wire/command-table.ts';
 import {
   type SentTypes,
   sentTypesOf,
+  standaloneParameters,
   statementIdOf,
   withStatementId,
   withTypes,
@@ -210,6 +212,16 @@ export class PreparedStatements {
   /** The command that prepared the statement which the latest command names. */
   get namedPacket(): Uint8Array | null {
     return this.#named?.packet ?? null;
+  }
+
+  /** What another connection needs to repeat this execution; null if it cannot. */
+  executionOf(run: Run): { readonly text: Uint8Array; readonly parameters: Uint8Array } | null {
+    const statement = this.#executedBy(run);
+    if (statement === undefined) return null;
+    const { hasLongData, packet, types } = statement;
+    if (hasLongData || packet === null || types === 'unreadable') return null;
+    const parameters = standaloneParameters(run, { ...statement, types }, this.#hasAttributes);
+    return parameters && { text: packet.subarray(wireHeaderBytes + 1), parameters };
   }
 
   /** The first run of the command that has just begun, as the server must get it. */

@@ -12,6 +12,7 @@ import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-mac
 import { killScript } from './move/kill-script.ts';
 import { OwnCommands } from './own-commands.ts';
 import type { Script } from './own-statements.ts';
+import { ReadCapture } from './read-capture.ts';
 import { ServerHalf } from './server-half.ts';
 import { SessionCommands } from './session-commands.ts';
 import { SessionEnd } from './session-end.ts';
@@ -46,6 +47,7 @@ export class SessionMachine {
     () => this.#options.confirming?.(this.login.user) ?? 'each',
   );
   readonly #own: OwnCommands;
+  readonly #reads: ReadCapture;
   readonly #end: SessionEnd;
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
@@ -60,6 +62,7 @@ export class SessionMachine {
     this.login = new LoginMachine(options);
     this.#guard = new CommandGuard(options, () => this.login.user);
     this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
+    this.#reads = new ReadCapture(options.sampleRead);
     this.#server = this.#newServer({ capabilities: 0, isTracked: false });
     this.#own = new OwnCommands({
       guard: this.#guard,
@@ -201,6 +204,7 @@ export class SessionMachine {
       onChange: (change) => {
         this.#guard.report(change);
         this.#commands.report(change);
+        this.#reads.report(change);
       },
       onCommit: (gtids) => this.#options.commits?.()?.report(gtids),
       wantsGtids: () => this.#commands.wantsGtids(this.#options),
@@ -253,6 +257,7 @@ export class SessionMachine {
   #respond(followed: Uint8Array, gate: GateView): void {
     const response = this.#response();
     this.#guard.answer(followed);
+    this.#reads.answer(followed);
     const bytes = response.numbered(followed, this.#client.nextSequence);
     const needsRound =
       !response.isReleased && !gate.mayLeave && !this.#commands.steps.mayLeave(response);
@@ -288,6 +293,7 @@ export class SessionMachine {
     this.#phase = 'idle';
     this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response()));
     this.#server.cursors.answered(this.#response());
+    this.#reads.answered(this.#response());
     this.#commands.answered(this.#response(), this.#client.stream.copyCommand);
     this.#client.stream.forgetCommand();
     this.#options.admission?.answered(this.#response(), this.#commands.latest.kind);
@@ -380,6 +386,7 @@ export class SessionMachine {
     }
     if (this.#phase === 'answer') this.#server = this.#newServer(step.facts);
     this.#guard.logIn(step.facts);
+    this.#reads.logIn(step.facts);
     this.#server.cursors.clear();
     this.#commands.logIn(step.facts.capabilities);
     this.#beginTurn(this.#rule);
@@ -438,6 +445,7 @@ export class SessionMachine {
   #sendCommand(run: Run, text: Uint8Array | null, gate: GateView): void {
     const steps = this.#guard.scriptFor(run, this.inTransaction) ?? this.#killScript(run, text);
     const command = this.#commands.prepared.forServer(run);
+    this.#reads.begin(run, { kind: this.#commands.latest.kind, text }, this.#commands.prepared);
     if (steps === null) {
       this.#isSending = true;
       this.#takeRun(command, gate);
@@ -456,6 +464,7 @@ export class SessionMachine {
     this.#own.cancel();
     this.#client.stream.rewindCommand();
     this.#guard.answered({ hasFailed: true, preparedId: 0 });
+    this.#reads.answered({ hasFailed: true, isSeries: false });
     this.#response().begin('none');
     this.#isSending = false;
     this.#phase = 'idle';

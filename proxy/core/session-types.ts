@@ -4,6 +4,7 @@ import type { ClientTls } from './login/client-tls.ts';
 import type { LoginName } from './login/login-packet.ts';
 import type { LoginVerifier } from './login/login-script.ts';
 import type { LogVerdict } from './outcome.ts';
+import type { SampleRead } from './read-capture.ts';
 import type { StatementKind } from './statement-kind.ts';
 import type { SuspectStatements } from './suspect-statements.ts';
 import type { Confirming, StepAnswer } from './transaction-steps.ts';
@@ -239,6 +240,7 @@ export interface SessionMachineOptions {
   readonly admission?: Admission;
   /** See `KillContext`. KILL passes as it is when this is left out. */
   readonly movedIdsOf?: (id: number) => readonly number[];
+  readonly sampleRead?: SampleRead;
   /** The statements that may have crashed a server. The set changes during the session. */
   readonly suspects: SuspectStatements;
 }

@@ -14,6 +14,7 @@ import { accessOf, type Binding, isForwarding } from './binding.ts';
 import type { IdleWatch } from './idle-watch.ts';
 import { userOf } from './login-name.ts';
 import type { MainRequests } from './main-requests.ts';
+import type { ReadSampler } from './read-sampler.ts';
 import type { RoundWaiter } from './round-queue.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
@@ -39,6 +40,7 @@ export interface SessionHost {
   readonly confirming: (user: string) => Confirming;
   readonly suspects: SuspectStatements;
   readonly admission: WorkerAdmission;
+  readonly reads: ReadSampler;
   /** Reports that the server survived a statement that was suspected of crashing servers. */
   suspectEnded(digest: string): void;
   /** Reports that the local server's connection ended while this statement ran. */
@@ -111,6 +113,8 @@ export function machineSettings(
     isLocal: () => server()?.isLocal === true,
     isExpired: () => server()?.isLocal === true && host.gate.isExpired(host.world.monotonicNs()),
     loginVerifier: () => server()?.socket.login ?? null,
+    sampleRead: () =>
+      accessOf(port) === 'read-write' && server()?.isLocal ? host.reads.sample() : null,
     movedIdsOf: (id) => (server()?.isLocal ? host.movedIds.find(id) : []),
   };
 }

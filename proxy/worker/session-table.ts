@@ -23,6 +23,7 @@ import { IdleWatch } from './idle-watch.ts';
 import { MainRequests } from './main-requests.ts';
 import { NodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
+import { ReadSampler } from './read-sampler.ts';
 import { refuseClient } from './refuse-client.ts';
 import { RoundQueue, type RoundWaiter } from './round-queue.ts';
 import { Session } from './session.ts';
@@ -61,6 +62,7 @@ export class SessionTable implements SessionHost {
   readonly suspects: SuspectStatements = new SuspectStatements();
   readonly main: MainRequests;
   readonly admission: WorkerAdmission;
+  readonly reads: ReadSampler;
   readonly abandoned: AbandonedStatements;
   readonly movedIds: SharedMovedIds;
   readonly departures: MoveQueue = new MoveQueue(idleMovesMax);
@@ -118,6 +120,11 @@ export class SessionTable implements SessionHost {
       post: (request) => post({ kind: 'admission', request }),
       readNowMs: this.#readNowMs,
       hasCommitted: (connectionId) => this.#timings.isAcked(connectionId),
+    });
+    this.reads = new ReadSampler({
+      suspects: this.suspects,
+      readNowMs: this.#readNowMs,
+      post: (samples) => post({ kind: 'reads', samples }),
     });
     this.limits = settings.limits;
     this.usesLease = settings.readMode === 'lease';
@@ -270,6 +277,9 @@ export class SessionTable implements SessionHost {
       case 'suspects':
         this.suspects.replace(message.suspects);
         break;
+      case 'sample-reads':
+        this.reads.perSecond = message.perSecond;
+        break;
       case 'certificates':
         if (message.certificates.nodeCredentials !== null)
           this.links?.renew(message.certificates.nodeCredentials);
@@ -300,6 +310,7 @@ export class SessionTable implements SessionHost {
     this.#nowMs = this.#monotonicMs();
     this.#forEach((session) => session.sweep());
     for (const reserve of this.#reserves.values()) reserve.sweep(this.#nowMs);
+    this.reads.sweep(this.#nowMs, { isLast: this.isIdle });
     if (!this.#isEndingReadOnly) return;
     const connectionIds = this.#readOnlyServers.connectionIds();
     if (connectionIds.length > 0) this.#post({ kind: 'lingering', connectionIds });

@@ -1,6 +1,7 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { ListenAddress } from '../../base/port-listener.ts';
+import type { ReadSamples } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import type { AdmissionEvent, AdmissionRequest } from '../admission-messages.ts';
 import type { KillNotice } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
@@ -67,6 +68,7 @@ export type ToWorker =
   | { readonly kind: 'barrier' }
   | { readonly kind: 'hold-ended'; readonly isHandedOver: boolean }
   | { readonly kind: 'suspects'; readonly suspects: readonly SuspectDigest[] }
+  | { readonly kind: 'sample-reads'; readonly perSecond: number }
   | MainAnswer
   /** The certificates apply to new connections. */
   | { readonly kind: 'certificates'; readonly certificates: ProxyCertificates }
@@ -109,5 +111,6 @@ export type FromWorker =
       readonly digest: string;
       readonly connectionId: number | null;
     }
+  | { readonly kind: 'reads'; readonly samples: ReadSamples }
   | { readonly kind: 'closed' }
   | { readonly kind: 'log'; readonly event: LogEvent<'warn'>; readonly fields: LogFields };

@@ -1,4 +1,4 @@
-import { ByteReader, BytesError, concatBytes } from '../../../base/bytes.ts';
+import { ByteReader, BytesError, ByteWriter, concatBytes } from '../../../base/bytes.ts';
 import { wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import type { Run } from './wire-cutter.ts';
 
@@ -49,6 +49,30 @@ export function sentTypesOf(run: Run, parameters: number, hasNames: boolean): Se
     if (thrown instanceof BytesError) return { kind: 'unreadable' };
     throw thrown;
   }
+}
+
+/**
+ * The parameters of an execution as `SampledRead` has them; null if it opens a cursor, or cannot be
+ * read. `types` are the latest that the client has sent.
+ */
+export function standaloneParameters(
+  run: Run,
+  statement: { readonly parameters: number; readonly types: Uint8Array | null },
+  hasNames: boolean,
+): Uint8Array | null {
+  const { parameters, types } = statement;
+  const sent = sentTypesOf(run, parameters, hasNames);
+  if (sent.kind === 'unreadable' || ((run.bytes[idAt + 4] ?? 0) & ~countIsSent) !== 0) return null;
+  if (sent.kind === 'no-parameters') return Uint8Array.of(0);
+  if (types === null) return null;
+  const whole = sent.kind === 'omitted' ? withTypes(run, sent.flagAt, types) : run;
+  const reader = new ByteReader(whole.bytes, idAt + 9);
+  if (hasNames) return reader.rest();
+  const writer = new ByteWriter().lengthEncodedInteger(parameters);
+  writer.bytes(reader.bytes(Math.ceil(parameters / 8) + 1));
+  // Each type gets an empty name.
+  for (let parameter = 0; parameter < parameters; parameter += 1) writer.u16(reader.u16()).u8(0);
+  return writer.bytes(reader.rest()).finish();
 }
 
 /** The command must still fit into one wire packet. */

@@ -1,0 +1,76 @@
+import { latin1, utf8 } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import {
+  type ReadSamples,
+  readMsMax,
+  type SampledRead,
+} from '../../mysql-bridge/formats/protocol/sampled-read.ts';
+import type { CapturedRead, SampleRead } from '../core/read-capture.ts';
+import { statementDigest } from '../core/statement-digest.ts';
+import type { SuspectStatements } from '../core/suspect-statements.ts';
+
+export interface ReadSamplerOptions {
+  readonly suspects: Pick<SuspectStatements, 'has'>;
+  readonly readNowMs: () => number;
+  readonly post: (samples: ReadSamples) => void;
+}
+
+/** Each report wakes the main thread. */
+const reportEveryMs = 500;
+/** Samples that were not due within this time are forgone, so that they spread over each second. */
+const savedMsMax = 200;
+/** The text that a worker copies and digests for one report. */
+const reportBytesMax = 1024 * 1024;
+
+/**
+ * Takes a fixed number of samples each second from the reads of a worker's sessions, so that the
+ * cost does not grow with the load.
+ */
+export class ReadSampler {
+  /** 0 turns the sampling off. */
+  perSecond = 0;
+  readonly #options: ReadSamplerOptions;
+  #due = 0;
+  #count = 0;
+  #reads: SampledRead[] = [];
+  #bytes = 0;
+  #sweptMs = 0;
+  #reportedMs = 0;
+
+  constructor(options: ReadSamplerOptions) {
+    this.#options = options;
+  }
+
+  readonly sample: SampleRead = () => {
+    if (this.perSecond === 0) return null;
+    this.#count += 1;
+    if (this.#due < 1 || this.#bytes >= reportBytesMax) return null;
+    this.#due -= 1;
+    const begunMs = this.#options.readNowMs();
+    return (read) => {
+      if (this.#options.readNowMs() - begunMs <= readMsMax) this.#keep(read);
+    };
+  };
+
+  /** `isLast`: no sweep follows until there is a session again. */
+  sweep(nowMs: number, { isLast }: { readonly isLast: boolean }): void {
+    const dueIn = (ms: number): number => (this.perSecond * ms) / 1000;
+    this.#due = Math.min(this.#due + dueIn(nowMs - this.#sweptMs), Math.max(1, dueIn(savedMsMax)));
+    this.#sweptMs = nowMs;
+    const isEarly = !isLast && nowMs - this.#reportedMs < reportEveryMs;
+    if (isEarly || (this.#count === 0 && this.#reads.length === 0)) return;
+    this.#options.post({ reads: this.#reads, count: this.#count });
+    this.#reportedMs = nowMs;
+    this.#reads = [];
+    this.#count = 0;
+    this.#bytes = 0;
+  }
+
+  #keep(read: CapturedRead): void {
+    const hasEscapes = !/no_backslash_escapes/i.test(read.settings);
+    const digest = statementDigest(latin1(read.sql), { hasEscapes });
+    if (digest === null || this.#options.suspects.has(digest)) return;
+    this.#reads.push({ ...read, shape: crc32(utf8(digest)) });
+    this.#bytes += read.sql.length + (read.parameters?.length ?? 0);
+  }
+}

@@ -1,0 +1,86 @@
+import { expect, test } from 'vitest';
+import { readMsMax } from '../../../mysql-bridge/formats/protocol/sampled-read.ts';
+import { isHarmlessRead } from '../../../proxy/core/harmless-read.ts';
+import { standaloneParameters } from '../../../proxy/core/wire/execution.ts';
+import { ReadSampler } from '../../../proxy/worker/read-sampler.ts';
+
+test.each([
+  'SELECT * FROM t FOR UPDATE',
+  'SELECT * FROM t FOR /* x */ SHARE',
+  'SELECT * FROM t /*!80000LOCK IN SHARE MODE*/',
+  'SELECT /*!50000sleep*/(9) FROM t',
+  "SELECT `get_lock`('a', 9) FROM t",
+  "SELECT '\\', GET_LOCK('a', 9) FROM t -- '",
+  'SELECT BENCHMARK(1e9, 1) FROM t',
+  "SELECT WAIT_FOR_EXECUTED_GTID_SET('') FROM t",
+  "SELECT * FROM t INTO OUTFILE '/tmp/x'",
+  'WITH c AS (SELECT 1 FROM t) DELETE FROM t',
+  'SELECT /*+ SET_VAR(max_execution_time = 0) */ * FROM t',
+  'SELECT * FROM `mysql` . user',
+  'SELECT * FROM sys.session',
+  'SELECT * FROM INFORMATION_SCHEMA.TABLES',
+])('this read is not repeated: %s', (sql) => {
+  expect(isHarmlessRead(sql, 'shop')).toBe(false);
+});
+
+test.each([
+  'SELECT updated_at, deleted, is_sleeping, share FROM t',
+  "SELECT COUNT(*) FROM analysis.t WHERE mail = 'a@mysql-users.example' AND tag = 'mysql'",
+])('this read is repeated, unless its default schema is a system schema: %s', (sql) => {
+  expect([isHarmlessRead(sql, 'shop'), isHarmlessRead(sql, 'sys')]).toEqual([true, false]);
+});
+
+function execution(flags: number, ...parameters: number[]) {
+  const payload = [0x17, 1, 0, 0, 0, flags, 1, 0, 0, 0, ...parameters];
+  const bytes = Uint8Array.of(payload.length, 0, 0, 0, ...payload);
+  const run = { bytes, code: 0x17, headerBytes: 4, length: payload.length, sequence: 0 };
+  return { ...run, isFirst: true, isLast: true };
+}
+
+test('an execution gets the types that its client has sent only once', () => {
+  const whole = Uint8Array.of(1, 0, 1, 1, 0, 0, 42);
+  const plain = { parameters: 1, types: Uint8Array.of(1, 0) };
+  const named = { parameters: 1, types: Uint8Array.of(1, 0, 0) };
+  expect(standaloneParameters(execution(0, 0, 1, 1, 0, 42), plain, false)).toEqual(whole);
+  expect(standaloneParameters(execution(0, 0, 0, 42), plain, false)).toEqual(whole);
+  expect(standaloneParameters(execution(8, 1, 0, 0, 42), named, true)).toEqual(whole);
+  // With a cursor, the time of the execution says nothing about the time of the query.
+  expect(standaloneParameters(execution(1, 0, 0, 42), plain, false)).toBeNull();
+});
+
+/** Runs reads for ten seconds, and returns how many were counted and how many were sampled. */
+function sampled({ readsPerSecond = 1000, perSecond = 20, tookMs = 1, isSuspect = false }) {
+  const total = { count: 0, reads: 0 };
+  let clockMs = 0;
+  const sampler = new ReadSampler({
+    suspects: { has: () => isSuspect },
+    readNowMs: () => clockMs,
+    post: ({ count, reads }) => {
+      total.count += count;
+      total.reads += reads.length;
+    },
+  });
+  sampler.perSecond = perSecond;
+  for (let sweep = 1; sweep <= 100; sweep += 1) {
+    sampler.sweep(100 * sweep, { isLast: false });
+    for (let read = 0; read < readsPerSecond / 10; read += 1) {
+      const take = sampler.sample();
+      clockMs += tookMs;
+      take?.({ schema: '', settings: '', sql: 'SELECT 1 FROM t', parameters: null });
+    }
+  }
+  sampler.sweep(10_001, { isLast: true });
+  return total;
+}
+
+test('the number of samples does not grow with the load, and a quiet load is sampled whole', () => {
+  expect(sampled({ readsPerSecond: 1000 })).toEqual({ count: 10_000, reads: 200 });
+  expect(sampled({ readsPerSecond: 50_000 })).toEqual({ count: 500_000, reads: 200 });
+  expect(sampled({ readsPerSecond: 10 })).toEqual({ count: 100, reads: 100 });
+  expect(sampled({ perSecond: 0 })).toEqual({ count: 0, reads: 0 });
+});
+
+test('a slow read is no sample, nor is one that may have crashed a server', () => {
+  expect(sampled({ tookMs: readMsMax + 1 }).reads).toBe(0);
+  expect(sampled({ isSuspect: true }).reads).toBe(0);
+});
