@@ -279,6 +279,10 @@ export const logEvents = {
     'wrong-password': 'The admin or gRPC port received a wrong password from `address`.',
     'zone-lag-failed':
       'The node could not use `zones.json` or read its log. The commits that a zone lacks may be shown as unknown.',
+    'warming-read-banned':
+      'This replica lost its MySQL, or a session, while it repeated reads of the primary to warm its cache. Reads of that form are not repeated again, on any replica, until this node restarts.',
+    'warming-unavailable':
+      'MySQL refused the sessions that warm its cache. The server works, but stays cold as a replica until it restarts.',
   },
   info: {
     'administrator-unlocked':

@@ -36,6 +36,8 @@ export interface TestMySqlOptions {
   readonly serverId?: number;
   readonly tuning?: Partial<ServerTuning>;
   readonly logger?: Logger;
+  /** Each start opens the sessions for warming. */
+  readonly isWarmed?: boolean;
   /** False: prepared but not started. */
   readonly isStarted?: boolean;
   /** The parent of the server's directory. The default is the temporary directory. */
@@ -185,6 +187,7 @@ async function newServer(
       // Tests read a binlog afterwards. A node's dump is attached all the time, and protects it.
       extraOptions: { binlog_expire_logs_seconds: '600', ...options.tuning?.extraOptions },
     },
+    isWarmed: options.isWarmed ?? false,
     startTimeoutMs: 600_000,
     clock,
     logger: options.logger ?? silentLogger,

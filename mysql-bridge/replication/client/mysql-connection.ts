@@ -31,6 +31,8 @@ export type MySqlEndpoint =
       readonly kind: 'tcp';
       readonly host: string;
       readonly port: number;
+      /** The address to connect from, which decides the account's host. */
+      readonly localAddress?: string;
       /** If given, the connection must use TLS. */
       readonly tls?: ConnectionOptions | undefined;
       /** The password may be sent as it is. MySQL itself accepts nothing else inside TLS. */
@@ -326,7 +328,9 @@ export class MySqlConnection implements AsyncDisposable {
 function dial(endpoint: MySqlEndpoint): Socket {
   if (endpoint.kind === 'forwarded') return endpoint.connect();
   if (endpoint.kind === 'unix') return connect({ path: endpoint.path });
-  return connect({ host: endpoint.host, port: endpoint.port, lookup: lookupHost, noDelay: true });
+  const { host, port, localAddress } = endpoint;
+  const source = localAddress === undefined ? {} : { localAddress };
+  return connect({ host, port, ...source, lookup: lookupHost, noDelay: true });
 }
 
 /**

@@ -141,6 +141,8 @@ function defaults(options: ServerConfigOptions): readonly Option[] {
     ['replica_parallel_workers', tuning.replicaWorkers],
     ['max_connections', tuning.maxConnections],
     ['innodb_buffer_pool_size', tuning.bufferPoolBytes],
+    // A restart reloads the whole buffer pool, and not only its hottest quarter.
+    ['innodb_buffer_pool_dump_pct', 100],
     ...redoLogOptions(options),
     ...instrumentOptions(tuning.performanceSchema),
     // Lets replicas apply in parallel what did not commit together. Later versions always do this.

@@ -19,6 +19,8 @@ export interface MysqldOptions {
   readonly identity?: string | null;
   /** With a key, the server sees the client addresses that are announced with it. */
   readonly addressKey?: string | undefined;
+  /** Whether each start opens the sessions that warm the buffer pool. */
+  readonly isWarmed?: boolean;
   /** Whether the lines of the error log also go to `logger`. */
   readonly isLogCopied?: boolean;
   /** Whether version 0.1.0 may still start on this data. The default is false. */

@@ -124,6 +124,15 @@ export async function readThreadUse(id: string): Promise<ThreadUse> {
   return await readFile(`/proc/${id}/task/${id}/stat`, 'utf8').then(useOf, () => nothing);
 }
 
+/**
+ * The bytes that a thread has read from files; null if the kernel does not show them. A session's
+ * thread reads the pages that it waits for itself, and its socket does not count.
+ */
+export function readThreadBytes(id: string): number | null {
+  const bytes = /^rchar: (\d+)/.exec(readProcFile(Number(id), `task/${id}/io`) ?? '')?.[1];
+  return bytes === undefined ? null : Number(bytes);
+}
+
 function useOf(stat: string): ThreadUse {
   // Fields are counted from the state, which follows the name. A name may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
