@@ -66,6 +66,11 @@ const gauges: readonly {
         : null,
   },
   {
+    name: 'binraft_mysql_warmth_ratio',
+    help: "Share of the primary's reads that find all their pages in the memory of this replica.",
+    read: ({ warmth }) => (typeof warmth?.percent === 'number' ? warmth.percent / 100 : null),
+  },
+  {
     name: 'binraft_flow_control_is_slowing',
     help: '1 while flow control slows the commits of this primary.',
     read: ({ flowControl }) => Number(Boolean(flowControl?.slowedFor)),

@@ -26,7 +26,17 @@ export function transferRoute({ members, operations }: OperationParts): Handler 
     const target = memberOrNull(request.body, 'target', members);
     if (target === undefined)
       return badRequest(reply, expected('{"target": NODE} or {"target": null}', members));
-    return operations.transfer(target, sourceOf(request));
+    const { warm = true }: { readonly warm?: unknown } = Object(request.body);
+    if (typeof warm !== 'boolean') return badRequest(reply, '"warm" is true or false');
+    return operations.transfer(target, { ...sourceOf(request), ...(!warm && { warmMs: 0 }) });
+  };
+}
+
+export function warmRoute({ members, operations }: OperationParts): Handler {
+  return (request, reply) => {
+    const node = memberOrNull(request.body, 'node', members);
+    if (typeof node !== 'string') return badRequest(reply, expected('{"node": NODE}', members));
+    return operations.warm(node, sourceOf(request));
   };
 }
 

@@ -35,9 +35,11 @@ import {
   statementsRoute,
   takeSnapshotRoute,
   transferRoute,
+  warmRoute,
 } from './operation-routes.ts';
 import { pageFileRoute, pageRoute } from './page-routes.ts';
 import { type DialledPeer, reachRoute } from './reach-route.ts';
+import { type ReadLender, readsRoute } from './reads-route.ts';
 import { readyRoute } from './ready-route.ts';
 import { replayBytesMax, replayRoute } from './replay-route.ts';
 import type { AdminAccess, RouteAccess } from './request-guard.ts';
@@ -62,6 +64,7 @@ export interface RouteParts extends OperationParts, RetireOptions {
   /** The Raft log, for backups. */
   readonly log?: FedLog | undefined;
   readonly entries?: EntryLender | undefined;
+  readonly reads?: ReadLender | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -104,6 +107,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/log', 'administrator', log && logRoute(log, clock)],
     ['GET', '/statements', 'node', async () => ({ suspects: await local.suspects() })],
     ['POST', '/transfer', 'transfer', transferRoute(parts)],
+    ['POST', '/warm', 'transfer', warmRoute(parts)],
     ['POST', '/drain', 'administrator', drainRoute(parts, true)],
     ['POST', '/undrain', 'administrator', drainRoute(parts, false)],
     ['POST', '/sessions/end', 'administrator', endConsumerRoute(parts)],
@@ -131,12 +135,14 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
 }
 
 /** The routes that send a node's data to another node or to a backup. */
-function copyRoutes({ entries, snapshots, clock }: RouteParts): readonly AdminRoute[] {
+function copyRoutes(parts: RouteParts): readonly AdminRoute[] {
+  const { entries, reads, snapshots, clock } = parts;
   return [
     ['GET', '/log/entry', 'node', entries && logEntryRoute(entries)],
     ['GET', '/log/start', 'node', snapshots && logStartRoute(snapshots)],
     ['GET', '/snapshot', 'administrator', snapshots && snapshotFilesRoute(snapshots, clock)],
     ['POST', '/clone', 'node', snapshots && cloneRoute(snapshots)],
     ['POST', '/clone/tunnel', 'node', snapshots && tunnelRoute(snapshots)],
+    ['POST', '/reads', 'node', reads && readsRoute(reads, parts)],
   ];
 }

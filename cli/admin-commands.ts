@@ -21,6 +21,7 @@ import { type AskingArguments, askedAddress, withAdminOptions } from './admin-op
 import type { CommandShell } from './command-shell.ts';
 import { confirmAtTerminal } from './standard-streams.ts';
 import { previewTransfer } from './transfer-preview.ts';
+import { type WarmArguments, warmOption } from './warm-option.ts';
 
 /** The cluster answered, and writes are not possible, or more than one node leads. */
 const exitNoWrites = 3;
@@ -37,7 +38,7 @@ export function addStatus(program: Command, { terminal, clock, end }: CommandShe
     );
 }
 
-interface TransferArguments extends AskingArguments {
+interface TransferArguments extends AskingArguments, WarmArguments {
   readonly zone?: string;
   readonly yes?: boolean;
   readonly dryRun?: boolean;
@@ -56,6 +57,7 @@ export function addTransfer(program: Command, { terminal, clock }: CommandShell)
         '--dry-run',
         'list the sessions that would not move, or the steps of --zone; nothing is changed',
       )
+      .addOption(warmOption())
       .addOption(new Option('--json', 'print the report as JSON').conflicts(['dryRun', 'zone'])),
   ).action((node: string | undefined, options: TransferArguments, command: Command) => {
     const { zone, yes = false, dryRun: isDryRun = false } = options;
@@ -63,10 +65,11 @@ export function addTransfer(program: Command, { terminal, clock }: CommandShell)
       command.error('error: give either a node or --zone');
     const admin = askedAddress(options);
     const shell = { terminal, clock, ...(!yes && { confirm: confirmAtTerminal }) };
-    if (zone !== undefined) return runZoneTransfer(admin, { zone, isDryRun }, shell);
+    const warmMs = 1000 * options.warmSeconds;
+    if (zone !== undefined) return runZoneTransfer(admin, { zone, isDryRun, warmMs }, shell);
     return isDryRun
-      ? previewTransfer(admin, terminal)
-      : runTransfer(admin, node ?? null, terminal, options);
+      ? previewTransfer(admin, node ?? null, terminal)
+      : runTransfer(admin, node ?? null, terminal, { ...options, warmMs, clock });
   });
 }
 
@@ -120,9 +123,10 @@ export async function runTransfer(
   admin: AdminAddress,
   target: string | null,
   terminal: Terminal,
-  options: { readonly json?: boolean } = {},
+  options: { readonly json?: boolean; readonly warmMs: number; readonly clock: Clock },
 ): Promise<void> {
-  const report = await requestTransfer(admin, target);
+  const warming = { ...options, terminal: options.json === true ? null : terminal };
+  const report = await requestTransfer(admin, target, warming);
   if (options.json === true) terminal.line(JSON.stringify(report, null, 2));
   else if (report.outcome === 'handed-over') terminal.line(renderHandOver(report));
   if (report.outcome === 'handed-over') return;

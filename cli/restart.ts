@@ -4,8 +4,9 @@ import { rollingRestart } from '../tools/members/rolling-restart.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
 import { type AskingArguments, askedAddress, withAdminOptions } from './admin-options.ts';
 import { wholeNumber } from './numbers.ts';
+import { type WarmArguments, warmOption } from './warm-option.ts';
 
-interface RestartArguments extends AskingArguments {
+interface RestartArguments extends AskingArguments, WarmArguments {
   readonly dryRun: boolean;
   readonly force: boolean;
   readonly timeout: number;
@@ -31,12 +32,14 @@ export function addRestart(
       wholeNumber,
       600,
     )
+    .addOption(warmOption())
     .action((options: RestartArguments) =>
       rollingRestart({
         ...shell,
         address: askedAddress(options),
         isDryRun: options.dryRun,
         isForced: options.force,
+        warmMs: options.warmSeconds * 1000,
         timeoutMs: options.timeout * 1000,
       }),
     );

@@ -1,10 +1,12 @@
 import { fineSpanText } from '../base/span-text.ts';
 import type { Blocker } from '../cluster/blockers.ts';
 import type { ClusterSessions } from '../cluster/status/session-report.ts';
+import { nodeToWarm } from '../cluster/warm-up.ts';
 import type { ListedSession, SessionList } from '../proxy/proxy-api.ts';
-import type { AdminAddress } from '../tools/client/admin-client.ts';
+import { type AdminAddress, fetchCluster } from '../tools/client/admin-client.ts';
 import { renderTable } from '../tools/text/table.ts';
 import type { Terminal } from '../tools/text/terminal.ts';
+import { warmthText } from '../tools/text/warmth-text.ts';
 import { fetchSessions, remarkOn } from './sessions.ts';
 
 const headers = ['id', 'account', 'client', 'in a switchover'];
@@ -15,8 +17,14 @@ const longMs = 1000;
 type Report = SessionList & { readonly blockers?: readonly Blocker[] };
 
 /** `binraft transfer --dry-run`: what a switchover would do to the sessions on the primary. */
-export async function previewTransfer(admin: AdminAddress, terminal: Terminal): Promise<void> {
+export async function previewTransfer(
+  admin: AdminAddress,
+  target: string | null,
+  terminal: Terminal,
+): Promise<void> {
   const cluster = await fetchSessions(admin);
+  const successor = nodeToWarm(await fetchCluster(admin), target);
+  if (successor?.warmth) terminal.line(warmthText(successor.node, successor.warmth));
   terminal.line(renderTransferPreview(cluster, { colours: terminal.hasColours }));
 }
 

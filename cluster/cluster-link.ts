@@ -7,11 +7,19 @@ import type {
 import type { SnapshotLabel } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { LogStart } from '../mysql-bridge/replication/snapshot/log-start.ts';
 import type { TunnelRequest } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import type { ReadRequest } from '../mysql-bridge/replication/warming/core/read-stock.ts';
+import type { ReadAnswer } from '../mysql-bridge/replication/warming/read-supplier.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { BootstrapReport, BootstrapRequest } from './declared/bootstrap.ts';
-import type { DrainReport } from './drain.ts';
-import type { KeepReport, RestartReport, SnapshotReport, TransferReport } from './local-member.ts';
+import type { DrainReport, DrainRequest } from './drain.ts';
+import type {
+  KeepReport,
+  RestartReport,
+  SnapshotReport,
+  TransferReport,
+  WarmReport,
+} from './local-member.ts';
 import type { MemberReport, MemberRequest } from './member-change.ts';
 import type { LatencyReport } from './status/latency-report.ts';
 import type { ExitError, NodeStatus } from './status/node-status.ts';
@@ -34,8 +42,10 @@ export type NodeRequest =
   | { readonly kind: 'sessions' }
   | { readonly kind: 'history'; readonly after: string | null }
   | { readonly kind: 'suspects' }
-  | { readonly kind: 'transfer'; readonly target: string | null }
-  | { readonly kind: 'drain'; readonly node: string; readonly isDrained: boolean }
+  | { readonly kind: 'transfer'; readonly target: string | null; readonly isWarmedFirst?: boolean }
+  | { readonly kind: 'warm'; readonly node: string }
+  | { readonly kind: 'reads'; readonly request: ReadRequest }
+  | ({ readonly kind: 'drain' } & DrainRequest)
   | { readonly kind: 'change-members'; readonly change: MemberRequest }
   | { readonly kind: 'bootstrap'; readonly request: BootstrapRequest }
   | { readonly kind: 'replay'; readonly decision: DecisionRequest | null }
@@ -59,6 +69,9 @@ export interface NodeAnswers {
   readonly history: TimelinePart;
   readonly suspects: { readonly suspects: readonly SuspectStatement[] };
   readonly transfer: TransferReport;
+  readonly warm: WarmReport;
+  /** Null unless the node's server is the primary. */
+  readonly reads: { readonly answer: ReadAnswer | null };
   readonly drain: DrainReport;
   readonly 'change-members': MemberReport;
   readonly bootstrap: BootstrapReport;

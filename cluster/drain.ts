@@ -4,6 +4,13 @@ import type { Logger } from '../base/logger.ts';
 import type { SessionDrain } from '../proxy/session-drain.ts';
 import type { DrainState } from './status/node-status.ts';
 
+export interface DrainRequest {
+  readonly node: string;
+  readonly isDrained: boolean;
+  /** False if the switchover must not wait for its target to be warm. */
+  readonly isWarmedFirst?: boolean;
+}
+
 /** How a request to drain a node, or to put it back into service, ended. */
 export interface DrainReport {
   /**
@@ -31,8 +38,11 @@ export interface NodeDrainOptions {
   readonly logger: Logger;
 }
 
-/** `last-chance`: a stop cannot wait any longer, and ends the sessions that are in the way. */
-export type HandOverCause = 'drained' | 'stopping' | 'last-chance';
+/**
+ * `warm-and-drain` first waits for the successor's cache. `last-chance`: a stop cannot wait any
+ * longer, and ends the sessions that are in the way.
+ */
+export type HandOverCause = 'warm-and-drain' | 'drained' | 'stopping' | 'last-chance';
 
 /** What a drain acts on. */
 export interface DrainedParts {
@@ -94,7 +104,10 @@ export class NodeDrain {
   }
 
   /** Drains this node, or puts it back into service. It can be repeated. Never rejects. */
-  async set(isDrained: boolean): Promise<DrainReport> {
+  async set(
+    isDrained: boolean,
+    { isWarmedFirst } = { isWarmedFirst: false },
+  ): Promise<DrainReport> {
     const refusal = await this.#keep(isDrained);
     const parts = this.#parts;
     if (refusal !== null) return { outcome: 'refused', reason: refusal };
@@ -102,7 +115,7 @@ export class NodeDrain {
       return { outcome: 'incomplete', reason: 'it is stopping' };
     this.#options.logger.info(isDrained ? 'node-drained' : 'node-undrained');
     for (const listener of this.#listeners) listener();
-    if (isDrained) return await this.#drain(parts, 'drained');
+    if (isDrained) return await this.#drain(parts, isWarmedFirst ? 'warm-and-drain' : 'drained');
     this.#running?.abort();
     parts.sessions.resume();
     return { outcome: 'undrained', reason: 'it takes client sessions' };
@@ -135,7 +148,10 @@ export class NodeDrain {
   }
 
   /** A later request takes the place of one that is in progress. */
-  async #drain(parts: DrainedParts, state: 'drained' | 'stopping'): Promise<DrainReport> {
+  async #drain(
+    parts: DrainedParts,
+    cause: Exclude<HandOverCause, 'last-chance'>,
+  ): Promise<DrainReport> {
     const { sessions } = parts;
     const running = new AbortController();
     const { signal } = running;
@@ -143,15 +159,15 @@ export class NodeDrain {
     this.#running = running;
     try {
       const notice = sessions.count > 0 ? this.#giveNotice(signal) : null;
-      let stillLeads = await parts.handOver(state);
+      let stillLeads = await parts.handOver(cause);
       await notice;
-      const isStop = state === 'stopping';
+      const isStop = cause === 'stopping';
       const hadSessions = sessions.count > 0 || (isStop && sessions.leaving > 0);
       await sessions.run(this.#options.deadlineMs, signal);
       if (signal.aborted) return { outcome: 'incomplete', reason: 'a later request took over' };
       // A session may have been in the way. Only a stop also ends those of other nodes.
       if (stillLeads !== null && hadSessions)
-        stillLeads = await parts.handOver(isStop ? 'last-chance' : state);
+        stillLeads = await parts.handOver(isStop ? 'last-chance' : 'drained');
       return reportOf(stillLeads, sessions.count);
     } finally {
       if (this.#running === running) this.#running = null;

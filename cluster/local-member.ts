@@ -1,4 +1,5 @@
 import type { SnapshotRequestResult } from '../mysql-bridge/replication/snapshot/snapshot-schedule.ts';
+import type { WarmthStatus } from '../mysql-bridge/replication/warming/core/warmth.ts';
 import type { SessionList } from '../proxy/index.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { NodeDrain } from './drain.ts';
@@ -24,6 +25,12 @@ export interface TransferReport {
   readonly isServing?: boolean;
   /** Set if `isServing`, unless the former leader runs version 0.2.0 or earlier. */
   readonly sessions?: MovedSessions;
+}
+
+/** The answer to a request to warm a replica at full speed. */
+export interface WarmReport {
+  /** Null if the node is no replica that is warmed, or does not answer. */
+  readonly warmth: WarmthStatus | null;
 }
 
 /** How a request to take a snapshot ended. */
@@ -59,6 +66,8 @@ export interface LocalMember {
   transfer(target: string | null): Promise<TransferReport>;
   /** Verifies pending statements at once, and waits for that at most this long. Needs MySQL. */
   verifyNow?(msMax: number): Promise<void>;
+  /** See `ReplicaWarmer.hurry`. Needs MySQL. */
+  warm?(): Promise<WarmthStatus | null>;
   /** See `Repairs.keep`. Needs MySQL. */
   keepMarked?(): boolean;
   /** Takes this node out of service. */

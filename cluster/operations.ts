@@ -1,9 +1,15 @@
 import { scaledDeadline } from '../base/deadline.ts';
 import type { RequireTlsReport } from '../raft/index.ts';
 import type { AdminPeer, NodeAnswers, NodeRequest } from './cluster-link.ts';
-import type { DrainReport } from './drain.ts';
+import type { DrainReport, DrainRequest } from './drain.ts';
 import { type FinishReport, finishUpgrade } from './finish-upgrade.ts';
-import type { KeepReport, RestartReport, SnapshotReport, TransferReport } from './local-member.ts';
+import type {
+  KeepReport,
+  RestartReport,
+  SnapshotReport,
+  TransferReport,
+  WarmReport,
+} from './local-member.ts';
 import { type MemberReport, type MemberRequest, newcomerFault } from './member-change.ts';
 import type { ClusterOptions, Peers } from './peers.ts';
 import { witnessRole } from './status/cluster-summary.ts';
@@ -13,6 +19,7 @@ import { hasSnapshotSpace } from './status/snapshot-space.ts';
 import type { StatementRequest } from './status/suspect-statement.ts';
 import { answerReplay, type DecisionRequest, type ReplayReport } from './stuck-transactions.ts';
 import { transferLeadership } from './transfer.ts';
+import { requestWarmUpMs } from './warm-up.ts';
 
 export interface RequestSource {
   /**
@@ -32,6 +39,7 @@ const drainTimeoutMs = 1_200_000;
 /** A node tries changed options on a temporary server before it answers. */
 const restartTimeoutMs = scaledDeadline(120_000);
 const snapshotTimeoutMs = scaledDeadline(5000);
+const warmTimeoutMs = scaledDeadline(4000);
 
 /**
  * What an operator can ask of the cluster. Any node accepts a request, and forwards it to the node
@@ -46,25 +54,47 @@ export class Operations {
     this.#peers = peers;
   }
 
-  /** Transfers leadership to `target`; null chooses a follower that can serve soon. */
-  async transfer(target: string | null, source: RequestSource): Promise<TransferReport> {
+  /**
+   * Transfers leadership to `target`; null chooses a follower that can serve soon. `warmMs` is how
+   * long that may wait for the target to be warm.
+   */
+  async transfer(
+    target: string | null,
+    { warmMs = requestWarmUpMs, ...source }: RequestSource & { readonly warmMs?: number },
+  ): Promise<TransferReport> {
     const { self, local, clock } = this.#options;
     if (target !== null && local.status().raft.leaderId === target) {
       const reason = `${target} leads already`;
       return { outcome: 'refused', reason, from: target, to: target, durationMs: 0 };
     }
     const leader = this.#leaderToForwardTo(source);
-    if (leader === null)
-      return await transferLeadership(target, { self, local, clock, peers: this.#peers });
-    const forwarded = await this.#forward(leader, { kind: 'transfer', target });
+    if (leader === null) {
+      const hurry = async (node: string): Promise<WarmReport['warmth']> =>
+        (await this.warm(node, { isForwarded: false })).warmth;
+      const warming = { waitMs: warmMs, hurry };
+      return await transferLeadership(target, { self, local, clock, peers: this.#peers, warming });
+    }
+    const isWarmedFirst = warmMs > 0;
+    const forwarded = await this.#forward(leader, { kind: 'transfer', target, isWarmedFirst });
     return forwarded.outcome === 'answered'
       ? forwarded.report
       : { ...forwarded, from: leader.id, to: target, durationMs: 0 };
   }
 
+  /** Has a replica warm its buffer pool at full speed for a few seconds. */
+  async warm(node: string, { isForwarded }: RequestSource): Promise<WarmReport> {
+    const { self, members, local, link } = this.#options;
+    if (node === self) return { warmth: (await local.warm?.()) ?? null };
+    const peer = members.find(({ id }) => id === node);
+    if (peer === undefined || isForwarded) return { warmth: null };
+    const options = { timeoutMs: warmTimeoutMs, forwardedBy: self };
+    const reply = await link.send(peer, { kind: 'warm', node }, options);
+    return reply.kind === 'answered' ? reply.answer : { warmth: null };
+  }
+
   /** Takes a node out of service, or puts it back. The node that was asked first checks a drain. */
   async drain(
-    { node, isDrained }: { readonly node: string; readonly isDrained: boolean },
+    { node, isDrained, isWarmedFirst = true }: DrainRequest,
     { isForwarded }: RequestSource,
   ): Promise<DrainReport> {
     const { self, members, local, link } = this.#options;
@@ -72,12 +102,13 @@ export class Operations {
       const reason = drainRefusal(await this.#peers.status(), node);
       if (reason !== null) return { outcome: 'refused', reason };
     }
-    if (node === self && local.drain !== undefined) return await local.drain.set(isDrained);
+    if (node === self && local.drain !== undefined)
+      return await local.drain.set(isDrained, { isWarmedFirst });
     const peer = members.find(({ id }) => id === node && id !== self);
     if (peer === undefined || isForwarded)
       return { outcome: 'refused', reason: `${self} cannot carry this out` };
     const options = { timeoutMs: isDrained ? drainTimeoutMs : forwardTimeoutMs, forwardedBy: self };
-    const reply = await link.send(peer, { kind: 'drain', node, isDrained }, options);
+    const reply = await link.send(peer, { kind: 'drain', node, isDrained, isWarmedFirst }, options);
     if (reply.kind === 'answered') return reply.answer;
     return reply.kind === 'rejected'
       ? { outcome: 'refused', reason: `it answered with ${reply.reason}` }

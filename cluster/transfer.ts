@@ -1,11 +1,13 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { takeOverMsMax } from '../mysql-bridge/replication/flow/backlog-limits.ts';
+import type { WarmthStatus } from '../mysql-bridge/replication/warming/core/warmth.ts';
 import type { LocalMember, TransferReport } from './local-member.ts';
 import { awaitMoves } from './moved-sessions.ts';
 import type { Peers } from './peers.ts';
 import { type ClusterStatus, type NodeStatus, reachedOf } from './status/node-status.ts';
 import { chooseSuccessor, type Successor } from './status/successor.ts';
+import { nodeToWarm, warmUp } from './warm-up.ts';
 
 const pollMs = 50;
 /** How long to wait for a follower that has just joined, or that lags for a moment. */
@@ -18,6 +20,11 @@ export interface TransferOptions {
   readonly self: string;
   readonly local: Pick<LocalMember, 'status' | 'transfer' | 'verifyNow'>;
   readonly peers: Pick<Peers, 'status'>;
+  /** How long the switchover may wait for its target to be warm, and how that is asked for. */
+  readonly warming?: {
+    readonly waitMs: number;
+    readonly hurry: (node: string) => Promise<WarmthStatus | null>;
+  };
   readonly clock: Clock;
 }
 
@@ -33,7 +40,7 @@ export async function transferLeadership(
   const { raft } = local.status();
   // A node that does not lead refuses, and gives its own reason.
   if (raft.role !== 'leader') return await local.transfer(target);
-  const { successor, nodes } = await awaitSuccessor(target, options);
+  const { successor, nodes } = await awaitWarmSuccessor(target, options);
   if (successor.kind === 'none') {
     const { reason } = successor;
     return { outcome: 'refused', reason, from: self, to: target, durationMs: 0 };
@@ -54,10 +61,36 @@ export async function transferLeadership(
   return { ...report, durationMs, outcome: 'aborted', reason };
 }
 
+interface Choice {
+  readonly successor: Successor;
+  readonly nodes: ClusterStatus['nodes'];
+}
+
+/** The successor is chosen again after a wait, because anything may have changed meanwhile. */
+async function awaitWarmSuccessor(
+  target: string | null,
+  options: TransferOptions,
+): Promise<Choice> {
+  const { self, local, warming, clock } = options;
+  const { term } = local.status().raft;
+  const choice = await awaitSuccessor(target, options);
+  const cold = nodeToWarm({ askedNode: self, nodes: choice.nodes }, target);
+  if (cold === null || warming === undefined || warming.waitMs === 0) return choice;
+  const isStillPlanned = (): boolean => {
+    const { raft, drain, pendingStop } = local.status();
+    return raft.term === term && drain !== 'stopping' && pendingStop === undefined;
+  };
+  const hurry = (): Promise<WarmthStatus | null> => warming.hurry(cold.node);
+  await warmUp({ hurry, waitMs: warming.waitMs, onWait: isStillPlanned, clock });
+  if (local.status().raft.term === term) return await awaitSuccessor(target, options);
+  const reason = `leadership changed while ${cold.node} was being warmed`;
+  return { ...choice, successor: { kind: 'none', reason } };
+}
+
 async function awaitSuccessor(
   target: string | null,
   { self, clock, local, peers }: TransferOptions,
-): Promise<{ readonly successor: Successor; readonly nodes: ClusterStatus['nodes'] }> {
+): Promise<Choice> {
   let { nodes } = await peers.status();
   if (reachedOf({ nodes }).some(({ verification }) => verification?.unverifiedStatements)) {
     await local.verifyNow?.(verifyWaitMs);

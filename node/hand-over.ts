@@ -10,6 +10,7 @@ import {
   awaitedSuccessor,
   chooseSuccessor,
 } from '../cluster/status/successor.ts';
+import { requestWarmUpMs } from '../cluster/warm-up.ts';
 import { takeOverMsMax } from '../mysql-bridge/replication/flow/backlog-limits.ts';
 import { writableTerm } from '../mysql-bridge/replication/role/core/role-machine.ts';
 import type { NodeParts } from './parts.ts';
@@ -28,7 +29,8 @@ export async function handOver(
   parts: NodeParts,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<string | null> {
-  if (cause === 'drained') return await handOverForDrain(parts);
+  if (cause === 'warm-and-drain') return await handOverForDrain(parts, requestWarmUpMs);
+  if (cause === 'drained') return await handOverForDrain(parts, 0);
   if (cause === 'stopping') return await handOverForStop(parts, logger);
   await untilResumed(parts, clock);
   // Clients may begin new long statements until the switchover holds them, so once is not enough.
@@ -61,9 +63,12 @@ async function endBlockers({ bridge, proxy }: NodeParts, logger: Logger): Promis
     .catch((thrown) => logger.warn('kill-failed', { reason: messageOf(thrown) }));
 }
 
-async function handOverForDrain({ control }: NodeParts): Promise<string | null> {
+async function handOverForDrain({ control }: NodeParts, warmMs: number): Promise<string | null> {
   if (control.local.status().raft.role !== 'leader') return null;
-  const { outcome, reason } = await control.operations.transfer(null, { isForwarded: true });
+  const { outcome, reason } = await control.operations.transfer(null, {
+    isForwarded: true,
+    warmMs,
+  });
   return outcome === 'handed-over' ? null : reason;
 }
 

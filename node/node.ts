@@ -1,4 +1,5 @@
 import { RankWatch } from '../cluster/rank-watch.ts';
+import { warmUpMs } from '../cluster/warm-up.ts';
 import { handOver, successorToAwait } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
 import type { Lifetime } from './lifetime.ts';
@@ -53,6 +54,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
     snapshots: snapshots.forAdmin,
     log: raft,
     entries: storage.store.repairer,
+    reads: parts.warming?.supplier,
   });
   await openGrpcPort({
     shell,
@@ -75,6 +77,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   await lifetime.own(verification).open();
   await bridge.open();
   comparison.open();
+  if (parts.warming !== null) lifetime.own(parts.warming.warmer).open();
   publishView();
 }
 
@@ -115,7 +118,11 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
   );
   const ranks = new RankWatch({
     bridge,
-    transfer: (target) => control.operations.transfer(target, { isForwarded: true }),
+    transfer: (target, why) => {
+      // Any other reason is a fault of this node, which must not wait.
+      const warmMs = why === 'priority' ? warmUpMs : 0;
+      return control.operations.transfer(target, { isForwarded: true, warmMs });
+    },
     isDraining: () => shell.drain.isRunning,
     clock,
     logger,

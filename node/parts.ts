@@ -47,6 +47,7 @@ import { buildSource, type SourceAccess, sourceAccounts } from './wiring/source-
 import { buildDiskSpaceWatch, buildSpace } from './wiring/space-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
 import { buildVerification, type RepairFiles, repairFiles } from './wiring/verify-wiring.ts';
+import { buildWarming, type NodeWarming } from './wiring/warming-wiring.ts';
 import type { NodeSource } from './world.ts';
 import type { WriteSpace } from './write-space.ts';
 
@@ -76,6 +77,7 @@ export class NodeParts {
   readonly zoneLag: ZoneLag;
   readonly comparison: NodeComparison;
   readonly verification: Verification;
+  readonly warming: NodeWarming | null;
   readonly #foundation: NodeFoundation;
   /** The account with which this process logs in to its own MySQL. */
   readonly #account: InternalAccount;
@@ -114,23 +116,7 @@ export class NodeParts {
     this.server = world.createServer(
       serverOptions(config, { ...keys, installation, clock, logger, formats: storage.formats }),
     );
-    const waitMs = config.proxy.failoverWaitMs;
-    const commits = lifetime.own(new CommitFinder({ raft, clock, waitMs }));
-    this.proxy = shell.createProxy({
-      readHoldings: () => this.bridge.readHoldings(),
-      findCommit: (question) => commits.find(question),
-      isCommitted: (gtids) => ledger.hasCommitted(gtids),
-      serverTrust: serverIdentity?.trust ?? null,
-      passwords: knownPasswords(shell.accounts.current),
-      host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
-      killConnections: (ids) => this.bridge.killConnections(ids),
-      readAccounts: (users) => this.bridge.readAccounts(users),
-      readPasswordKey: async () => (await this.bridge.accountAdmin?.readPasswordKey?.()) ?? null,
-      serverSocket: world.localhostSocket?.(this.server),
-      addressKey,
-      admission: this.#admissionBackend(),
-      onStatement: (event) => this.#statements.receive(event),
-    });
+    this.proxy = this.#buildProxy({ serverTrust: serverIdentity?.trust ?? null, addressKey });
     raft.onChange((status) => this.proxy.followRaft(status));
     this.#gate = this.#buildGate();
     this.#repairFiles = repairFiles(world, config.dataDirectory);
@@ -161,9 +147,34 @@ export class NodeParts {
     );
     this.#disk = buildDiskSpaceWatch(shell, world);
     this.#space = buildSpace(foundation, this, () => this.#connect());
+    const connect = (): SqlConnection => this.#connect();
+    this.warming = buildWarming(foundation, this, { space: this.#space, connect });
     this.#move = this.#buildMoveWatch();
     this.#buildSnapshots();
     this.verification = this.#buildVerification();
+  }
+
+  #buildProxy(keys: Pick<ProxyBackend, 'addressKey' | 'serverTrust'>): NodeProxy {
+    const { shell, storage, world } = this.#foundation;
+    const { config, clock, lifetime } = shell;
+    const { raft, ledger } = storage;
+    const waitMs = config.proxy.failoverWaitMs;
+    const commits = lifetime.own(new CommitFinder({ raft, clock, waitMs }));
+    return shell.createProxy({
+      readHoldings: () => this.bridge.readHoldings(),
+      findCommit: (question) => commits.find(question),
+      isCommitted: (gtids) => ledger.hasCommitted(gtids),
+      ...keys,
+      passwords: knownPasswords(shell.accounts.current),
+      host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
+      killConnections: (ids) => this.bridge.killConnections(ids),
+      readAccounts: (users) => this.bridge.readAccounts(users),
+      readPasswordKey: async () => (await this.bridge.accountAdmin?.readPasswordKey?.()) ?? null,
+      serverSocket: world.localhostSocket?.(this.server),
+      admission: this.#admissionBackend(),
+      onStatement: (event) => this.#statements.receive(event),
+      onReads: (samples) => this.warming?.supplier.add(samples),
+    });
   }
 
   #admissionBackend(): NonNullable<ProxyBackend['admission']> {
@@ -421,6 +432,7 @@ export class NodeParts {
       }),
       transfer: (target) => this.#transfer(target),
       verifyNow: async (msMax) => await this.verification.verifyNow(msMax),
+      warm: async () => (await this.warming?.warmer.hurry()) ?? null,
       keepMarked: () => this.bridge.repairs.keep(),
       drain: shell.drain,
       replay: this.#replay.decider,
@@ -446,6 +458,7 @@ export class NodeParts {
       bridge: this.bridge,
       freshness: this.freshness,
       flowControl: this.flow.control.status,
+      warmth: this.warming?.warmer.status ?? null,
       move: this.#move?.status ?? null,
       zones: this.zoneLag.status,
       proxy: this.proxy,

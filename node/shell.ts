@@ -8,6 +8,7 @@ import type { Logger } from '../base/logger.ts';
 import { poll } from '../base/poll.ts';
 import { BackupLeases } from '../cluster/backup-leases.ts';
 import { BackupRecordFile } from '../cluster/backup-records.ts';
+import type { ClusterLink } from '../cluster/cluster-link.ts';
 import { ClusterWatch } from '../cluster/cluster-watch.ts';
 import { type DrainedParts, NodeDrain } from '../cluster/drain.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
@@ -65,6 +66,7 @@ export type ProxyBackend = Pick<
   | 'readHoldings'
   | 'readPasswordKey'
   | 'serverSocket'
+  | 'onReads'
   | 'onStatement'
   | 'passwords'
   | 'serverTrust'
@@ -74,6 +76,7 @@ export type ProxyBackend = Pick<
 export interface ControlPlane {
   readonly local: LocalMember;
   readonly access: AdminAccess;
+  readonly link: ClusterLink;
   readonly peers: Peers;
   readonly operations: Operations;
   readonly watch: ClusterWatch;
@@ -216,7 +219,7 @@ export class NodeShell {
     const operations = new Operations({ ...options, onRestart: this.#options.onRestart }, peers);
     const watch = new ClusterWatch({ peers, checks: this.checks, clock, logger });
     watch.subscribe((cluster) => void local.formats?.follow(cluster));
-    return { local, access, peers, operations, watch };
+    return { local, access, link, peers, operations, watch };
   }
 
   /**
@@ -250,7 +253,7 @@ export class NodeShell {
     control: ControlPlane,
     services: Pick<
       AdminServerOptions,
-      'bootstrap' | 'comparison' | 'consumers' | 'entries' | 'log' | 'snapshots'
+      'bootstrap' | 'comparison' | 'consumers' | 'entries' | 'log' | 'reads' | 'snapshots'
     > = {},
   ): Promise<void> {
     const { config, clock, logger } = this;

@@ -78,9 +78,15 @@ function encode(request: NodeRequest): Pick<PeerRequest, 'path' | 'body' | 'isRe
     case 'suspects':
       return { path: '/statements' };
     case 'transfer':
-      return { path: '/transfer', body: { target: request.target } };
-    case 'drain':
-      return { path: request.isDrained ? '/drain' : '/undrain', body: { node: request.node } };
+      return { path: '/transfer', body: { target: request.target, warm: request.isWarmedFirst } };
+    case 'warm':
+      return { path: '/warm', body: { node: request.node }, isRepeatable: true };
+    case 'reads':
+      return { path: '/reads', body: request.request, isRepeatable: true };
+    case 'drain': {
+      const { node, isDrained, isWarmedFirst: warm } = request;
+      return { path: isDrained ? '/drain' : '/undrain', body: { node, warm } };
+    }
     case 'change-members':
       return { path: '/members', body: bodyOfRequest(request.change) };
     case 'bootstrap':

@@ -75,10 +75,12 @@ function remarkOn({ raft, mysql, zone }: NodeStatus): string {
   return `Raft ${role} in term ${raft.term}${zone ? ` · zone ${zone}` : ''}`;
 }
 
-function facts({ mysql, proxy, disk, version, uptimeMs }: NodeStatus): ComponentChildren {
+function facts(status: NodeStatus): ComponentChildren {
+  const { mysql, proxy, disk, version, uptimeMs, warmth } = status;
   const { lagSeconds = null } = mysql;
   const rows = [
     ['Lag', lagSeconds === null || mysql.role === 'primary' ? '–' : `${figureText(lagSeconds)} s`],
+    ['Cache warm', typeof warmth?.percent === 'number' ? `${warmth.percent}%` : '–'],
     ['Sessions', String(proxy.readWriteSessions + proxy.readOnlySessions)],
     ['Disk free', disk ? bytesText(disk.freeBytes) : '–'],
     ['Uptime', durationText(uptimeMs)],

@@ -10,6 +10,7 @@ import type { RepairStatus } from '../../mysql-bridge/replication/repair/core/re
 import type { ServerActivity } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
 import type { SpaceLevel } from '../../mysql-bridge/replication/space/core/space-limits.ts';
+import type { WarmthStatus } from '../../mysql-bridge/replication/warming/core/warmth.ts';
 import type { AccountStatus, MoveCounts } from '../../proxy/index.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { WatchedBackup } from './backup-report.ts';
@@ -127,6 +128,8 @@ export interface NodeStatus {
   readonly dnsFaults?: readonly DnsFault[];
   /** The forwarding ports that this node cannot connect to. Absent up to version 0.4.0. */
   readonly forwardingFaults?: readonly ForwardingFault[];
+  /** Absent unless MySQL is a replica that is warmed, and up to version 0.5.0. */
+  readonly warmth?: WarmthStatus;
 }
 
 /**

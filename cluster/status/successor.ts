@@ -13,6 +13,9 @@ export type Successor =
   | { readonly kind: 'ready'; readonly target: string | null }
   | { readonly kind: 'none'; readonly reason: string };
 
+/** A smaller difference between two percentages of warmth may be chance. */
+const warmthNoise = 5;
+
 /**
  * Chooses the follower with the best rank among those that can serve soon. A large backlog or a
  * reader that blocks the applier rules a follower out. Raft decides about unreachable nodes.
@@ -41,7 +44,9 @@ export function chooseSuccessor(
   const ranks = rankCandidates(candidates);
   const ranked = ready.filter((id) => (ranks.get(id) ?? 0) === 0);
   const fewest = Math.min(...ranked.map((id) => unverifiedOn(all, id)));
-  const best = ranked.filter((id) => unverifiedOn(all, id) === fewest);
+  const verified = ranked.filter((id) => unverifiedOn(all, id) === fewest);
+  const warmest = Math.max(...verified.map((id) => warmthOf(all, id)));
+  const best = verified.filter((id) => warmthOf(all, id) >= warmest - warmthNoise);
   if (target !== null || best.length === assessed.length) return { kind: 'ready', target };
   const [soonest] = candidates
     .filter(({ node }) => best.includes(node))
@@ -86,6 +91,10 @@ export function awaitedSuccessor(
     });
   }
   return awaited.toSorted((one, other) => one.takeOverMs - other.takeOverMs)[0] ?? null;
+}
+
+function warmthOf(all: readonly NodeStatus[], id: string): number {
+  return all.find(({ node }) => node === id)?.warmth?.percent ?? 0;
 }
 
 /** The number of statements that may have left this node different from the primary. */

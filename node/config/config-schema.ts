@@ -152,6 +152,8 @@ export const nodeSchema = z
         clientAddresses: z.boolean().default(false),
         /** The node copies the error log of MySQL into its own log. */
         logToStdout: z.boolean().default(false),
+        /** Replicas repeat a sample of the primary's reads, so that their caches are warm. */
+        warmReplicas: z.boolean().default(true),
         bufferPoolMiB: z.int().min(5).max(1_048_576).default(128),
         /** Null leaves the size of the redo log to MySQL. */
         redoLogMiB: z.int().min(8).max(131_072).nullable().default(null),

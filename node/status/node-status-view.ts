@@ -23,6 +23,7 @@ import type { RoleState } from '../../mysql-bridge/replication/role/core/role-ty
 import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
 import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { WarmthStatus } from '../../mysql-bridge/replication/warming/core/warmth.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
@@ -42,6 +43,7 @@ export interface StatusFacts {
   readonly bridge: Bridge;
   readonly freshness: Pick<Freshness, 'hasCaughtUp' | 'lagMs' | 'overdueMs'>;
   readonly flowControl: FlowControlStatus;
+  readonly warmth: WarmthStatus | null;
   readonly move: DatabaseMove | null;
   readonly zones: readonly ZoneStatus[];
   readonly proxy: Pick<NodeProxy, 'accounts' | 'fullPorts'>;
@@ -123,6 +125,7 @@ export function nodeStatus(facts: StatusFacts): NodeStatus {
     space: facts.space,
     check: facts.check,
     flowControl: facts.flowControl,
+    ...(facts.warmth && { warmth: facts.warmth }),
     move: facts.move,
     zones: facts.zones,
     verification: facts.verification,

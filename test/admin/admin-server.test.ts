@@ -313,7 +313,8 @@ test('when the leader does not answer, the outcome of a transfer is unknown, and
     reason: expect.stringContaining('the leader n1 did not answer'),
   });
   const terminal = { hasColours: false, line: () => undefined, progress: () => undefined };
-  await expect(runTransfer(address, 'n2', terminal)).rejects.toMatchObject({
+  const warming = { warmMs: 1000, clock: new SystemClock() };
+  await expect(runTransfer(address, 'n2', terminal, warming)).rejects.toMatchObject({
     code: 'ADMIN_TRANSFER_FAILED',
     message: expect.stringContaining('unknown'),
     retryable: false,

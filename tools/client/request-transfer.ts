@@ -2,14 +2,17 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import type { TransferReport } from '../../cluster/local-member.ts';
 import type { AdminAddress } from './admin-client.ts';
 import { answerOf, askNode } from './admin-client.ts';
+import { type WarmingShell, warmSuccessor } from './warm-successor.ts';
 
 const timeoutMs = scaledDeadline(90_000);
 
-/** Any node passes the request on to the leader. */
+/** Any node passes the request on to the leader. Without `warming`, the leader warms the target. */
 export async function requestTransfer(
   address: AdminAddress,
   target: string | null,
+  warming?: WarmingShell,
 ): Promise<TransferReport> {
-  const request = { body: { target }, timeoutMs };
+  if (warming !== undefined) await warmSuccessor(address, target, warming);
+  const request = { body: { target, warm: warming === undefined }, timeoutMs };
   return (await answerOf(await askNode(address, '/transfer', request))) as TransferReport;
 }

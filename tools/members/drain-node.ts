@@ -5,6 +5,7 @@ import { ClusterView } from '../../cluster/status/cluster-view.ts';
 import { drainRefusal } from '../../cluster/status/drain-refusal.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
 import { type AdminAddress, answerOf, askNode, fetchCluster } from '../client/admin-client.ts';
+import { type WarmingShell, warmSuccessor } from '../client/warm-successor.ts';
 import { asTyped } from '../text/own-command.ts';
 import { mayFail } from '../text/status-text.ts';
 import type { Terminal } from '../text/terminal.ts';
@@ -17,8 +18,9 @@ export async function requestDrain(
   admin: AdminAddress,
   node: string,
   isDrained: boolean,
+  { isWarmedFirst } = { isWarmedFirst: true },
 ): Promise<DrainReport> {
-  const question = { body: { node }, timeoutMs: requestTimeoutMs };
+  const question = { body: { node, warm: isWarmedFirst }, timeoutMs: requestTimeoutMs };
   const response = await askNode(admin, isDrained ? '/drain' : '/undrain', question);
   return (await answerOf(response)) as DrainReport;
 }
@@ -27,8 +29,9 @@ export async function requestDrain(
 export async function runDrain(
   admin: AdminAddress,
   { node, isDryRun }: { readonly node: string; readonly isDryRun: boolean },
-  terminal: Terminal,
+  shell: WarmingShell & { readonly terminal: Terminal },
 ): Promise<void> {
+  const { terminal } = shell;
   const cluster = await fetchCluster(admin);
   const refusal = drainRefusal(cluster, node);
   if (refusal !== null) throw failed(node, { outcome: 'refused', reason: refusal });
@@ -37,7 +40,8 @@ export async function runDrain(
     terminal.line(`${stopText(cluster, node)}\nNothing was changed.`);
     return;
   }
-  const report = await requestDrain(admin, node, true);
+  if (new ClusterView(cluster).leader?.node === node) await warmSuccessor(admin, null, shell);
+  const report = await requestDrain(admin, node, true, { isWarmedFirst: false });
   if (report.outcome !== 'drained') throw failed(node, report);
   terminal.line(`${node} is drained, and still votes. ${stopText(cluster, node)}`);
   terminal.line(`To put it back into service: ${asTyped(`binraft undrain ${node}`)}`);

@@ -23,6 +23,8 @@ export interface RestartOptions {
   readonly isForced: boolean;
   /** How long a node may make no progress before it is healthy again. */
   readonly timeoutMs: number;
+  /** How long the switchover may wait for its target to be warm. */
+  readonly warmMs: number;
   readonly terminal: Terminal;
   readonly clock: Clock;
 }
@@ -83,8 +85,9 @@ function whyUnhealthy(cluster: ClusterStatus, clock: Clock): string | null {
   return summarize(cluster, clock.wallMs()).reason;
 }
 
-async function moveAway(primary: string, { address, terminal }: RestartOptions): Promise<void> {
-  const { outcome, reason, to } = await requestTransfer(address, null);
+async function moveAway(primary: string, options: RestartOptions): Promise<void> {
+  const { address, terminal } = options;
+  const { outcome, reason, to } = await requestTransfer(address, null, options);
   if (outcome !== 'handed-over')
     throw notRestarted(`${primary} was not restarted, because the switchover failed: ${reason}`);
   terminal.line(`${primary}: ${to ?? 'another node'} is the primary now`);

@@ -2,6 +2,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { summarize } from '../../cluster/status/cluster-summary.ts';
 import { ClusterView } from '../../cluster/status/cluster-view.ts';
+import { warmUpMs } from '../../cluster/warm-up.ts';
 import { planZoneTransfer, type ZoneStep, type ZoneSteps } from '../../cluster/zones/zone-plan.ts';
 import { transferToZone, type ZoneAdmin } from '../../cluster/zones/zone-transfer.ts';
 import { type AdminAddress, fetchCluster } from '../client/admin-client.ts';
@@ -13,6 +14,8 @@ import { type MemberShell, requestChange } from './member-request.ts';
 export interface ZoneRequest {
   readonly zone: string;
   readonly isDryRun: boolean;
+  /** How long the switchover may wait for its target to be warm. */
+  readonly warmMs?: number;
 }
 
 const pollMs = 500;
@@ -30,14 +33,14 @@ const stepTexts: Readonly<Record<ZoneStep['kind'], string>> = {
 /** `binraft transfer --zone`. Rejects with ADMIN_TRANSFER_FAILED unless the move is complete. */
 export async function runZoneTransfer(
   address: AdminAddress,
-  { zone, isDryRun }: ZoneRequest,
+  { zone, isDryRun, warmMs = warmUpMs }: ZoneRequest,
   shell: MemberShell,
 ): Promise<void> {
   const { terminal, clock, confirm } = shell;
   const admin: ZoneAdmin = {
     status: () => fetchCluster(address),
     changeMembers: (request) => requestChange(address, request),
-    transfer: (target) => requestTransfer(address, target),
+    transfer: (target) => requestTransfer(address, target, { warmMs, terminal, clock }),
   };
   const { steps, voters, warnings } = await firstPlan(zone, admin, shell);
   for (const warning of warnings) terminal.line(wrap(`Warning: ${warning}.`).join('\n'));

@@ -56,6 +56,12 @@ const columns: readonly Column[] = [
     cell: ({ priority = defaultPriority }) => String(priority),
     isInUse: ({ priority = defaultPriority }) => priority !== defaultPriority,
   },
+  {
+    header: 'warm',
+    dropRank: 0,
+    cell: warmthCell,
+    isInUse: ({ warmth }) => typeof warmth?.percent === 'number',
+  },
 ];
 
 const widthMax = 80;
@@ -99,6 +105,11 @@ function withKnownLag(cluster: ClusterStatus): readonly MemberStatus[] {
 function healthCell({ mysql: { health }, drain = 'none' }: NodeStatus): Cell {
   const text = health === 'ok' && drain !== 'none' ? drain : health;
   return { text, style: text === 'ok' ? 'green' : 'yellow' };
+}
+
+function warmthCell({ warmth }: NodeStatus): Cell {
+  if (typeof warmth?.percent !== 'number') return '-';
+  return { text: `${warmth.percent}%`, style: warmth.isWarm ? 'green' : 'yellow' };
 }
 
 function memberRow(member: MemberStatus, left: readonly Column[], nowMs: number): Cell[] {

@@ -186,6 +186,10 @@ export class StatusPort implements NodeAdmin {
           request.receipt.outcome = report.outcome;
           return report;
         });
+      case 'warm':
+        return operations.warm(request.node, request);
+      case 'reads':
+        return { answer: null };
       case 'drain':
         return operations.drain(request, request);
       case 'keep-marked':
