@@ -1,5 +1,5 @@
-import type { Connection } from 'mysql2/promise';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Connection, createConnection } from 'mysql2/promise';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { readMsMax, type SampledRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
@@ -51,6 +51,9 @@ beforeAll(async () => {
   replica = await startTestMySql({ serverId: 2, isWarmed: true });
   root = await replica.connect();
   await root.query(`SET GLOBAL super_read_only = OFF, SESSION sql_log_bin = OFF; ${schema}`);
+  await root.query(
+    'CREATE USER administrator; GRANT CONNECTION_ADMIN, PROCESS ON *.* TO administrator',
+  );
   await root.query('SET GLOBAL super_read_only = ON');
 });
 
@@ -162,6 +165,18 @@ test('the warming sessions leave no account, no transaction and no writable serv
   const hosts = "SELECT GROUP_CONCAT(Host ORDER BY Host) FROM mysql.user WHERE User = 'binraft'";
   expect(await scalarOf(root, hosts)).toBe('127.0.0.1,localhost');
   expect(await scalarOf(root, 'SELECT @@GLOBAL.gtid_executed')).toBe('');
+});
+
+test('an administrator cannot end a warming session, and sees no query in it afterwards', async () => {
+  await repeat([readOf('SELECT * FROM t')]);
+  const id = replica.server.warmingSessions[0]?.ids.connectionId;
+  const socketPath = replica.server.socketPath;
+  const administrator = await createConnection({ socketPath, user: 'administrator' });
+  onTestFinished(() => administrator.destroy());
+
+  await expect(administrator.query(`KILL ${id}`)).rejects.toThrow(/not owner|SYSTEM_USER/);
+  const [sessions] = await administrator.query('SHOW PROCESSLIST');
+  expect(sessions).toContainEqual(expect.objectContaining({ Id: id, Info: null }));
 });
 
 test('a repeated read can change nothing, even through a view on a writable server', async () => {
