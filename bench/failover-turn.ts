@@ -21,7 +21,8 @@ const faults: Readonly<Record<FailoverMeasure, LeaderFault | null>> = {
   'follower killed': null,
 };
 export const leaderMeasures = ['leader killed', 'mysqld killed', 'planned transfer'] as const;
-export type FailoverMeasure = (typeof leaderMeasures)[number] | 'follower killed';
+export type LeaderMeasure = (typeof leaderMeasures)[number];
+export type FailoverMeasure = LeaderMeasure | 'follower killed';
 export const failoverMeasures: readonly FailoverMeasure[] = [...leaderMeasures, 'follower killed'];
 
 export interface FailoverTurnOptions {

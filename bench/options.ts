@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { codeOf, messageOf } from '../base/errors.ts';
 import type { ComparisonOptions } from './comparisons/comparison.ts';
 import { comparisons, usualComparisons } from './comparisons/registry.ts';
+import { type RecoveryEvent, recoveryEvents } from './core/recovery.ts';
 import { BenchError } from './errors.ts';
 import type { OwnCluster } from './own-cluster.ts';
 import { defaultBasePort, portsUsed } from './ports.ts';
@@ -15,6 +16,8 @@ export interface BenchOptions extends ComparisonOptions {
   readonly cluster: OwnCluster | null;
   /** Null: all. */
   readonly peers: readonly string[] | null;
+  /** The only contender that runs; without it, `peers` decides. */
+  readonly alone: string | undefined;
   /** Whether the minimal programs in `limits/` run too. */
   readonly withLimits: boolean;
   readonly out: string;
@@ -51,19 +54,22 @@ What to measure:
   --password-file FILE    the file with that account's password
   --loopback              imitate neither distance nor slow syncs; needs no C compiler
   --peers a,b             only these beside our own contenders
+  --alone NAME            only this contender, such as binraft or last-release
+  --events a,b            only these in recovery: ${recoveryEvents.join(', ')}
   --limits                also what Node alone can reach, to see what is ours to improve
 
 How much:
   --threads 1,16,64       sessions of each load
   --clients 1,16,64,256   clients of each load on Raft alone
   --seconds 2             length of each load in each round
-  --warm-up 90            seconds of load before commit measures binraft; repeated while its rate rises
+  --warm-up 90            seconds of load before commit measures binraft; repeated while its rate rises.
+                          recovery has two thirds of it before each event
   --rounds 3              how often each contender is measured
   --faults 12             how often each kind of failover is measured, over all rounds
 
 Where:
   --out FOLDER            results (default: bench/results, which also updates the manual;
-                          for release, --quick and --cluster: bench/work/results)
+                          for release, --quick, --cluster, --alone and --events: bench/work/results)
   --data-dir FOLDER       the servers' data; its disk is what is measured (default: bench/work)
   --base-port ${defaultBasePort}       the first of ${portsUsed} ports on loopback
   --mysqld PATH           the server that everybody runs (default: as binraft up finds it)
@@ -85,7 +91,7 @@ export function readOptions(
   }
   const cluster = clusterOf(values);
   const isCommitOnly = values.quick || cluster !== null;
-  const out = resolve(values.out ?? usualOut(isCommitOnly, positionals));
+  const out = resolve(values.out ?? usualOut(values, positionals));
   if (isCommitOnly) checkCommitOnly(positionals, out);
   const named = isCommitOnly ? ['commit'] : positionals.flatMap(withParts);
   const usual = values.quick ? defaults.quick : defaults.whole;
@@ -111,6 +117,8 @@ export function readOptions(
     rounds: wholeNumber('--rounds', values.rounds ?? usual.rounds, { min: 1, max: roundsMax }),
     faults: wholeNumber('--faults', values.faults, { min: 1, max: faultsMax }),
     peers: values.peers?.split(',').filter((name) => name !== '') ?? usual.peers,
+    alone: values.alone,
+    events: eventsOf(values.events),
     withLimits: values.limits,
     out,
     updatesPage: out === defaultOut,
@@ -123,19 +131,38 @@ export function readOptions(
   };
 }
 
-/** The options for saving a comparison. One with failures must not replace the manual's figures. */
-export function savingOptions(options: BenchOptions, failures: readonly string[]): BenchOptions {
-  if (!options.updatesPage || failures.length === 0) return options;
+/** The options for saving a comparison. An incomplete one must not replace the manual's figures. */
+export function savingOptions(
+  options: BenchOptions,
+  {
+    failures,
+    samples,
+  }: { readonly failures: readonly string[]; readonly samples: readonly unknown[] },
+): BenchOptions {
+  if (!options.updatesPage || (failures.length === 0 && samples.length > 0)) return options;
   return { ...options, out: ownOut, updatesPage: false };
 }
 
-function usualOut(isCommitOnly: boolean, named: readonly string[]): string {
-  return isCommitOnly || named.join() === 'release' ? ownOut : defaultOut;
+function usualOut(values: RawOptions['values'], named: readonly string[]): string {
+  const { quick, cluster, alone, events } = values;
+  const isPartial = quick || (cluster ?? alone ?? events) !== undefined;
+  return isPartial || named.join() === 'release' ? ownOut : defaultOut;
 }
 
-/** `growth` includes `data-growth`, which has results of its own. */
+/** Two comparisons include another one, which has results of its own. */
 function withParts(name: string): readonly string[] {
+  if (name === 'failover') return [name, 'recovery'];
   return name === 'growth' ? [name, 'data-growth'] : [name];
+}
+
+function eventsOf(text: string | undefined): readonly RecoveryEvent[] {
+  const named = text?.split(',') ?? recoveryEvents;
+  const events = recoveryEvents.filter((event) => named.includes(event));
+  if (events.length === named.length) return events;
+  throw new BenchError(
+    'BENCH_OPTION',
+    `--events is ${text}; allowed: ${recoveryEvents.join(', ')}`,
+  );
 }
 
 function checkCommitOnly(named: readonly string[], out: string): void {
@@ -196,6 +223,8 @@ interface RawOptions {
     readonly rounds?: string | undefined;
     readonly faults: string;
     readonly peers?: string | undefined;
+    readonly alone?: string | undefined;
+    readonly events?: string | undefined;
     readonly limits: boolean;
     readonly out?: string | undefined;
     readonly 'data-dir'?: string | undefined;
@@ -222,6 +251,8 @@ function parse(args: readonly string[]): RawOptions {
       rounds: { type: 'string' },
       faults: { type: 'string', default: '12' },
       peers: { type: 'string' },
+      alone: { type: 'string' },
+      events: { type: 'string' },
       limits: { type: 'boolean', default: false },
       out: { type: 'string' },
       'data-dir': { type: 'string' },

@@ -55,8 +55,8 @@ export async function pageWithResults(path: string, directory: string): Promise<
   }
   let page = await readFile(path, 'utf8');
   const shown = pageTables.filter(({ name }) => page.includes(`<!-- ${name} -->`));
-  for (const { name, comparison, make } of shown) {
-    const table = make(results.get(comparison)?.samples ?? []);
+  for (const { name, comparison, beside = '', make } of shown) {
+    const table = make([comparison, beside].flatMap((one) => results.get(one)?.samples ?? []));
     const text = table.rows.length === 0 ? 'Not measured.' : markdownTable(table);
     page = replaceSection(page, name, text);
   }

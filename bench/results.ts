@@ -14,7 +14,7 @@ export interface ResultFile {
   readonly comparison: ComparisonPlan;
   readonly result: ComparisonResult;
   readonly machine: MachineReport | ClusterReport;
-  readonly options: Omit<ComparisonOptions, 'isLoopbackOnly' | 'isQuick'>;
+  readonly options: Omit<ComparisonOptions, 'events' | 'isLoopbackOnly' | 'isQuick'>;
   /** ISO 8601. */
   readonly measuredAt: string;
 }

@@ -77,7 +77,13 @@ function chosenComparison(name: string, options: BenchOptions): Comparison {
   const make = comparisons.get(name);
   if (make === undefined) throw new BenchError('BENCH_OPTION', `there is no comparison ${name}`);
   const whole = make(options);
-  const { peers, withLimits } = options;
+  const { peers, withLimits, alone } = options;
+  if (alone !== undefined) {
+    const only = whole.contenders.find((contender) => contender.name === alone);
+    if (only !== undefined) return { ...whole, contenders: [only] };
+    const names = whole.contenders.map((contender) => contender.name).join(', ');
+    throw new BenchError('BENCH_OPTION', `--alone: ${name} has no ${alone}; it has: ${names}`);
+  }
   const [first, ...others] = whole.contenders.filter((contender) => {
     const { isOurs, isLimit = false, isOnRequest = false } = contender;
     if (isOurs || (isLimit && withLimits)) return true;
@@ -164,7 +170,7 @@ async function publish(
   measured: Pick<ResultFile, 'comparison' | 'machine' | 'result'>,
 ): Promise<readonly Verdict[]> {
   const { threads, clients, seconds, warmUpSeconds, rounds, faults } = options;
-  const { out, updatesPage } = savingOptions(options, measured.result.failures);
+  const { out, updatesPage } = savingOptions(options, measured.result);
   const verdicts = await writeResults(out, {
     ...measured,
     options: { threads, clients, seconds, warmUpSeconds, rounds, faults },

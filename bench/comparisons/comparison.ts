@@ -1,4 +1,5 @@
 import type { ComparisonPlan, ContenderPlan } from '../core/comparison.ts';
+import type { RecoveryEvent } from '../core/recovery.ts';
 import type { Turn } from '../environment.ts';
 import type { LoadPlan } from '../slices/loads.ts';
 import type { ToolName } from '../tools.ts';
@@ -51,6 +52,8 @@ export interface ComparisonOptions {
   readonly rounds: number;
   /** The number of faults of each kind, summed over all rounds. */
   readonly faults: number;
+  /** The changes of primary that `recovery` measures. */
+  readonly events: readonly RecoveryEvent[];
   /** How long binraft works in `commit` before it is measured. */
   readonly warmUpSeconds: number;
   /** `commit` imitates neither distance nor slow syncs. */

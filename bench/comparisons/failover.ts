@@ -3,9 +3,9 @@ import type { Bar } from '../core/bars.ts';
 import { lastRelease } from '../core/last-release.ts';
 import { p50 } from '../core/sample.ts';
 import {
-  type FailoverMeasure,
   failoverMeasures,
   failoverTurn,
+  type LeaderMeasure,
   leaderMeasures,
 } from '../failover-turn.ts';
 import type { Comparison, ComparisonOptions } from './comparison.ts';
@@ -18,6 +18,12 @@ const startSeconds = 12;
  */
 const secondsPerFault = 9.2;
 const followerSeconds = 35;
+/** The targets, as shares of the last release's write gaps. */
+const gapRatiosMax: Readonly<Record<LeaderMeasure, number>> = {
+  'leader killed': 0.7,
+  'mysqld killed': 1,
+  'planned transfer': 0.75,
+};
 
 /** Measures how long writes are unavailable when a server fails. */
 export function failoverComparison(options: ComparisonOptions): Comparison {
@@ -58,8 +64,7 @@ export function failoverComparison(options: ComparisonOptions): Comparison {
   };
 }
 
-/** Failover must not become slower. */
-function gapBar(measure: FailoverMeasure): Bar {
+function gapBar(measure: LeaderMeasure): Bar {
   return {
     title: `${measure}: write gap p50, against the last release`,
     subject: {
@@ -68,7 +73,7 @@ function gapBar(measure: FailoverMeasure): Bar {
       ours: { contender: ours, measure, x: 0 },
       theirs: { contender: lastRelease.name, measure, x: 0 },
     },
-    limit: { kind: 'at most', value: 1 },
+    limit: { kind: 'at most', value: gapRatiosMax[measure] },
     unit: '',
   };
 }

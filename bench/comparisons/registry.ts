@@ -11,9 +11,11 @@ import { growthComparison } from './growth.ts';
 import { neighboursComparison } from './neighbours.ts';
 import { raftComparison } from './raft.ts';
 import { readsComparison } from './reads.ts';
+import { recoveryComparison } from './recovery.ts';
 import { releaseComparison } from './release.ts';
 import { switchoverComparison } from './switchover.ts';
 import { tlsComparison } from './tls.ts';
+import { warmingComparison } from './warming.ts';
 
 /** Every comparison, by its name on the command line, in the order of a whole run. */
 export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
@@ -24,6 +26,8 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['neighbours', neighboursComparison],
   ['raft', raftComparison],
   ['failover', failoverComparison],
+  ['recovery', recoveryComparison],
+  ['warming', warmingComparison],
   ['switchover', switchoverComparison],
   ['flow', flowComparison],
   ['growth', growthComparison],
@@ -34,7 +38,7 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['release', releaseComparison],
 ]);
 
-/** A run that names none has these, and takes an hour. The others run only if they are named. */
+/** A run that names none has these. The others run only if they are named. */
 export const usualComparisons: readonly string[] = [...comparisons.keys()].filter(
-  (name) => !['bulk', 'follow', 'cutover', 'release'].includes(name),
+  (name) => !['bulk', 'warming', 'follow', 'cutover', 'release'].includes(name),
 );

@@ -15,6 +15,7 @@ import {
   profileText,
   slowProfiles,
 } from './profiles.ts';
+import type { RecoveryEvent } from './recovery.ts';
 import type { Table } from './report.ts';
 import {
   idleMeasure,
@@ -40,6 +41,8 @@ export interface PageTable {
   readonly name: string;
   /** The comparison whose samples it shows. */
   readonly comparison: string;
+  /** Another comparison, whose samples it shows beside those. */
+  readonly beside?: string;
   readonly make: (samples: Samples) => Table;
 }
 
@@ -93,9 +96,17 @@ const faults: Labels = {
   'mysqld killed': "the leader's MySQL is killed",
   'leader killed': "the leader's node is killed",
 };
+/** Each event of `recovery`, with the measure of `failover` that has its write gap. */
+const events: Readonly<Record<RecoveryEvent, readonly [label: string, fault: string]>> = {
+  switchover: ['switchover (`binraft transfer`)', 'planned transfer'],
+  restart: ['rolling restart (`binraft restart`)', 'planned transfer'],
+  crash: ["the leader's node is killed", 'leader killed'],
+};
 
 export const pageTables: readonly PageTable[] = [
   { name: 'failover', comparison: 'failover', make: writeGaps },
+  { name: 'recovery', comparison: 'recovery', beside: 'failover', make: recoveries },
+  { name: 'warming', comparison: 'warming', make: warmingCost },
   { name: 'switchover', comparison: 'switchover', make: idleSessionGaps },
   { name: 'flow', comparison: 'flow', make: slowedReplicas },
   { name: 'headline', comparison: 'commit', make: headline },
@@ -219,7 +230,7 @@ function clientKinds(samples: Samples): Table {
 function sinceLastRelease(samples: Samples): Table {
   const labels: Labels = { ...loads, oltp_point_select: 'reads of one row' };
   return {
-    headers: ['load', 'sessions', `throughput, divided by that of ${lastRelease.version}`],
+    headers: ['load', 'sessions', 'throughput, divided by that of the release before'],
     rows: samples
       .filter(({ contender, round, x }) => contender === 'binraft' && round === 1 && x > 0)
       .map((series) => [
@@ -291,6 +302,34 @@ function writeGaps(samples: Samples): Table {
       return [label, ...gaps, String(times)];
     }),
   };
+}
+
+/** The time to the first write, and beside it the time that an application feels. */
+function recoveries(samples: Samples): Table {
+  const seconds = (text: string): string => (text === '-' ? text : `${text} s`);
+  const rows = Object.entries(events).map(([measure, [label, fault]]) => {
+    const series = { contender: 'binraft', measure, x: 0 };
+    const gapMs = nearestRank(pooledDistribution(samples, { ...series, measure: fault }), 0.5);
+    const figures = (['recoverySeconds', 'lostSeconds'] as const).map((name) => {
+      const earlier = medianText(samples, { ...series, contender: lastRelease.name }, name);
+      return `${seconds(medianText(samples, series, name))} (${seconds(earlier)})`;
+    });
+    return [label, seconds(numberText((gapMs ?? Number.NaN) / 1000)), ...figures];
+  });
+  return {
+    headers: ['event', 'until the first write', 'until 90% of the throughput', 'work lost'],
+    rows: samples.some(({ measure }) => measure in events) ? rows : [],
+  };
+}
+
+function warmingCost(samples: Samples): Table {
+  const labels: Labels = { [readWrite]: 'transactions', oltp_point_select: 'reads of one row' };
+  const rows = Object.entries(labels).map(([measure, label]) => [
+    label,
+    ratioText(samples, { contender: 'binraft', measure, x: 16 }, 'unwarmed'),
+  ]);
+  const headers = ['16 sessions', 'throughput, divided by that without warming'];
+  return { headers, rows: samples.length === 0 ? [] : rows };
 }
 
 function idleSessionGaps(samples: Samples): Table {

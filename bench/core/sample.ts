@@ -56,6 +56,10 @@ export const metricNames = [
   'takeOverSeconds',
   'slowestMs',
   'medianMs',
+  'recoverySeconds',
+  'lostSeconds',
+  'noticeSeconds',
+  'cachedMiB',
 ] as const;
 export type Metric = (typeof metricNames)[number];
 
@@ -109,6 +113,14 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   slowestMs: { title: 'slowest', unit: 'ms', digits: 0 },
   /** Only slices have it, so that a ratio of latencies gets an interval. */
   medianMs: { title: 'median latency', unit: 'ms', digits: 2 },
+  /** The time from the clients' pause until they have 90% of their earlier throughput. */
+  recoverySeconds: { title: 'until 90%', unit: 's', digits: 2 },
+  /** The requests that were not answered, in seconds of the earlier throughput. */
+  lostSeconds: { title: 'work lost', unit: 's', digits: 1 },
+  /** The time from a command until the clients' pause. */
+  noticeSeconds: { title: 'before the pause', unit: 's', digits: 1 },
+  /** The data in the buffer pool of the colder replica, before the event. */
+  cachedMiB: { title: 'cached on a replica', unit: 'MiB', digits: 0 },
 };
 
 /** A sample with its contender and round. */

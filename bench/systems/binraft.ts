@@ -19,6 +19,8 @@ export interface BinraftOptions {
   readonly reads: 'read-index' | 'lease';
   /** The `main.ts` of another release. */
   readonly main?: string;
+  /** YAML that is added to each `node.yaml`. */
+  readonly settings?: string;
 }
 
 /** With these, each commit waits for the Raft log, which is what makes it durable. */
@@ -92,10 +94,7 @@ export async function startLastRelease(turn: Turn): Promise<RunningSystem> {
 }
 
 /** Starts the cluster's processes. Its directory is removed at the end of the turn. */
-export async function startCluster(
-  turn: Turn,
-  options: Pick<BinraftOptions, 'nodes' | 'reads' | 'main'> & { readonly settings?: string },
-): Promise<BinraftCluster> {
+export async function startCluster(turn: Turn, options: BinraftOptions): Promise<BinraftCluster> {
   try {
     return await BinraftCluster.start({
       nodeCount: options.nodes,

@@ -9,7 +9,7 @@ import { benchPorts, portsUsed } from '../../bench/ports.ts';
 test('without arguments everything is compared, with 1, 16 and 64 threads in three rounds', () => {
   expect(readOptions([], undefined)).toMatchObject({
     chosen: [...comparisons.keys()].filter(
-      (name) => !['bulk', 'follow', 'cutover', 'release'].includes(name),
+      (name) => !['bulk', 'warming', 'follow', 'cutover', 'release'].includes(name),
     ),
     threads: [1, 16, 64],
     rounds: 3,
@@ -21,16 +21,32 @@ test('without arguments everything is compared, with 1, 16 and 64 threads in thr
   });
 });
 
-test("a comparison with a failure does not replace the manual's results", () => {
+test("a comparison with a failure, or without samples, does not replace the manual's results", () => {
   const usual = readOptions([], undefined);
   const elsewhere = readOptions(['--out', '/tmp/elsewhere'], undefined);
+  const samples = [{}];
+  const failed = { failures: ['sysbench failed'], samples };
 
-  expect(savingOptions(usual, [])).toEqual(usual);
-  expect(savingOptions(usual, ['sysbench failed'])).toMatchObject({
+  expect(savingOptions(usual, { failures: [], samples })).toEqual(usual);
+  expect(savingOptions(usual, { failures: [], samples: [] }).updatesPage).toBe(false);
+  expect(savingOptions(usual, failed)).toMatchObject({
     out: expect.stringMatching(/bench\/work\/results$/),
     updatesPage: false,
   });
-  expect(savingOptions(elsewhere, ['sysbench failed'])).toEqual(elsewhere);
+  expect(savingOptions(elsewhere, failed)).toEqual(elsewhere);
+});
+
+test('failover includes recovery, of which a part leaves the page as it is', () => {
+  expect(readOptions(['failover'], undefined)).toMatchObject({
+    chosen: ['failover', 'recovery'],
+    events: ['switchover', 'restart', 'crash'],
+    updatesPage: true,
+  });
+  expect(readOptions(['recovery', '--events', 'crash,restart'], undefined)).toMatchObject({
+    events: ['restart', 'crash'],
+    updatesPage: false,
+  });
+  expect(readOptions(['recovery', '--alone', 'binraft'], undefined).updatesPage).toBe(false);
 });
 
 test('results that go elsewhere leave the page as it is', () => {
@@ -75,6 +91,7 @@ test.each([
   [['--cluster', 'db1:70000', '--password-file', 'f'], /the port of --cluster is 70000/],
   [['--cluster', 'db1:7101'], /--cluster needs --password-file/],
   [['--user', 'me'], /need --cluster/],
+  [['--events', 'crash,flood'], /--events is crash,flood; allowed: switchover/],
   [['--sideways'], /--sideways/],
 ])('%j is refused by name and value', (args, message) => {
   expect(() => readOptions(args, undefined)).toThrow(
@@ -99,6 +116,8 @@ test('the help names every comparison and every option', () => {
     'rounds',
     'faults',
     'peers',
+    'alone',
+    'events',
     'limits',
     'out',
     'data-dir',
@@ -127,7 +146,7 @@ test('every code of an error has a row in the page of the benchmark', () => {
   for (const code of benchErrorCodes) expect(page).toContain(`| \`${code}\` |`);
 });
 
-test('a run without options is planned to take at most 60 minutes', () => {
+test('a run without options is planned to take at most 75 minutes', () => {
   const options = readOptions([], undefined);
   const seconds = options.chosen
     .flatMap((name) => comparisons.get(name)?.(options) ?? [])
@@ -138,7 +157,7 @@ test('a run without options is planned to take at most 60 minutes', () => {
     )
     .reduce((sum, each) => sum + each, 0);
 
-  expect(seconds).toBeLessThanOrEqual(60 * 60);
+  expect(seconds).toBeLessThanOrEqual(75 * 60);
 });
 
 test('each comparison has a contender of ours first, and bars about contenders it has', () => {
