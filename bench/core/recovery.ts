@@ -17,8 +17,18 @@ export interface Answers {
 }
 
 export function perSecondWithin(timesMs: readonly number[], fromMs: number, toMs: number): number {
-  const countBefore = (ms: number): number => timesMs.findLastIndex((time) => time < ms) + 1;
-  return ((countBefore(toMs) - countBefore(fromMs)) * 1000) / (toMs - fromMs);
+  return ((countBefore(timesMs, toMs) - countBefore(timesMs, fromMs)) * 1000) / (toMs - fromMs);
+}
+
+/** A binary search, because this runs in the process of the load, and must not hold it up. */
+function countBefore(timesMs: readonly number[], ms: number): number {
+  let [low, high] = [0, timesMs.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((timesMs[middle] ?? ms) < ms) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /**
