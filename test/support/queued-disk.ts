@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, rmdir, truncate, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { needTool } from '../faults/site/run-tool.ts';
@@ -41,8 +41,11 @@ export class QueuedDisk implements AsyncDisposable {
 
   private constructor(directory: string, program: string) {
     this.#directory = directory;
-    // In a process group of its own, Ctrl-C cannot end it before it has unmounted.
-    this.#holder = spawn('sh', ['-c', holderScript, program, directory], { detached: true });
+    // It must outlive Ctrl-C, and the end of all processes whose arguments name the directory.
+    this.#holder = spawn('sh', ['-c', holderScript, program, `./${basename(directory)}`], {
+      cwd: dirname(directory),
+      detached: true,
+    });
     this.#ended = once(this.#holder, 'exit');
   }
 
