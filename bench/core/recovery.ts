@@ -6,7 +6,7 @@ export type RecoveryEvent = (typeof recoveryEvents)[number];
 
 const recoveredShare = 0.9;
 /** The throughput counts as back when it has held for this many seconds. */
-export const holdSeconds = 5;
+const holdSeconds = 5;
 
 /** What the clients saw around a change of primary. All times are of one clock. */
 export interface Answers {

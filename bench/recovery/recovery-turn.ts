@@ -13,7 +13,6 @@ import { kill } from '../../test/support/processes.ts';
 import { canQueueDisks, QueuedDisk } from '../../test/support/queued-disk.ts';
 import {
   type Answers,
-  holdSeconds,
   lostSeconds,
   perSecondWithin,
   type RecoveryEvent,
@@ -40,6 +39,7 @@ const settings = `mysql:
   options: { innodb_flush_method: O_DIRECT }`;
 /** The throughput of this time before an event is the earlier one. */
 const earlierMs = 10_000;
+const recoveryMsMax = 60_000;
 const ownMain = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 
 interface Parts {
@@ -128,7 +128,7 @@ async function measure(parts: Parts, event: RecoveryEvent): Promise<void> {
       },
       distribution: distributionOf([pause.endedMs - pause.beganMs]),
     });
-    const rates = ratesWithin(load.answersMs, pause.beganMs, recoveredMs + holdSeconds * 1000);
+    const rates = ratesWithin(load.answersMs, pause.beganMs, answers.untilMs);
     turn.note(`${event}: the seconds after the pause began had ${rates.join(', ')} requests`);
     if (load.pauses.length > 1) turn.note(`${event}: ${load.pauses.length} changes of primary`);
   };
@@ -155,17 +155,21 @@ async function strike(
 }
 
 async function awaitRecovery(
-  { signal }: Turn,
+  turn: Turn,
   load: PacedLoad,
   earlierPerSecond: number,
 ): Promise<{ readonly answers: Answers; readonly pause: Pause; readonly recoveredMs: number }> {
+  const lateMs = performance.now() + recoveryMsMax;
   for (;;) {
-    await delay(1000, undefined, { signal });
+    await delay(1000, undefined, { signal: turn.signal });
     const [pause] = load.pauses;
     if (pause === undefined) continue;
     const answers = { timesMs: load.answersMs, earlierPerSecond, untilMs: performance.now() };
     const recoveredMs = recoveredAtMs(answers, pause.endedMs);
     if (recoveredMs !== null) return { answers, pause, recoveredMs };
+    if (answers.untilMs < lateMs) continue;
+    turn.note('the throughput did not come back, so one time is only a lower bound');
+    return { answers, pause, recoveredMs: answers.untilMs };
   }
 }
 
