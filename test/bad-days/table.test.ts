@@ -5,7 +5,7 @@ import { type DayResult, withResults } from './table.ts';
 import { byKind, type Outcome, type Verdict } from './verdict.ts';
 
 const emptyPage = 'Before.\n\n| day |\n\nAfter.\n';
-const days = ['rain', 'snow', 'hail'].map((name) => ({ name, story: `Much ${name}` }));
+const days = ['rain', 'snow', 'sleet', 'hail'].map((name) => ({ name, story: `Much ${name}` }));
 
 function result(name: string, verdict: Verdict): DayResult {
   const outcome = (errors: number, pauseMs: number): Outcome => ({
@@ -22,12 +22,16 @@ test('a result replaces its own row, and leaves the other rows and the text alon
     result('rain', { kind: 'no worse', reasons: [] }),
     result('snow', { kind: 'failed', reasons: ['a | b\n$&'] }),
   ]);
-  const second = withResults(first, days, [result('rain', { kind: 'worse', reasons: ['wet'] })]);
+  const second = withResults(first, days, [
+    result('rain', { kind: 'worse by design', reasons: ['wet'] }),
+    result('sleet', { kind: 'worse, not fixed', reasons: ['cold'] }),
+  ]);
   expect(second.split('\n').toSpliced(2, 2)).toEqual([
     'Before.',
     '',
     '| `rain` | Much rain | 0 | 0.1 s | 7 | 2.3 s | **worse** by design: wet |',
     '| `snow` | Much snow | 0 | 0.1 s | 7 | 2.3 s | **worse, and fails the test**: a b $& |',
+    '| `sleet` | Much sleet | 0 | 0.1 s | 7 | 2.3 s | **worse, not fixed**: cold |',
     '| `hail` | Much hail | - | - | - | - | not measured |',
     '',
     'After.',

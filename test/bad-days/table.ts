@@ -44,6 +44,7 @@ function figuresOf({ harm }: Outcome): readonly string[] {
 
 function textOf({ kind, reasons }: Verdict): string {
   if (kind === 'no worse') return kind;
-  if (kind === 'worse') return `**worse** by design: ${reasons.join('; ')}`;
+  if (kind === 'worse by design') return `**worse** by design: ${reasons.join('; ')}`;
+  if (kind === 'worse, not fixed') return `**${kind}**: ${reasons.join('; ')}`;
   return `**worse, and fails the test**: ${reasons[0]?.replaceAll(/[\s|]+/g, ' ')}`;
 }

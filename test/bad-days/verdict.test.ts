@@ -55,10 +55,25 @@ test('the verdict names each allowance that was needed, once', () => {
   const binraft = outcome({ writers: { pauseMs: 3000 }, logins: { pauseMs: 2000 } });
   const allowances = [{ errors: 2, reason: 'a failover' }, waiting];
   expect(verdictOf({ plain: quiet, binraft }, { allowances })).toEqual({
-    kind: 'worse',
+    kind: 'worse, not fixed',
     reasons: ['no majority'],
   });
   expect(verdictOf({ plain: quiet, binraft: quiet }, { allowances }).kind).toBe('no worse');
+});
+
+test.each([
+  [{ writers: { pauseMs: 3000 } }, 'worse by design', 'no majority'],
+  [{ writers: { pauseMs: 3001 } }, 'worse, not fixed', 'a slow return'],
+  [{ writers: { pauseMs: 3000 }, readers: { pauseMs: 3000 } }, 'worse, not fixed', 'a slow return'],
+])('a day is by design only if all its harm is: %j is %s', (harm, kind, reason) => {
+  const allowances = [
+    { ...waiting, isByDesign: true },
+    { pauseMs: 5000, reason: 'a slow return' },
+  ];
+  expect(verdictOf({ plain: quiet, binraft: outcome(harm) }, { allowances })).toEqual({
+    kind,
+    reasons: [reason],
+  });
 });
 
 test.each([

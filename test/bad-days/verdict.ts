@@ -32,22 +32,26 @@ export interface Outcome {
   readonly failedCheck: string | null;
 }
 
-/** Harm that binraft does by design, up to these bounds for each kind of client. */
+/** Known harm, which passes the test up to these bounds for each kind of client. */
 export interface Allowance extends Partial<Harm> {
   /** The default is all kinds. */
   readonly clients?: readonly ClientKind[];
   readonly reason: string;
+  /** Every system that commits by consensus has this harm. All other harm is not fixed. */
+  readonly isByDesign?: boolean;
 }
 
 /** How a day departs from the plain comparison. */
 export interface Terms {
+  /** The first one that covers a harm explains it. */
   readonly allowances?: readonly Allowance[];
   /** binraft promises this limit, even if the plain server pauses for longer. */
   readonly pauseMsMax?: number;
 }
 
 export interface Verdict {
-  readonly kind: 'no worse' | 'worse' | 'failed';
+  readonly kind: 'no worse' | 'worse by design' | 'worse, not fixed' | 'failed';
+  /** The reasons for this kind. Those for a milder one are left out. */
   readonly reasons: readonly string[];
 }
 
@@ -68,7 +72,7 @@ export function verdictOf(outcomes: Outcomes, terms: Terms = {}): Verdict {
   failures.push(...faultsOf(outcomes.plain).map((fault) => `on the plain MySQL, ${fault}`));
   const { pauseMs } = totalOf(Object.values(outcomes.binraft.harm));
   if (pauseMs > pauseMsMax) failures.push(`a pause exceeded ${seconds(pauseMsMax)}`);
-  const excuses = new Set<string>();
+  const excuses = new Set<Allowance>();
   for (const kind of clientKinds) {
     const plain = outcomes.plain.harm[kind];
     const binraft = outcomes.binraft.harm[kind];
@@ -77,11 +81,21 @@ export function verdictOf(outcomes: Outcomes, terms: Terms = {}): Verdict {
       if (binraft[measure] <= similarTo(plain)[measure]) continue;
       const allowance = own.find((bounds) => binraft[measure] <= (bounds[measure] ?? 0));
       if (allowance === undefined) failures.push(`${kind} ${excess[measure](binraft, plain)}`);
-      else excuses.add(allowance.reason);
+      else excuses.add(allowance);
     }
   }
   if (failures.length > 0) return { kind: 'failed', reasons: failures };
-  return { kind: excuses.size > 0 ? 'worse' : 'no worse', reasons: [...excuses] };
+  return excusedBy([...excuses]);
+}
+
+function excusedBy(allowances: readonly Allowance[]): Verdict {
+  const reasonsOf = (some: readonly Allowance[]): readonly string[] => [
+    ...new Set(some.map(({ reason }) => reason)),
+  ];
+  const unfixed = allowances.filter(({ isByDesign }) => isByDesign !== true);
+  if (unfixed.length > 0) return { kind: 'worse, not fixed', reasons: reasonsOf(unfixed) };
+  const kind = allowances.length > 0 ? 'worse by design' : 'no worse';
+  return { kind, reasons: reasonsOf(allowances) };
 }
 
 const excess: Readonly<Record<keyof Harm, (binraft: Harm, plain: Harm) => string>> = {

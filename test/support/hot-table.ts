@@ -6,23 +6,23 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 const rowsPerMebibyte = 64 * 7;
 const padding = Array.from({ length: 8 }, (_, at) => `pad${at} CHAR(255) NOT NULL DEFAULT ''`);
 const rowsPerInsert = 4 * rowsPerMebibyte;
-export const rowsPerRead = 100;
+const rowsPerRead = 100;
 
 export class HotTable {
+  readonly rows: number;
   readonly #name: string;
-  readonly #rows: number;
 
   constructor(name: string, mebibytes: number) {
     this.#name = name;
-    this.#rows = mebibytes * rowsPerMebibyte;
+    this.rows = mebibytes * rowsPerMebibyte;
   }
 
   async create(session: Connection): Promise<void> {
     await session.query(
       `CREATE TABLE ${this.#name} (id INT PRIMARY KEY, stock INT NOT NULL DEFAULT 1, ${padding}) CHARSET latin1`,
     );
-    for (let first = 0; first < this.#rows; first += rowsPerInsert) {
-      const length = Math.min(rowsPerInsert, this.#rows - first);
+    for (let first = 0; first < this.rows; first += rowsPerInsert) {
+      const length = Math.min(rowsPerInsert, this.rows - first);
       const values = Array.from({ length }, (_, at) => `(${first + at})`);
       await session.query(`INSERT INTO ${this.#name} (id) VALUES ${values}`);
     }
@@ -36,7 +36,7 @@ export class HotTable {
   /** Reads random rows. Half of all lookups go to a quarter of the table. */
   async read(session: Connection, kind: 'text' | 'prepared'): Promise<void> {
     const ids = Array.from({ length: rowsPerRead }, () =>
-      Math.floor(this.#rows * Math.random() ** 2),
+      Math.floor(this.rows * Math.random() ** 2),
     );
     const sql = `SELECT SUM(stock) FROM ${this.#name} WHERE id IN (${ids.map(() => '?')})`;
     await (kind === 'prepared' ? session.execute(sql, ids) : session.query(sql, ids));

@@ -1,5 +1,6 @@
 import type { Day } from '../day.ts';
 import { accountDays } from './accounts.ts';
+import { coldCacheDay } from './cold-cache.ts';
 import { diskDays } from './disks.ts';
 import { hostDays } from './hosts.ts';
 import { loadDays } from './load.ts';
@@ -17,4 +18,5 @@ export const allDays: readonly Day[] = [
   ...hostDays,
   ...lostHostDays,
   ...diskDays,
+  coldCacheDay,
 ];

@@ -41,6 +41,10 @@ export const switchoverPause: Allowance = {
 
 export function noMajority(seconds: number): Allowance {
   const reason = 'the read-write port waits while no majority answers';
+  return { ...readWritePause(seconds, reason), isByDesign: true };
+}
+
+export function readWritePause(seconds: number, reason: string): Allowance {
   return { clients: readWriteClients, pauseMs: seconds * 1000, reason };
 }
 

@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { assert } from '../../../base/assert.ts';
 import { unlessAborted } from '../../../base/unless-aborted.ts';
 import { runTool } from '../../faults/site/run-tool.ts';
+import { Volume } from '../../support/volume.ts';
 import type { Day } from '../day.ts';
 import type { Route, Scene } from '../scene.ts';
 import { failureOf } from '../sql.ts';
@@ -118,6 +119,7 @@ function failureWithin(ms: number, work: Promise<unknown>): Promise<string | nul
 }
 
 async function freeze({ id, volume, mountPoint }: Host, forSeconds: number): Promise<string> {
+  assert(volume instanceof Volume, 'the volume can hang');
   const timeWrite = async (): Promise<number> => {
     await delay(forSeconds * 500);
     const startMs = performance.now();

@@ -82,6 +82,8 @@ export const loadDays: readonly Day[] = [
         clients: ['writers', 'transactions', 'rivals'],
         pauseMs: 8000,
         reason: 'other commits wait until it is replicated',
+        // All nodes apply one sequence of commits, so none may overtake an earlier one.
+        isByDesign: true,
       },
     ],
     isHeavy: true,

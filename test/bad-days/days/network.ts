@@ -7,8 +7,15 @@ import type { Day } from '../day.ts';
 import type { Scene } from '../scene.ts';
 import type { Cluster } from '../systems/cluster.ts';
 import type { Host } from '../systems/system.ts';
-import type { Allowance } from '../verdict.ts';
-import { failover, noMajority, onCluster, processesOf, successorOf } from './common.ts';
+import { type Allowance, readWriteClients } from '../verdict.ts';
+import {
+  failover,
+  noMajority,
+  onCluster,
+  processesOf,
+  readWritePause,
+  successorOf,
+} from './common.ts';
 
 // Trouble between the nodes. Clients reach every host throughout.
 
@@ -18,17 +25,24 @@ const refusedLogins: Allowance = {
   reason: 'a node without a majority refuses new sessions',
 };
 
+const lostPrimary: Allowance = {
+  ...failover,
+  clients: readWriteClients,
+  reason: 'a primary without a majority is replaced, and its sessions end',
+  isByDesign: true,
+};
+
 export const networkDays: readonly Day[] = [
   {
     name: 'network-hiccup',
     story: 'The network between the nodes drops everything for 2 s',
-    allowances: [noMajority(4.5)],
+    allowances: [noMajority(3), lateReturn(4.5)],
     trouble: onCluster(({ hosts }, cluster) => drop(cluster, links(hosts, hosts), 2000)),
   },
   {
     name: 'network-outage',
     story: 'The same for 6 s',
-    allowances: [noMajority(9), refusedLogins],
+    allowances: [noMajority(7), lateReturn(9), refusedLogins],
     trouble: onCluster(({ hosts }, cluster) => drop(cluster, links(hosts, hosts), 6000)),
   },
   {
@@ -55,7 +69,7 @@ export const networkDays: readonly Day[] = [
     name: 'primary-cut-off',
     story:
       'The primary is cut off from the other nodes for 6 s, but not from its clients ([GitHub, 2018][github-2018])',
-    allowances: [failover, cutOffSessions(9), lateRefusal(7)],
+    allowances: [lostPrimary, failover, cutOffSessions(9), lateRefusal(7)],
     trouble: onCluster((scene, cluster) => cutOffPrimary(scene, cluster, 6000)),
   },
   {
@@ -63,7 +77,7 @@ export const networkDays: readonly Day[] = [
     story: 'The primary is cut off for 12 s, while every host stalls for 0.6 s of each 1.5 s',
     // Nodes remember stalls and elections for a while, so those of other days would count too.
     setup: {},
-    allowances: [failover, cutOffSessions(17), lateRefusal(9)],
+    allowances: [lostPrimary, failover, cutOffSessions(17), lateRefusal(9)],
     async trouble(scene) {
       for (const host of scene.hosts) {
         scene.use(new SlowedProcesses(processesOf(host), { runMs: 900, pauseMs: 600 }));
@@ -75,15 +89,20 @@ export const networkDays: readonly Day[] = [
   },
 ];
 
+/** Consensus explains the outage and an election after it, which takes a second at most. */
+function lateReturn(seconds: number): Allowance {
+  return readWritePause(seconds, 'the pause goes on after the network is back');
+}
+
 /** That replica may also refuse a login, or give up its one session of a kind. */
 function behindBadLink(seconds: number): Allowance {
   const reason =
     'sessions that this replica forwards wait or end, and others wait for the rows that they have locked';
-  return { ...noMajority(seconds), errors: 1, reason };
+  return { ...readWritePause(seconds, reason), errors: 1 };
 }
 
 function cutOffSessions(seconds: number): Allowance {
-  return { ...noMajority(seconds), reason: 'clients of the node that is cut off wait for it' };
+  return readWritePause(seconds, 'clients of the node that is cut off wait for it');
 }
 
 /** A reader that has lost its replica may try the node that is cut off next. */

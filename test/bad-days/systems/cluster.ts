@@ -22,13 +22,13 @@ import { prepareServers } from '../../support/prepare-servers.ts';
 import { descendantsOf, kill } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import { mustSucceed } from '../../support/run-command.ts';
-import { Volume } from '../../support/volume.ts';
 import { makeCertificate } from './certificate.ts';
+import { mountVolume } from './host-volume.ts';
 import { LogPipe } from './log-pipe.ts';
 import type { Host, Setup, System } from './system.ts';
 
 interface Machine extends SiteNode {
-  readonly volume: Volume;
+  readonly volume: Host['volume'];
   readonly logPipe: LogPipe;
   readonly clientsGiveUp: AbortController;
 }
@@ -51,7 +51,7 @@ export async function startCluster(
   };
   const nodes: Machine[] = [];
   for (const node of ids.map((_, index) => scratchNode(index + 1, layout))) {
-    const volume = await Volume.create(node.directory);
+    const volume = await mountVolume(stack, node.directory, setup);
     const logPath = join(directory, `${node.id}.log`);
     const logPipe = stack.use(new LogPipe(logPath));
     nodes.push({

@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { mysqldOfSeries } from '../../run/other-mysql.ts';
 import { StockMySql } from '../../support/stock-mysql.ts';
-import { Volume } from '../../support/volume.ts';
 import { testPassword } from '../sql.ts';
 import { makeCertificate } from './certificate.ts';
+import { mountVolume } from './host-volume.ts';
 import type { Host, Setup, System } from './system.ts';
 
 /** Starts one MySQL with its default settings, and with the accounts that a new cluster has. */
@@ -14,7 +14,7 @@ export async function startPlain(
   setup: Setup,
 ): Promise<System> {
   const mountPoint = join(directory, 'host');
-  const volume = await Volume.create(mountPoint);
+  const volume = await mountVolume(stack, mountPoint, setup);
   const address = '127.0.0.1';
   const tls = setup.hasOwnCertificate ? await makeCertificate(directory) : null;
   const server = await StockMySql.start({

@@ -1,4 +1,5 @@
 import type { Connection } from 'mysql2/promise';
+import type { QueuedDisk } from '../../support/queued-disk.ts';
 import type { Volume } from '../../support/volume.ts';
 
 /** How the systems of a day differ from the defaults. */
@@ -12,6 +13,8 @@ export interface Setup {
   /** The servers present the certificate of `certificateFiles`. */
   readonly hasOwnCertificate?: boolean;
   readonly hasMovableClocks?: boolean;
+  /** A day can limit the IOPS of the volumes. */
+  readonly hasQueuedDisks?: boolean;
 }
 
 /** A machine with one MySQL server, whose data and temporary files are on one volume. */
@@ -20,7 +23,7 @@ export interface Host {
   readonly address: string;
   /** A plain server has one port for both. */
   readonly ports: { readonly readWrite: number; readonly readOnly: number };
-  readonly volume: Volume;
+  readonly volume: Volume | QueuedDisk;
   readonly mountPoint: string;
   /** Aborts when the host has vanished, and its clients' timeouts have passed. */
   readonly givenUp?: AbortSignal;
