@@ -16,7 +16,7 @@ import { Operations } from '../cluster/operations.ts';
 import { withoutOutsiders } from '../cluster/outsiders.ts';
 import { type ClusterOptions, Peers } from '../cluster/peers.ts';
 import type { LatencyReport } from '../cluster/status/latency-report.ts';
-import type { ForwardingFault, NodeStatus } from '../cluster/status/node-status.ts';
+import { type ForwardingFault, type NodeStatus, reachedOf } from '../cluster/status/node-status.ts';
 import { ranksIn } from '../cluster/status/rank.ts';
 import { SuccessorWait } from '../cluster/successor-wait.ts';
 import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
@@ -288,6 +288,10 @@ export class NodeShell {
     this.lifetime.defer(this.accessWatch.start(watch, access, raft));
     watch.subscribe((cluster) => raft?.setRanks(ranksIn(cluster)));
     watch.subscribe((cluster) => void this.#halfOpen.update(cluster));
+    watch.subscribe((cluster) => {
+      const own = reachedOf(cluster).find(({ node }) => node === this.config.node);
+      if (own !== undefined) this.#diskSync.countFor([own.pid, own.mysql.pid ?? []].flat());
+    });
     watch.subscribe((cluster) => this.#dns.check(cluster));
     watch.subscribe((cluster) => this.#monitor?.update(cluster));
     if (raft !== null) this.#watchForwarding(watch, raft);

@@ -1,19 +1,39 @@
 import { commandContextOf } from './command-context.ts';
-import type { NodeStatus } from './node-status.ts';
+import type { DiskSyncTimes, NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
 
 /** A disk that syncs faster than this is never slow, however fast the others are. */
 const slowMsMin = 50;
 const slowFactor = 5;
+/** A disk that is full with less work than this, 128 pages a second, is slow by any standard. */
+const busyBytesPerSecondMin = 2 * 1024 * 1024;
 
 /**
  * The nodes on which every recent sync took several times as long as a typical sync on another
- * node. Single slow syncs do not count, and nodes that are all slow together are not slow. Pure.
+ * node, and whose own load does not explain that. Single slow syncs do not count, and nodes that
+ * are all slow together are not slow. Pure.
  */
 export function slowDisks(statuses: readonly NodeStatus[]): readonly NodeStatus[] {
-  const fastestMs = Math.min(...statuses.map(({ diskSync }) => diskSync?.medianMs ?? Infinity));
-  const limitMs = Math.max(slowMsMin, slowFactor * fastestMs);
-  return statuses.filter(({ diskSync }) => (diskSync?.minMs ?? 0) >= limitMs);
+  const all = statuses.flatMap(({ diskSync }) => diskSync ?? []);
+  return statuses.filter(
+    ({ diskSync: own }) =>
+      own && all.some((other) => isSlower(own, other) && !isBusier(own, other)),
+  );
+}
+
+function isSlower({ minMs }: DiskSyncTimes, other: DiskSyncTimes): boolean {
+  return minMs >= Math.max(slowMsMin, slowFactor * other.medianMs);
+}
+
+/**
+ * A sync waits in the disk's queue behind the node's own work, which would move with the primary.
+ * All nodes write the same rows, so writes explain nothing if the other node has as many. Reads
+ * always do: equal bytes may be one scan there, and thousands of single pages here.
+ */
+function isBusier(own: DiskSyncTimes, other: DiskSyncTimes): boolean {
+  const { readBytesPerSecond: read = 0, writtenBytesPerSecond: written = 0 } = own;
+  const hasMoreWrites = written > (other.writtenBytesPerSecond ?? 0);
+  return read + (hasMoreWrites ? written : 0) >= busyBytesPerSecondMin;
 }
 
 /** Reports each slow disk beside the figures of the other nodes. */

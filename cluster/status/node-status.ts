@@ -178,6 +178,9 @@ export interface PendingStop {
 export interface DiskSyncTimes {
   readonly minMs: number;
   readonly medianMs: number;
+  /** What the node and its MySQL asked of their disks meanwhile. Version 0.5.0 does not say. */
+  readonly readBytesPerSecond?: number;
+  readonly writtenBytesPerSecond?: number;
 }
 
 export interface FormatStatus {

@@ -1,7 +1,8 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
-import type { SyncProbe } from './disk-sync-watch.ts';
+import { readCounters } from '../../mysql-bridge/replication/server/process/activity-meter.ts';
+import type { DiskTraffic, SyncProbe } from './disk-sync-watch.ts';
 
 /** `O_TMPFILE` of open(2): a file without a name, of which nothing is left after a crash. */
 const unnamedFile = 0o20000000 | constants.O_DIRECTORY | constants.O_WRONLY;
@@ -32,6 +33,10 @@ export class FileSyncProbe implements SyncProbe {
       }
     }
     return times.length === 0 ? null : Math.max(...times);
+  }
+
+  trafficOf(pid: number): DiskTraffic | null {
+    return readCounters(pid)?.io ?? null;
   }
 
   /** Does not wait, because a disk that hangs must not keep the node from stopping. */

@@ -10,6 +10,14 @@ const dayMs = 86_400_000;
 const refused = 'connect ECONNREFUSED';
 const leaderless: NodeChange = { raft: { role: 'pre-candidate', leaderId: null } };
 
+/** A node whose syncs take this long beside its own traffic, in MiB per second. */
+function working(ms: number, { read = 0, written = 0 }): NodeChange {
+  const traffic = { readBytesPerSecond: read * 2 ** 20, writtenBytesPerSecond: written * 2 ** 20 };
+  return { diskSync: { minMs: ms, medianMs: ms, ...traffic } };
+}
+
+const slowFirst = 'slow-disk n1: its disk is slow: a sync takes 600 ms, compared with 1.0 ms on n2';
+
 function summaryOf(...nodes: Nodes): ReturnType<typeof summarize> {
   return summarize(clusterWith(...nodes), 0);
 }
@@ -38,6 +46,28 @@ test.each<[string, Nodes, readonly string[]]>([
     [
       'slow-disk n1: its disk is slow: a sync takes 300 ms, compared with 1.3 ms on n2 and 12 ms on n3',
     ],
+  ],
+  ['a primary that fills its cache', [working(600, { read: 15 }), syncing(1), {}], []],
+  ['a replica that is being warmed', [syncing(1), working(600, { read: 15 }), {}], []],
+  [
+    'single pages on one node, and a scan on another',
+    [working(600, { read: 15 }), working(1, { read: 100 }), {}],
+    [],
+  ],
+  [
+    'a primary that writes temporary tables',
+    [working(600, { written: 90 }), working(1, { written: 5 }), {}],
+    [],
+  ],
+  [
+    'a disk that is slow under writes which another one bears',
+    [working(600, { written: 5 }), working(1, { written: 5 }), {}],
+    [slowFirst],
+  ],
+  [
+    'a disk that is full with a few pages a second',
+    [working(600, { read: 1, written: 0.5 }), syncing(1), {}],
+    [slowFirst],
   ],
   ['disks that are all slow', [syncing(900), syncing(200), syncing(400)], []],
   ['a hard disk beside flash', [syncing(20), syncing(0.1), syncing(0.1)], []],

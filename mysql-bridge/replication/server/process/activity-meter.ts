@@ -142,7 +142,7 @@ function useOf(stat: string): ThreadUse {
 }
 
 /** Null if the process is gone. */
-function readCounters(pid: number): ProcessCounters | null {
+export function readCounters(pid: number): ProcessCounters | null {
   const stat = readProcFile(pid, 'stat');
   if (stat === null) return null;
   const { processorMs } = useOf(stat);
