@@ -1,3 +1,4 @@
+import { busyBytesPerSecondMin } from '../../mysql-bridge/replication/server/disk/read-meter.ts';
 import { commandContextOf } from './command-context.ts';
 import type { DiskSyncTimes, NodeStatus } from './node-status.ts';
 import { type Problem, problemOf } from './problems.ts';
@@ -5,8 +6,6 @@ import { type Problem, problemOf } from './problems.ts';
 /** A disk that syncs faster than this is never slow, however fast the others are. */
 const slowMsMin = 50;
 const slowFactor = 5;
-/** A disk that is full with less work than this, 128 pages a second, is slow by any standard. */
-const busyBytesPerSecondMin = 2 * 1024 * 1024;
 
 /**
  * The nodes on which every recent sync took several times as long as a typical sync on another

@@ -1,10 +1,11 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../../../base/clock.ts';
+import { after, type Clock } from '../../../../base/clock.ts';
 import { lacksDescriptors } from '../../../../base/descriptors.ts';
 import { codeOf, messageOf } from '../../../../base/errors.ts';
 import type { ServerDiskFault } from '../mysql-server.ts';
+import { ReadMeter } from './read-meter.ts';
 
 /**
  * The probe is inside the data directory, so that it tests the server's disk despite any link or
@@ -18,6 +19,8 @@ export const diskProbeFile = 'binraft-disk-probe';
  */
 const freeBytesMin = 1024 * 1024;
 const probeBytes = 512;
+/** The reads of this time before a timeout show whether the disk still works. */
+const lastReadsMs = 1000;
 
 /**
  * Probes the disk of a data directory directly. A query is not enough: mysqld answers `SELECT 1`
@@ -27,30 +30,35 @@ export class DataDisk {
   readonly #directory: string;
   readonly #clock: Clock;
   readonly #freeBytesMin: number;
+  readonly #reads: ReadMeter;
   /** The probe in progress. There is only one, because a hanging write occupies a pool thread. */
   #write: Promise<ServerDiskFault | null> | null = null;
 
   constructor(options: {
     readonly directory: string;
     readonly clock: Clock;
+    /** What the server has read from the disk so far. */
+    readonly readBytes?: () => number;
     /** Only tests set this. */
     readonly freeBytesMin?: number;
   }) {
     this.#directory = options.directory;
     this.#clock = options.clock;
     this.#freeBytesMin = options.freeBytesMin ?? freeBytesMin;
+    this.#reads = new ReadMeter(options.readBytes ?? (() => 0), options.clock);
   }
 
   /**
    * Returns why the disk cannot complete commits, or null if it is healthy. Never rejects. If a
-   * write hangs, the next call waits for the same write.
+   * write hangs, the next call waits for the same write. A write gets twice the time while the
+   * server's reads go on: they may fill the queue, and would fill that of the next primary too.
    */
   async fault(timeoutMs: number): Promise<ServerDiskFault | null> {
     const write = this.#write ?? this.#probe();
     this.#write = write;
     const stop = new AbortController();
-    const late = this.#clock.delay(timeoutMs, { signal: stop.signal }).then(
-      () => this.#fault('failing', `the disk did not take a write for ${timeoutMs} ms`),
+    const late = this.#awaitTimeout(timeoutMs, stop.signal).then(
+      (waitedMs) => this.#fault('failing', `the disk did not take a write for ${waitedMs} ms`),
       () => null,
     );
     try {
@@ -58,6 +66,16 @@ export class DataDisk {
     } finally {
       stop.abort();
     }
+  }
+
+  /** Returns how long it has waited. */
+  async #awaitTimeout(timeoutMs: number, signal: AbortSignal): Promise<number> {
+    const meterFromMs = Math.max(timeoutMs / 2, timeoutMs - lastReadsMs);
+    const stopMeter = after(this.#clock, meterFromMs, () => this.#reads.wasBusy());
+    await this.#clock.delay(timeoutMs, { signal }).finally(stopMeter);
+    if (!this.#reads.wasBusy()) return timeoutMs;
+    await this.#clock.delay(timeoutMs, { signal });
+    return 2 * timeoutMs;
   }
 
   async #probe(): Promise<ServerDiskFault | null> {

@@ -47,7 +47,7 @@ import type {
 import { type MySqlVersion, parseVersion } from '../mysql-version.ts';
 import { recordInitialOptions } from '../options/initial-options.ts';
 import type { MysqldOptions } from '../options/mysqld-options.ts';
-import { type ActivityMeter, meterOf } from './activity-meter.ts';
+import { type ActivityMeter, meterOf, readCounters } from './activity-meter.ts';
 import { serverEnvironment } from './client-address.ts';
 import {
   copyErrorLog,
@@ -103,7 +103,11 @@ export class MysqldProcess implements MySqlServer {
     this.socketPath = socketPathFor(options.directory);
     this.errorLogPath = join(options.directory, 'log', 'mysqld.log');
     this.#temporaryDirectory = join(options.directory, 'tmp');
-    this.#disk = new DataDisk({ directory: this.dataDirectory, clock: options.clock });
+    this.#disk = new DataDisk({
+      directory: this.dataDirectory,
+      clock: options.clock,
+      readBytes: () => (this.pid === null ? 0 : (readCounters(this.pid)?.io?.readBytes ?? 0)),
+    });
     const { dataDirectory, socketPath } = this;
     this.#probe = new StartProbe({ ...options, dataDirectory, socketPath, version });
   }

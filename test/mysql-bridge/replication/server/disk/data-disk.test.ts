@@ -92,3 +92,30 @@ test('a hanging write times out, is not started twice, and clears the timeout fa
   expect(released?.text).toMatch(/: the disk takes no write: ESPIPE/);
   expect(await disk.fault(5000)).toBeNull();
 });
+
+test.each([
+  ['go on', Infinity, 10_000],
+  ['stop with it', 500, 5000],
+])("a write hangs, and the server's reads %s", async (_, readsUntilMs, waitedMs) => {
+  using directory = temporaryDirectory();
+  const path = join(directory.path, diskProbeFile);
+  execFileSync('mkfifo', [path]);
+  const clock = new FakeClock();
+  const beganMs = clock.monotonicMs();
+  // MySQL reads 30 pages in each millisecond.
+  const readBytes = (): number =>
+    30 * 16_384 * Math.min(readsUntilMs, clock.monotonicMs() - beganMs);
+  const disk = new DataDisk({ directory: directory.path, clock, readBytes });
+
+  const asked = disk.fault(5000).then((fault) => [fault?.text, clock.monotonicMs() - beganMs]);
+  for (let second = 0; second < 10; second += 1) {
+    clock.advance(1000);
+    await new Promise(setImmediate);
+  }
+  const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  await disk.fault(5000);
+  closeSync(reader);
+
+  const text = `${directory.path}: the disk did not take a write for ${waitedMs} ms`;
+  expect(await asked).toEqual([text, waitedMs]);
+});
