@@ -16,16 +16,16 @@ import { inParallel, pidOf, processesOf, successorOf } from './common.ts';
 
 // A server that must fill its cache under load, from a disk whose queue the reads fill.
 
-const hotMebibytes = 320;
-const poolMebibytes = 512;
-const iops = 1000;
+const hotMebibytes = 240;
+const poolMebibytes = 384;
+const iops = 500;
 const readers = 100;
 const restMs = 1000;
 const table = new HotTable('day.items', hotMebibytes);
 
 export const coldCacheDay: Day = {
   name: 'cold-cache',
-  story: `The primary crashes as ${readers} sessions begin to read ${hotMebibytes} MiB that only it has cached, on disks of 1,000 IOPS. Its successor must stay, and its busy disk must not count as slow`,
+  story: `The primary crashes as ${readers} sessions begin to read ${hotMebibytes} MiB that only it has cached, on disks of ${iops} IOPS. Its successor must stay, and its busy disk must not count as slow`,
   setup: {
     hasQueuedDisks: true,
     settings: {
