@@ -54,6 +54,7 @@ services:
   db:
     <<: *confined
     image: haproxy:lts
+    user: '99:99'
     depends_on: [n1, n2, n3]
     restart: unless-stopped
     # The image's own signal would wait until all clients have disconnected.

@@ -22,6 +22,8 @@ export function startBalancer(
 ): Disposable {
   const example = codeBlock('operating/production.md', 'backend ready');
   const config = example
+    // Only root can change its user.
+    .replaceAll(/^ +(?:user|group) .*$/gm, '')
     .replace('bind 127.0.0.1:3306', `bind 127.0.0.1:${port}`)
     .replace('bind 127.0.0.1:3307', `bind 127.0.0.1:${port + 1}`)
     .replaceAll('fall 3', `fall ${isPatient ? 3 * deadlineScale : 3}`)
