@@ -13,11 +13,13 @@ import { firstOfSegment } from '../../backup/manifests.ts';
 import { openBackup } from '../../backup/open-backup.ts';
 import { isWorthCopying, isWorthRequesting, retained } from '../../backup/retention.ts';
 import { directoryStore } from '../../backup/store/directory-store.ts';
+import { withEncryption } from '../../backup/store/encrypted-store.ts';
 import { verifyStoredBackup } from '../../backup/verify.ts';
 import { utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { formatGtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
 import { barrierName } from '../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
+import { restoreAdvice } from '../../tools/backup/restore-warnings.ts';
 import { runList } from '../../tools/backup/run-list.ts';
 import { runVerify } from '../../tools/backup/run-verify.ts';
 import { findRestorePoint } from '../../tools/restore/find-restore-point.ts';
@@ -161,6 +163,15 @@ test('the listing has the spans and snapshots, and reads neither the log nor a s
   });
   expect(text).toContain(`${timeText(second(141))}  ${timeText(second(205))}`);
   expect(get.mock.calls.flat().filter((name) => /^snapshot|log$/.test(name))).toEqual([]);
+});
+
+test('the advice to restore an encrypted backup asks for its key', async () => {
+  using directory = temporaryDirectory();
+  const { backup } = await addStretch(directory.path, 2, 12);
+  using empty = temporaryDirectory();
+  const store = await withEncryption(directoryStore(empty.path), 'secret');
+
+  expect(restoreAdvice({ ...backup, store })).toContain(`${empty.path} --key-file FILE --into DIR`);
 });
 
 test('verify and list promise no restore, and name what is known to prevent one', async () => {

@@ -54,7 +54,7 @@ test.for(['8.4', '9'] as const)(
   'the nodes are upgraded to MySQL %s one by one, are equal at each step, and none is rebuilt',
   async (series) => {
     for (const turn of ids.keys()) {
-      const id = /Next is (\w+)/.exec(await binraft('upgrade', '--plan'))?.[1] ?? '';
+      const id = /(?:Begin with|Next is) (\w+)/.exec(await binraft('upgrade', '--plan'))?.[1] ?? '';
       await nodes.stop(id);
       nodes.configure(id, { mysql: { mysqld: programs[series] } });
       nodes.start(id);

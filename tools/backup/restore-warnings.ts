@@ -25,6 +25,7 @@ export function restoreWarnings({ identity, segments }: StoredBackup): readonly 
 
 /** Names the command that shows whether MySQL can apply the backup. */
 export function restoreAdvice({ store }: StoredBackup): string {
-  const command = asTyped(`binraft restore ${quoteForShell(store.location)} --into DIR`);
+  const key = store.lostKeyRecords === undefined ? '' : ' --key-file FILE';
+  const command = asTyped(`binraft restore ${quoteForShell(store.location)}${key} --into DIR`);
   return `Only a restore proves that MySQL can apply the log: \`${command}\``;
 }

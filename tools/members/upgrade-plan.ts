@@ -28,10 +28,13 @@ export function upgradePlan(
     left.includes(node) ? String(left.indexOf(node) + 1) : 'done',
   ]);
   const canRollBack = summary.primary === null || left.includes(summary.primary);
+  // Equal versions look the same before an upgrade and after it.
+  const isUnderWay = oldest !== newest;
   const paragraphs = [
+    ...(isUnderWay ? [] : [equalVersionsText(cluster, newest)]),
     summary.failuresSurvived === 0
       ? `Do not upgrade now: stopping one more node would stop writes. See \`${asTyped('binraft status')}\`.`
-      : `Next is ${left[0]}: stop the node, install the newer MySQL or set mysql.mysqld, and start the node. Continue when it is healthy.`,
+      : `${isUnderWay ? 'Next is' : 'Begin with'} ${left[0]}: stop the node, install the newer MySQL or set mysql.mysqld, and start the node. Continue when it is healthy.`,
     canRollBack
       ? `You can roll back until a newer MySQL becomes the primary, which happens at the latest when ${left.at(-1)} stops: rebuild the node with MySQL ${oldest} and an empty data directory. After that, you can only restore a backup.`
       : `${summary.primary} is the primary with MySQL ${newest}: to roll back, you must restore a backup.`,
@@ -42,4 +45,11 @@ export function upgradePlan(
     { colours: false },
   );
   return [table, ...paragraphs.map((text) => wrap(text).join('\n'))].join('\n\n');
+}
+
+function equalVersionsText({ nodes }: ClusterStatus, version: string): string {
+  const [who, conclusion] = nodes.every(({ kind }) => kind === 'reached')
+    ? ['Every node', 'the upgrade is complete']
+    : ['Every node that answers', 'these nodes are done'];
+  return `${who} runs MySQL ${version}. If that is the version you want, ${conclusion}. The rest of this plan is for a newer version.`;
 }

@@ -26,7 +26,7 @@ test('leadership goes to no newer series while an older one can lead', () => {
 });
 
 test.each([
-  [['8.4.2', '8.4.2', '8.4.2'], 1, /Next is n2:.* at the latest when n1 stops/],
+  [['8.4.2', '8.4.2', '8.4.2'], 1, /8.4.2. If .* is complete.* Begin with n2:.* when n1 stops/],
   [['8.4.2', '9.7.4', '8.4.2'], 1, /n2 9.7.4 replica done Next is n3:/],
   [['8.4.2', '9.7.4', '8.4.2'], 0, /Do not upgrade now/],
   [['9.7.4', '9.7.4', '8.4.2'], 1, /n1 is the primary with MySQL 9.7.4: to roll back/],
@@ -34,4 +34,15 @@ test.each([
   const plan = upgradePlan(clusterOf(...versions), { primary: 'n1', failuresSurvived });
 
   expect(plan.replaceAll(/\s+/g, ' ')).toMatch(said);
+});
+
+test('the plan calls no upgrade complete while a node does not answer', () => {
+  const { askedNode, nodes } = clusterOf('9.7.4', '9.7.4');
+  const silent = { kind: 'unreachable', id: 'n3', address: '', reason: 'no answer' } as const;
+  const summary = { primary: 'n1', failuresSurvived: 0 };
+
+  const plan = upgradePlan({ askedNode, nodes: [...nodes, silent] }, summary);
+
+  expect(plan).toContain('Every node that answers');
+  expect(plan).not.toContain('complete');
 });

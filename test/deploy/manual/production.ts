@@ -68,9 +68,7 @@ function nextBlock(expected: string): string {
 
 function runOn(host: SystemdHost, block: string): Promise<string> {
   const isOwnAccount = host === application || block.startsWith('sudo');
-  return isOwnAccount
-    ? host.shell(`cd /srv; PATH=$PATH:/usr/local/mysql/bin\n${block}`)
-    : host.asNodeUser(block);
+  return isOwnAccount ? host.shell(`cd /srv\n${block}`) : host.asNodeUser(block);
 }
 
 function onEachNode(block: string): Promise<unknown> {
@@ -101,7 +99,7 @@ async function boot(): Promise<void> {
     await host.boot(files, { hasMysql: false });
     await host.installNpm();
   }
-  await application.boot(files);
+  await application.boot(files, { hasMysql: false });
   await application.shell('systemctl unmask haproxy prometheus prometheus-alertmanager');
 }
 
@@ -135,6 +133,7 @@ async function connect(): Promise<void> {
   writeFileSync(`${files}/haproxy.cfg`, `${nextBlock('backend ready')}\n`);
   await runOn(application, nextBlock('restart haproxy'));
   writeFileSync(`${files}/ca.pem`, await n1.shell('cat /var/lib/binraft/data/ca.pem'));
+  await runOn(application, nextBlock('/usr/local/mysql'));
   applicationQuery = nextBlock('VERIFY_IDENTITY');
   assert.equal(await runOn(application, applicationQuery), 'id\n42');
   assert.equal(await runOn(application, `${applicationQuery} -P 3307`), 'id\n42');
