@@ -15,7 +15,9 @@ import { openLevelLogStore } from '../log-store/index.ts';
 import { MySqlExaminer } from '../mysql-bridge/consistency/examine/mysql-examiner.ts';
 import { DumpClient } from '../mysql-bridge/replication/client/dump-client.ts';
 import { EventManager } from '../mysql-bridge/replication/events/event-manager.ts';
+import { HistogramManager } from '../mysql-bridge/replication/histograms/histogram-manager.ts';
 import { Replay } from '../mysql-bridge/replication/replay/replay.ts';
+import type { ScheduledEvents } from '../mysql-bridge/replication/role/bridge-parts.ts';
 import { keepPassword } from '../mysql-bridge/replication/server/accounts/account-mark.ts';
 import { openMysql2Session } from '../mysql-bridge/replication/server/connection/mysql2-session.ts';
 import { bytesBelow, freeBytesOf } from '../mysql-bridge/replication/server/disk/data-directory.ts';
@@ -85,7 +87,7 @@ export function systemWorld(clock: Clock): World {
     keepMembers: writeMembersFile,
     createTransport: (options) => new TcpTransport(options),
     createRaft: createRaftNode,
-    createEventManager: (parts) => new EventManager(parts),
+    createEventManager: (parts) => together(new EventManager(parts), new HistogramManager(parts)),
     createSettingsManager: (options) => new SettingsManager(options),
     createSpaceGuard: (options) => new SpaceGuard(options),
     createServer: (options) => new MysqldProcess(options),
@@ -151,4 +153,15 @@ function shellWorld(clock: Clock, keepAuthority: typeof writeAuthority | null): 
 async function leastFreeBytes(directory: string): Promise<number> {
   const parts = [dataPath(directory, 'log'), dataPath(directory, 'mysql')].filter(existsSync);
   return Math.min(...(await Promise.all([directory, ...parts].map(freeBytesOf))));
+}
+
+/** Histograms pass from one primary to the next at the same moments as the status of events. */
+function together(...managers: readonly ScheduledEvents[]): ScheduledEvents {
+  return {
+    prepare: async () => void (await Promise.all(managers.map((each) => each.prepare()))),
+    start: async () => void (await Promise.all(managers.map((each) => each.start()))),
+    stop: () => {
+      for (const manager of managers) manager.stop();
+    },
+  };
 }

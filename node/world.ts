@@ -147,7 +147,7 @@ export interface World {
   readonly openRowTransaction?: () => RowTransaction;
   /** Opens an SQL session on the node's own MySQL. */
   readonly openSession: OpenSqlSession;
-  /** Without it a new primary does not resume scheduled events. */
+  /** Without it a new primary does not resume scheduled events, and gets no histograms. */
   readonly createEventManager?: (parts: EventManagerParts) => ScheduledEvents;
   /** Without it a server does not get the cluster-wide settings. */
   readonly createSettingsManager?: (options: SettingsManagerOptions) => { close(): void };

@@ -7,7 +7,7 @@ import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed } from '../support/run-command.ts';
-import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';
+import { allNodesBack, failOver, strikeLeader } from '../support/strike-leader.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { unusualOptions } from '../support/unusual-options.ts';
 
@@ -194,26 +194,62 @@ test('a rebuilt server runs the events, with the changes made while another node
   expect(await run("SELECT who FROM shop.runs WHERE note = 'once'")).toHaveLength(1);
 });
 
-test('a histogram, and a lock after failed logins, stay on the server that made them', async () => {
-  const histograms = 'SELECT COLUMN_NAME FROM information_schema.COLUMN_STATISTICS';
+test('a lock after failed logins stays on the server that made it', async () => {
   await run(
-    'ANALYZE TABLE shop.runs UPDATE HISTOGRAM ON note',
     "CREATE USER guessed IDENTIFIED BY 'right' FAILED_LOGIN_ATTEMPTS 1 PASSWORD_LOCK_TIME 1",
     "CREATE USER barred IDENTIFIED BY 'right' ACCOUNT LOCK",
   );
-  expect(await run(histograms)).toHaveLength(1);
   await expect(logIn('guessed', 'wrong')).rejects.toMatchObject({ errno: 3955 });
   await expect(logIn('guessed', 'right')).rejects.toMatchObject({ errno: 3955 });
 
   await strikeLeader(cluster, 'transfer');
 
-  expect(await run(histograms)).toEqual([]);
   using session = await logIn('guessed', 'right');
   expect((await session.query('SELECT CURRENT_USER() AS who'))[0]).toEqual([{ who: 'guessed@%' }]);
   await expect(logIn('barred', 'right')).rejects.toMatchObject({ errno: 3118 });
 });
 
-test('a cluster that is restored from a backup runs the events', async () => {
+/** Only a histogram tells MySQL that few orders are open, and that the join should begin there. */
+async function firstTableOfJoin(): Promise<unknown> {
+  const [first] = await run(`EXPLAIN FORMAT=TRADITIONAL SELECT COUNT(*)
+    FROM shop.orders JOIN shop.parcels USING (id) WHERE state <> 0 AND weight < 9`);
+  return first?.['table'];
+}
+
+async function untilJoinBeginsWith(table: string): Promise<void> {
+  const begins = async () => (await firstTableOfJoin()) === table || null;
+  await eventually(begins, `the join begins with ${table}`);
+}
+
+test('a join that needs a histogram keeps its plan in a switchover and in a crash', async () => {
+  const build = 'ANALYZE TABLE shop.orders UPDATE HISTOGRAM ON state';
+  await run(
+    'CREATE TABLE shop.orders (id INT PRIMARY KEY, state INT)',
+    'CREATE TABLE shop.parcels (id INT PRIMARY KEY, weight INT)',
+    `INSERT INTO shop.orders WITH RECURSIVE n (id) AS
+       (SELECT 1 UNION ALL SELECT id + 1 FROM n WHERE id < 900) SELECT id, id % 300 = 0 FROM n`,
+    'INSERT INTO shop.parcels SELECT id, 0 FROM shop.orders WHERE id <= 600',
+    'ANALYZE TABLE shop.orders, shop.parcels',
+  );
+  const { node: first } = await cluster.leader();
+  expect(await firstTableOfJoin()).toBe('parcels');
+
+  await run(build);
+  expect(await firstTableOfJoin()).toBe('orders');
+  await strikeLeader(cluster, 'transfer');
+  await untilJoinBeginsWith('orders');
+
+  // The first primary still has the histogram that the second one drops.
+  await run('ANALYZE TABLE shop.orders DROP HISTOGRAM ON state');
+  expect(await cluster.transfer(first)).toMatchObject({ outcome: 'handed-over' });
+  await untilJoinBeginsWith('parcels');
+
+  await run(build);
+  await failOver(cluster);
+  await untilJoinBeginsWith('orders');
+});
+
+test('a cluster that is restored from a backup runs the events, and has the histograms', async () => {
   await untilRecorded();
   const before = await statuses();
   const [backupDirectory, directory] = [
@@ -239,4 +275,5 @@ test('a cluster that is restored from a backup runs the events', async () => {
 
   expect(await statuses()).toEqual(before);
   await expectRunning(['paused', 'tick']);
+  await untilJoinBeginsWith('orders');
 });
