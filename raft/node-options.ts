@@ -28,11 +28,6 @@ export interface RaftNodeOptions {
   readonly snapshots?: SnapshotStore;
   /** Length of a tick; equal on all nodes. */
   readonly tickMs?: number;
-  /**
-   * Whether a leader may answer from its lease. Off by default: it trusts clocks (Raft thesis
-   * §6.4.1).
-   */
-  readonly isLeaseOn?: boolean;
   /** Whether the log must stay readable for version 0.1.0a. Asked at each tick. */
   readonly isUpgrading?: () => boolean;
   /** By how much the monotonic clocks of two nodes may differ in rate, for leases. */

@@ -170,7 +170,7 @@ export class RaftNode implements Raft {
   }
 
   leaseUntilMs(): number {
-    const { isLeaseOn = false } = this.#options;
+    const { isLeaseOn = false } = this.#options.config;
     if (!isLeaseOn || this.#isOver()) return 0;
     const { leaderReadyIndex, isTransferring, isLeaseSafe } = this.#machine.status;
     return leaderReadyIndex !== null && !isTransferring && isLeaseSafe ? this.#lease.untilMs : 0;
@@ -290,7 +290,7 @@ export class RaftNode implements Raft {
       appendBytesMax: options.config.appendBytesMax,
       isCurrent: ({ term }) => this.#machine.leadingTerm === term,
       onRoundSent: (round) => {
-        if (options.isLeaseOn) this.#lease.sending(round, options.clock.monotonicMs());
+        if (options.config.isLeaseOn) this.#lease.sending(round, options.clock.monotonicMs());
       },
       onInput: (input) => this.#loop.enqueue(input),
       onNotice: (notice) => this.#onNotice(notice),
@@ -335,7 +335,7 @@ export class RaftNode implements Raft {
 
   /** Round numbers restart in each term, so the lease must forget the rounds of earlier terms. */
   #followLease(): void {
-    if (!this.#options.isLeaseOn) return;
+    if (!this.#options.config.isLeaseOn) return;
     const { term, role, quorumRound } = this.#machine.status;
     if (role !== 'leader' || term !== this.#leaseTerm) this.#lease.reset();
     else this.#lease.confirmed(quorumRound);

@@ -188,6 +188,7 @@ export function buildRaft(
       ...defaultRaftTimings,
       ...timings,
       isThrifty: config.thrifty,
+      isLeaseOn: config.reads === 'lease',
       self: nodeId(config.node),
       disk: store.disk,
       bootstrapTicks: Math.ceil(bootstrapWaitMs / tickMs),
@@ -204,7 +205,6 @@ export function buildRaft(
     ...extras,
     tickMs,
     isUpgrading: () => transport.plainLinks === 'allowed',
-    isLeaseOn: config.reads === 'lease',
   });
   wiring.lifetime.own(raft);
   origins.follow(raft.status);

@@ -33,6 +33,11 @@ export interface RaftConfig {
    * wake-up and a synced write per commit. Default: false.
    */
   readonly isThrifty?: boolean;
+  /**
+   * A leader may answer reads from its lease, which trusts clocks (Raft thesis §6.4.1). It must be
+   * equal on all nodes, because the lease relies on the voters. Default: false.
+   */
+  readonly isLeaseOn?: boolean;
   /** A leader sends at least this often. */
   readonly heartbeatTicks: number;
   /** An election timeout is drawn from `[electionTicksMin, electionTicksMax)`. */

@@ -30,24 +30,6 @@ export function tickElection(state: RaftState): void {
   else startPreVote(state);
 }
 
-/**
- * The connection to the leader has closed, so its process has probably ended. All followers see
- * that, and take turns from the shortest election timeout on, instead of waiting for a random time.
- * No turn comes earlier, so a lease stays safe. The next message of a leader draws a new timeout.
- */
-export function leaderDisconnected(state: RaftState): void {
-  const { self, heartbeatTicks, electionTicksMin, electionTicksMax } = state.config;
-  // A witness, and a node that has stepped down, still let the others go first.
-  if (state.electionTimeoutTicks >= electionTicksMax) return;
-  const successors = allVoters(state.voters).filter((voter) => voter !== state.leaderId);
-  const position = successors.toSorted().indexOf(self);
-  if (position === -1) return;
-  const turn = (position + state.term) % successors.length;
-  // The extra tick is for voters that heard the leader a little later, and would not answer yet.
-  const ticks = electionTicksMin + 1 + turn * heartbeatTicks;
-  state.electionTimeoutTicks = Math.min(ticks, electionTicksMax - 1);
-}
-
 /** A leader tells its chosen successor to campaign now, without pre-vote (Raft thesis §3.10). */
 export function receiveTimeoutNow(state: RaftState, from: NodeId, message: TimeoutNow): void {
   if (message.term < state.term) return;

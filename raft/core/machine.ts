@@ -9,7 +9,6 @@ import { checkRaftConfig, type RaftConfig } from './config.ts';
 import type { Effect } from './effects.ts';
 import {
   countOwnVote,
-  leaderDisconnected,
   receivePreVoteResponse,
   receiveTimeoutNow,
   receiveVoteResponse,
@@ -29,9 +28,10 @@ import { Invariants } from './invariants.ts';
 import { continueTransfer, requestTransfer, tickTransfer } from './leadership-transfer.ts';
 import { promoteLearner } from './learner-promotion.ts';
 import type { RestoredState } from './log.ts';
+import { followerDisconnected, leaderDisconnected, peerNotListening } from './lost-leader.ts';
 import { advanceMembership, changeMembership, resumeChange } from './membership-change.ts';
 import type { Message } from './messages.ts';
-import { peerNotListening, receiveStall } from './patience.ts';
+import { receiveStall } from './patience.ts';
 import { isPing } from './ping.ts';
 import { appendNoOp, type Proposal, propose } from './proposals.ts';
 import { followerUnreachable, openRound, receiveRead, tickRounds } from './read-index.ts';
@@ -184,8 +184,9 @@ function receiveLinkEvent(
 ): void {
   if (kind === 'peer-connected') introduceTo(state, peer);
   else if (kind === 'peer-not-listening') peerNotListening(state, peer);
-  else if (kind === 'peer-unreachable' && peer === state.leaderId) leaderDisconnected(state);
-  else receiveUnreachable(state, peer);
+  else if (kind === 'send-failed' || state.leader !== null) receiveUnreachable(state, peer);
+  else if (peer === state.leaderId) leaderDisconnected(state, peer);
+  else followerDisconnected(state, peer);
 }
 
 function receiveTick(state: RaftState): void {

@@ -10,7 +10,7 @@ import type { NodeId } from './types.ts';
 // These rules only delay campaigns, so they cannot affect safety.
 
 /** A heartbeat is overdue after this many further ticks. */
-const overdueTicks = 2;
+export const overdueTicks = 2;
 
 /** Call this before the leader's silence is reset. */
 export function leaderHeard(state: RaftState, leaderId: NodeId): void {
@@ -90,9 +90,4 @@ export function isPatient(state: RaftState): boolean {
 /** The peer certainly does not lead, so there is no reason to wait for it. */
 export function endPatienceWith(state: RaftState, peer: NodeId): void {
   if (state.patience?.leaderId === peer) state.patience = null;
-}
-
-/** The peer's process has ended, unless a firewall rejects all connections of this node. */
-export function peerNotListening(state: RaftState, peer: NodeId): void {
-  if (state.patience?.contact !== 'lost') endPatienceWith(state, peer);
 }

@@ -179,6 +179,7 @@ export function followLeader(state: RaftState, from: NodeId, term: Term): void {
   becomeFollower(state, { term, leaderId: from });
   leaderHeard(state, from);
   state.leaderSilenceTicks = 0;
+  state.leaderPort = null;
   state.lagDenials = 0;
   state.resetElectionTimer();
 }

@@ -1,5 +1,6 @@
 import { campaignDelayTicks, shouldLeadInstead } from './apply-lag.ts';
 import { campaignInstead } from './election.ts';
+import { yieldTurn } from './lost-leader.ts';
 import type { PreVoteRequest, VoteRequest } from './messages.ts';
 import { endPatienceWith } from './patience.ts';
 import { allVoters } from './quorum.ts';
@@ -36,6 +37,7 @@ export function receivePreVoteRequest(
     { kind: 'pre-vote-response', term: granted ? message.term : state.term, granted },
     'hard-state',
   );
+  if (granted) yieldTurn(state, from);
   if (!isOver && !isUpToDate(state, message.last) && takesTurnOfAsker(state))
     campaignInstead(state);
   if (!isDeniedForLag) return;

@@ -27,6 +27,12 @@ export interface Patience {
   graceUntilTick: number;
 }
 
+/** What this node's connections have shown since it last heard its leader. */
+export type LeaderPort =
+  | { readonly kind: 'refuses'; readonly leaderId: NodeId }
+  /** Another connection has broken too, so a refusal says nothing about the leader. */
+  | { readonly kind: 'inconclusive' };
+
 export interface PreCandidateState {
   readonly kind: 'pre-candidate';
   /** Each node counts once, however often and on whatever connection it responds (HAZARDS R3). */

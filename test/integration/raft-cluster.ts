@@ -154,6 +154,7 @@ export class RaftCluster {
     const node = createRaftNode({
       config: {
         ...defaultRaftTimings,
+        isLeaseOn: this.#isLeaseOn,
         self: id,
         isStateless,
         initialMembers: membershipOfVoters(initialIds).incoming.map((initial) =>
@@ -165,7 +166,6 @@ export class RaftCluster {
       transport,
       clock: this.#clock,
       logger: silentLogger,
-      isLeaseOn: this.#isLeaseOn,
       ...(snapshots !== null && { snapshots }),
       onFatal: (error) => this.failures.push(`${id}: ${messageOf(error)}`),
     });

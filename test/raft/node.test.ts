@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../base/logger.ts';
-import { defaultRaftTimings } from '../../raft/core/config.ts';
+import { defaultRaftTimings, type RaftConfig } from '../../raft/core/config.ts';
 import type { Effect, MembershipChangeEnd } from '../../raft/core/effects.ts';
 import type { Input } from '../../raft/core/inputs.ts';
 import { membershipOfVoters, voterMember } from '../../raft/core/membership.ts';
@@ -35,7 +35,10 @@ interface Bench {
 
 async function open(
   status: MachineStatus = leaderStatus,
-  options: Pick<RaftNodeOptions, 'isLeaseOn' | 'snapshots'> = {},
+  {
+    isLeaseOn = false,
+    ...options
+  }: Pick<RaftNodeOptions, 'snapshots'> & Pick<RaftConfig, 'isLeaseOn'> = {},
 ): Promise<Bench> {
   const machine = new ScriptedMachine(status);
   const store = new ManualStore();
@@ -45,6 +48,7 @@ async function open(
   const node = new RaftNode({
     config: {
       ...defaultRaftTimings,
+      isLeaseOn,
       self: n1,
       initialMembers: membershipOfVoters([n1, n2, n3]).incoming,
     },

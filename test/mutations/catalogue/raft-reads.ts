@@ -125,6 +125,34 @@ export const raftReadMutations: readonly Mutation[] = [
     },
   },
   {
+    id: 'refusal-breaks-lease',
+    rule: 'R9',
+    breaks: 'Followers that a firewall refuses elect at once, although the leader has a lease.',
+    edits: [
+      {
+        file: 'raft/core/lost-leader.ts',
+        find: 'if (state.config.isLeaseOn === true) return;',
+        replace: '',
+      },
+    ],
+    scenario: 'raft',
+    emphasis: {
+      nodeCount: 3,
+      knobs: {
+        isLeaseOn: 1,
+        clients: 8,
+        thinkMs: 10,
+        writePermille: 50,
+        clockSkewPermille: 0,
+        hasWitness: 0,
+        lossPermille: 0,
+        slowPermille: 0,
+        diskSlowPermille: 0,
+      },
+      faults: { kinds: ['partition-rejecting'], everyMs: 2500 },
+    },
+  },
+  {
     id: 'lease-without-restart-wait',
     rule: 'R9',
     breaks:

@@ -56,6 +56,8 @@ export class Network {
   #conditions: NetworkConditions;
   /** `a>b`: how many cuts block this direction. */
   readonly #blocked = new Map<string, number>();
+  /** The cuts that reset connections and refuse new ones, each with its `a>b`. */
+  readonly #rejecting = new Set<readonly string[]>();
   /** `a>b`: nothing arrives before this moment. */
   readonly #cloggedUntilUs = new Map<string, number>();
   readonly #onLifted = new Set<() => void>();
@@ -84,16 +86,18 @@ export class Network {
   /**
    * Blocks these directions until the cut is lifted. Between hosts, name the hosts: every process
    * on them is concerned. Within a host, name the two processes (a node process cut from its own
-   * mysqld).
+   * mysqld). With `rejects`, Raft's transports are also refused, as by a firewall.
    */
-  cut(directions: readonly Direction[]): Cut {
+  cut(directions: readonly Direction[], { rejects = false } = {}): Cut {
     const keys = directions.map(({ from, to }) => `${from}>${to}`);
+    if (rejects) this.#rejecting.add(keys);
     for (const key of keys) this.#blocked.set(key, (this.#blocked.get(key) ?? 0) + 1);
     let isLifted = false;
     return {
       lift: () => {
         if (isLifted) return;
         isLifted = true;
+        this.#rejecting.delete(keys);
         for (const key of keys) this.#unblock(key);
         this.#notifyLifted();
       },
@@ -103,6 +107,7 @@ export class Network {
   /** Lifts every cut and unclogs every link. */
   heal(): void {
     this.#blocked.clear();
+    this.#rejecting.clear();
     this.#cloggedUntilUs.clear();
     this.#notifyLifted();
   }
@@ -133,6 +138,14 @@ export class Network {
 
   isLinkBlocked({ places }: Link): boolean {
     return this.#blocked.size > 0 && this.#blocked.has(places);
+  }
+
+  /** Whether a connection is refused, by a firewall or because the process does not run. */
+  isRefused(from: string, to: string): boolean {
+    if (!this.isBlocked(from, to))
+      return this.findProcess(to) === null && !this.isBlocked(to, from);
+    const { places } = this.link(from, to);
+    return this.#rejecting.values().some((keys) => keys.includes(places));
   }
 
   /** Called whenever a cut ends. Returns the unsubscribe. */

@@ -14,6 +14,7 @@ import { adminFaultKinds } from './admin-faults.ts';
 import { applierFaultKinds } from './applier-faults.ts';
 import { directoryFaultKinds } from './directory-faults.ts';
 import { diskFaultKinds } from './disk-faults.ts';
+import { rejections } from './disturbances.ts';
 import { faultKinds, sequenceKinds } from './faults.ts';
 import { flowFaultKinds } from './flow-faults.ts';
 import { memberFaultKinds } from './member-faults.ts';
@@ -114,7 +115,11 @@ export function drawClusterPlan(scenario: string, seed: number, overrides: PlanO
     oneRunIn: 6,
     everyMs: [8_000, 25_000],
   });
-  return isFromTheStart ? fromTheStart(strayed) : strayed;
+  const rejected = withSometimes(strayed, random, Object.keys(rejections), {
+    oneRunIn: 5,
+    everyMs: [5_000, 15_000],
+  });
+  return isFromTheStart ? fromTheStart(rejected) : rejected;
 }
 
 /** Most clusters have no standing snapshots. Some begin before `upgrade --finish`. */

@@ -1,6 +1,7 @@
 import type { Random } from '../../../base/random.ts';
 import type { Direction } from '../kernel/network.ts';
-import { type PartitionShape, partition } from '../kernel/partitions.ts';
+import { PartitionShape, partition } from '../kernel/partitions.ts';
+import { pickFrom } from '../kernel/random-streams.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { FaultTable } from './fault-table.ts';
 import type { Machine } from './machine.ts';
@@ -32,6 +33,17 @@ export const disturbances: FaultTable<DisturbanceContext> = {
     for (const link of linksOf(context.cluster))
       network.clog(link, simulation.nowUs + recoveryUs(context, redialUsMax));
   },
+  /** One follower takes the leader for ended, because a firewall refuses it. */
+  'reject-one-follower': ({ cluster, random, forUs }) => {
+    const pair: readonly unknown[] = [
+      cluster.leader?.id,
+      pickFrom(random, followersOf(cluster)).id,
+    ];
+    const links = linksOf(cluster).filter(
+      ({ from, to }) => pair.includes(from) && pair.includes(to),
+    );
+    cut(cluster, links, forUs, { rejects: true });
+  },
   'stall-followers': (context) => stall(context, followersOf(context.cluster)),
   'stall-all-hosts': (context) => stall(context, context.cluster.machines),
   /** The followers reach each other at once, so only their own stall tells them to wait. */
@@ -49,6 +61,16 @@ export const leaderFaults: FaultTable<DisturbanceContext> = {
   'deaf-leader': (context) => cutLeader(context, 'deaf'),
   'deaf-waiting-leader': (context) => cutWaitingLeader(context, 'deaf'),
   'mute-waiting-leader': (context) => cutWaitingLeader(context, 'mute'),
+};
+
+/** A firewall refuses connections, so the leader may seem to have ended while it serves. */
+export const rejections: FaultTable<DisturbanceContext> = {
+  'partition-rejecting': ({ cluster, random, forUs }) => {
+    const { leader, ids: hosts } = cluster;
+    const shape = pickFrom(random, ['isolate', ...Object.values(PartitionShape)] as const);
+    const focus = leader?.id ?? pickFrom(random, hosts);
+    cut(cluster, partition({ shape, hosts, focus, random }), forUs, { rejects: true });
+  },
 };
 
 /** Retries double their pauses, so a recovery can take as long again as the disturbance. */
@@ -83,8 +105,9 @@ function cut(
   { network, simulation }: SimCluster,
   links: readonly Direction[],
   forUs: number,
+  { rejects = false } = {},
 ): void {
-  const made = network.cut(links);
+  const made = network.cut(links, { rejects });
   simulation.after(forUs, () => made.lift());
 }
 

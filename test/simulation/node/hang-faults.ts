@@ -1,7 +1,7 @@
 import type { Random } from '../../../base/random.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { SimStatement } from '../mysql/statements.ts';
-import { disturbances, leaderFaults } from './disturbances.ts';
+import { disturbances, leaderFaults, rejections } from './disturbances.ts';
 import { type FaultTable, strikeOf } from './fault-table.ts';
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
@@ -54,5 +54,5 @@ export const passingHangKinds: readonly string[] = Object.keys(passing);
 export const primaryHangKinds: readonly string[] = Object.keys(ofPrimary);
 
 export function strikeHang(kind: string, context: HangFaultContext): boolean {
-  return strikeOf({ ...passing, ...ofPrimary }, kind, context);
+  return strikeOf({ ...passing, ...ofPrimary, ...rejections }, kind, context);
 }

@@ -146,7 +146,7 @@ export class StreamTransport implements Transport {
   }
 
   #probe(): void {
-    const { process, datagrams } = this.#options;
+    const { process, network, datagrams } = this.#options;
     for (const [peer, stream] of this.#outbound) {
       const { receiver, isRefused } = stream;
       const isSilent =
@@ -155,7 +155,7 @@ export class StreamTransport implements Transport {
       const isOver = isSilent
         ? stream.silentProbes >= silentProbesMax
         : isRefused || receiver.isDead;
-      if (isOver) this.#hangUp(peer);
+      if (isOver || network.isRefused(process.name, receiver.name)) this.#hangUp(peer);
     }
     for (const peer of this.#members) this.#dial(peer);
   }
@@ -177,9 +177,9 @@ export class StreamTransport implements Transport {
   #connect(peer: NodeId): void {
     const { self, process, network, datagrams, processOf, greet, origins } = this.#options;
     this.#dialling.delete(peer);
+    if (network.isRefused(process.name, processOf(peer))) this.#events?.onNotListening?.(peer);
     if (this.#events === null || datagrams.isBlocked(process.name, processOf(peer))) return;
     const receiver = network.findProcess(processOf(peer));
-    if (receiver === null) this.#events.onNotListening?.(peer);
     if (receiver?.state !== 'running') return;
     const filter = greet(peer);
     if (filter === 'other-history') origins?.refusedBy(peer);

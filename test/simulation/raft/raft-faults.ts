@@ -70,6 +70,7 @@ const actions = {
     faults.changeMembers((cluster) => cluster.swap(faults.leaderOr(random).id)),
   'member-replace': (faults, _fault, random) =>
     faults.changeMembers((cluster) => cluster.replace(faults.leaderOr(random).id)),
+  'partition-rejecting': (faults, fault, random) => faults.reject(fault, random),
 } satisfies Readonly<Record<string, FaultAction>>;
 
 export const faultKinds: readonly string[] = Object.keys(actions);
@@ -167,6 +168,13 @@ export class RaftFaults {
 
   cut(shape: PartitionShape, { forMs }: FaultEvent, random: FaultRandom): void {
     const cut = this.#cut(shape, random);
+    this.#after(forMs, () => cut.lift());
+  }
+
+  /** A firewall refuses connections, so the node behind it seems to have ended. */
+  reject({ forMs }: FaultEvent, random: FaultRandom): void {
+    const shape = pickFrom(random, ['isolate', ...Object.values(PartitionShape)] as const);
+    const cut = this.#cut(shape, random, { rejects: true });
     this.#after(forMs, () => cut.lift());
   }
 
@@ -351,12 +359,12 @@ export class RaftFaults {
     this.#after(forMs, () => member.raft?.setElectable(true));
   }
 
-  #cut(shape: PartitionShape, random: FaultRandom): Cut {
+  #cut(shape: PartitionShape, random: FaultRandom, { rejects = false } = {}): Cut {
     const { network, cluster } = this.#options;
     const focus = this.leaderOr(random);
     this.#hit(focus, 'partition');
     const hosts = cluster.members.map(({ id }) => id);
-    return network.cut(partition({ shape, hosts, focus: focus.id, random }));
+    return network.cut(partition({ shape, hosts, focus: focus.id, random }), { rejects });
   }
 
   #hit(member: RaftMember, what: string): void {

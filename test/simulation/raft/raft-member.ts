@@ -210,7 +210,6 @@ export class RaftMember implements OperatedNode {
       }),
       onFatal: (error) => this.#failed(process, error),
       tickMs,
-      isLeaseOn: settings.isLeaseOn,
       cacheBytesMax: settings.cacheBytesMax,
       afterPendingIo: (callback) => process.afterPendingIo(callback),
     });
@@ -227,6 +226,7 @@ export class RaftMember implements OperatedNode {
       appendEntriesMax,
       appendBytesMax,
       isThrifty: this.#world.settings.isThrifty,
+      isLeaseOn: this.#world.settings.isLeaseOn,
       uncommittedBytesMax: 16 * appendBytesMax,
       self: this.id,
       initialMembers: this.#initialMembers,

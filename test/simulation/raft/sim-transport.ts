@@ -1,3 +1,4 @@
+import { after } from '../../../base/clock.ts';
 import type { Message } from '../../../raft/core/messages.ts';
 import { type NodeId, nodeId } from '../../../raft/core/types.ts';
 import type { Transport, TransportEvents, TransportMember } from '../../../raft/transport.ts';
@@ -5,6 +6,8 @@ import { type Datagrams, hostOf, type Network, type SimProcess } from '../kernel
 
 /** How often a transport checks that its peers are reachable, as keepalive pings do. */
 const probeMs = 500;
+/** How soon after a message a transport learns that its connection is refused. */
+const refusalMs = 30;
 
 export interface SimTransportOptions {
   readonly process: SimProcess;
@@ -25,7 +28,8 @@ export class SimTransport implements Transport {
   readonly #up = new Set<NodeId>();
   #peers: readonly NodeId[] = [];
   #stopProbing: () => void = () => undefined;
-  #isOpen = false;
+  #events: TransportEvents | null = null;
+  #isProbeDue = false;
 
   constructor(options: SimTransportOptions) {
     this.#options = options;
@@ -33,9 +37,9 @@ export class SimTransport implements Transport {
 
   open(events: TransportEvents): Promise<void> {
     const { process, datagrams } = this.#options;
-    this.#isOpen = true;
+    this.#events = events;
     datagrams.bind(process, ({ from, message }) => events.onMessage(nodeId(hostOf(from)), message));
-    this.#stopProbing = process.clock.every(probeMs, () => this.#probe(events));
+    this.#stopProbing = process.clock.every(probeMs, () => this.#probe());
     return Promise.resolve();
   }
 
@@ -46,30 +50,34 @@ export class SimTransport implements Transport {
   }
 
   send(to: NodeId, message: Message): void {
-    const { process, datagrams, processOf, onSend } = this.#options;
-    if (!this.#isOpen || process.isDead) return;
+    const { process, network, datagrams, processOf, onSend } = this.#options;
+    if (this.#events === null || process.isDead) return;
     onSend(to, message);
     datagrams.send(process, processOf(to), message);
+    if (this.#isProbeDue || !this.#up.has(to) || !network.isRefused(process.name, processOf(to)))
+      return;
+    this.#isProbeDue = true;
+    after(process.clock, refusalMs, () => this.#probe());
   }
 
   close(): Promise<void> {
-    this.#isOpen = false;
+    this.#events = null;
     this.#stopProbing();
     this.#options.datagrams.unbind(this.#options.process);
     return Promise.resolve();
   }
 
-  #probe(events: TransportEvents): void {
+  #probe(): void {
     const { process, network, processOf } = this.#options;
+    this.#isProbeDue = false;
     for (const peer of this.#peers) {
       const name = processOf(peer);
       const isCut = network.isBlocked(process.name, name) || network.isBlocked(name, process.name);
       const isUp = !isCut && network.findProcess(name) !== null;
-      if (!isCut && network.findProcess(name) === null) events.onNotListening?.(peer);
-      if (isUp === this.#up.has(peer)) continue;
+      if (isUp !== this.#up.has(peer)) this.#events?.onPeer(peer, isUp ? 'up' : 'down');
       if (isUp) this.#up.add(peer);
       else this.#up.delete(peer);
-      events.onPeer(peer, isUp ? 'up' : 'down');
+      if (network.isRefused(process.name, name)) this.#events?.onNotListening?.(peer);
     }
   }
 }
