@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
+import { dialPort } from '../../base/dial-port.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
 import type { Message } from '../core/messages.ts';
@@ -8,6 +9,7 @@ import type { Hello, HelloAnswer } from './handshake.ts';
 import { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
 import type { Channel, LinkSecurity } from './link-security.ts';
+import { OutageWatch } from './outage-watch.ts';
 import { OutboundStream } from './outbound-stream.ts';
 import { SendQueue } from './send-queue.ts';
 import { plainWireVersion } from './wire-codec.ts';
@@ -44,6 +46,9 @@ type DialOutcome = 'was-up' | 'failed';
 export class PeerLink {
   readonly #options: PeerLinkOptions;
   readonly #closing = new AbortController();
+  readonly #outages: OutageWatch;
+  /** The next attempt follows without a pause. */
+  #isDialDue = false;
   #queue: SendQueue | null = null;
   /** The connection, from the moment at which it is dialled. */
   #stream: OutboundStream | null = null;
@@ -54,7 +59,17 @@ export class PeerLink {
   #running: Promise<void> | null = null;
 
   constructor(options: PeerLinkOptions) {
+    const { host, port } = options.peer;
     this.#options = options;
+    this.#outages = new OutageWatch({
+      clock: options.clock,
+      probe: (timeoutMs) => dialPort({ host, port }, timeoutMs),
+      onOver: () => {
+        this.#isDialDue = true;
+        this.redial('the network is back, and a new connection is quicker');
+        this.nudge();
+      },
+    });
   }
 
   get isConnected(): boolean {
@@ -79,6 +94,12 @@ export class PeerLink {
   send(message: Message): void {
     if (this.#isOutdated()) this.#stream?.close('nodes speak TLS alone');
     else this.#queue?.push(message);
+    if (!this.#closing.signal.aborted) this.#outages.sent();
+  }
+
+  /** A message of the peer has arrived, on the connection that the peer dialled. */
+  heard(): void {
+    this.#outages.heard();
   }
 
   /** Ends the connection, also one that is still in its handshake. */
@@ -112,6 +133,7 @@ export class PeerLink {
     let pauseMs = reconnectMsMin;
     let failedDials = 0;
     while (!this.#closing.signal.aborted) {
+      this.#isDialDue = false;
       const outcome = await this.#dial();
       failedDials = outcome === 'was-up' ? 0 : failedDials + 1;
       if (!this.#options.mayDialAgain(failedDials)) break;
@@ -201,6 +223,7 @@ export class PeerLink {
       },
     });
     this.#queue = queue;
+    this.#outages.connected();
     logger.info('peer-up', { peer: peer.id, wireVersion, isSecured: this.#channel === 'tls' });
     onState('up');
     const reason = await stream.ended;
@@ -227,7 +250,7 @@ export class PeerLink {
   }
 
   async #backOff(pauseMs: number): Promise<void> {
-    if (this.#closing.signal.aborted) return;
+    if (this.#closing.signal.aborted || this.#isDialDue) return;
     const pause = new AbortController();
     this.#pause = pause;
     // The jitter keeps nodes that lost each other from reconnecting in step.

@@ -103,7 +103,10 @@ export class TcpTransport implements Transport {
       clock,
       logger,
       limits: this.#limits,
-      onMessage: (from, message) => events.onMessage(from, message),
+      onMessage: (from, message) => {
+        links.get(from)?.heard();
+        events.onMessage(from, message);
+      },
       onHello: (from, address) => links.called(from, address),
     });
     await this.#server.open();
