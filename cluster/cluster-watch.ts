@@ -2,6 +2,8 @@ import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../base/failing-checks.ts';
 import type { Logger } from '../base/logger.ts';
+import { untilFirstCommit } from '../mysql-bridge/replication/role/first-commit.ts';
+import type { Raft } from '../raft/raft-api.ts';
 import type { Peers } from './peers.ts';
 import { type ClusterSummary, summarize } from './status/cluster-summary.ts';
 import { type ClusterStatus, type WritesSeen, withoutRelays } from './status/node-status.ts';
@@ -39,6 +41,7 @@ export class ClusterWatch {
   readonly #check: RepeatedCheck;
   readonly #options: ClusterWatchOptions;
   readonly #listeners: ClusterListener[] = [];
+  readonly #leaderListeners: (() => void)[] = [];
   readonly #periodic: Subscription[] = [];
   readonly #stop = new AbortController();
   #pause = new AbortController();
@@ -75,14 +78,23 @@ export class ClusterWatch {
     this.#periodic.push({ listener, everyMs, dueMs: this.#options.clock.monotonicMs() + everyMs });
   }
 
-  /** Polls at once if there is a new leader, and soon if there is none any more. */
-  observeLeader(leaderId: string | null): void {
+  /** Calls `listener` at once when the leader changes, ahead of the poll that follows. */
+  onLeaderChange(listener: () => void): void {
+    this.#leaderListeners.push(listener);
+  }
+
+  /** Polls when a new leader has begun to commit, and soon if there is no leader any more. */
+  observeLeader(raft: Pick<Raft, 'onChange' | 'status'>): void {
+    const { leaderId } = raft.status;
     if (leaderId === this.#leaderId) return;
     this.#leaderId = leaderId;
-    const pause = this.#pause;
-    const poll = (): void => pause.abort();
-    if (leaderId !== null) poll();
-    else this.#options.clock.delay(electionMs, { signal: pause.signal }).then(poll, poll);
+    const { clock } = this.#options;
+    const due = leaderId === null ? clock.delay(electionMs) : untilFirstCommit({ raft, clock });
+    void due.then(() => {
+      // A poll must follow every new leader, also if leaders change faster than they commit.
+      if (leaderId !== null || this.#leaderId === null) this.pollNow();
+    });
+    for (const listener of this.#leaderListeners) listener();
   }
 
   pollNow(): void {

@@ -13,8 +13,8 @@ const failoverMsMax = 10_000;
 
 export interface TopologyFeedOptions {
   readonly peers: Pick<Peers, 'status'>;
-  /** It polls when the leader changes, which makes this feed poll too. */
-  readonly watch?: Pick<ClusterWatch, 'subscribe'> | undefined;
+  /** Each of its polls, and each change of the leader, makes this feed poll too. */
+  readonly watch?: Pick<ClusterWatch, 'onLeaderChange' | 'subscribe'> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -31,6 +31,7 @@ export class TopologyFeed {
   constructor(options: TopologyFeedOptions) {
     this.#options = options;
     options.watch?.subscribe(() => this.#pollSoon());
+    options.watch?.onLeaderChange(() => this.#pollSoon());
   }
 
   /** Calls `listener` with the result of the next poll, and then with each change. */

@@ -76,7 +76,7 @@ export class AccessWatch {
 
   /** Watches until the returned function is called. */
   start(
-    watch: Pick<ClusterWatch, 'subscribe' | 'writes'>,
+    watch: Pick<ClusterWatch, 'onLeaderChange' | 'subscribe' | 'writes'>,
     access: PeerAccess,
     raft: Pick<Raft, 'status'> | null,
   ): () => void {
@@ -85,6 +85,9 @@ export class AccessWatch {
     this.#access = access;
     watch.subscribe((cluster) => {
       this.#leaderId = newestLeaderOf(cluster);
+    });
+    watch.onLeaderChange(() => {
+      this.#leaderId = raft?.status.leaderId ?? this.#leaderId;
     });
     const stopSweeps = clock.every(everyMs, () => this.#sweep());
     const backoff = new IdleBackoff(idlePolls);

@@ -110,7 +110,7 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
   const { raft, transport } = storage;
   const { bridge, control, freshness, proxy } = parts;
   const publishView = (): void => {
-    control.watch.observeLeader(raft.status.leaderId);
+    control.watch.observeLeader(raft);
     proxy.setView({ ...otherNodesView(config, raft, transport), ...routes.view(bridge.state) });
   };
   const routes: PortRoutes = lifetime.own(

@@ -2,7 +2,9 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../../base/logger.ts';
 import { ClusterWatch, reasonText } from '../../cluster/cluster-watch.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
-import { nodeId } from '../../raft/core/types.ts';
+import { firstCommitMsMax } from '../../mysql-bridge/replication/role/first-commit.ts';
+import { logIndex, nodeId, term } from '../../raft/core/types.ts';
+import { ArrayRaft } from '../support/array-raft.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { nodeStatus } from '../support/node-status.ts';
 
@@ -23,7 +25,7 @@ async function pass(clock: FakeClock, ms: number): Promise<void> {
   await new Promise(setImmediate);
 }
 
-test('the watch polls more often without writes, at once for a new leader, and not after it is closed', async () => {
+test('the watch polls more often without writes, soon for a new leader, and not after it is closed', async () => {
   const clock = new FakeClock();
   let isServing = false;
   const observed: (string | null)[] = [];
@@ -46,8 +48,8 @@ test('the watch polls more often without writes, at once for a new leader, and n
   isServing = false;
   await pass(clock, 1000);
   expect(observed).toHaveLength(2);
-  watch.observeLeader('n2');
-  await pass(clock, 0);
+  watch.observeLeader(new ArrayRaft());
+  await pass(clock, firstCommitMsMax);
   expect(observed).toHaveLength(3);
 
   watch.close();
@@ -55,28 +57,32 @@ test('the watch polls more often without writes, at once for a new leader, and n
   expect(observed).toHaveLength(3);
 });
 
-test('an election causes one poll at its end, or an earlier one if it takes long', async () => {
+test('an election causes one poll after the first commit, or an earlier one if it takes long', async () => {
   const clock = new FakeClock();
-  let polls = 0;
+  const events: string[] = [];
   const peers = { status: () => Promise.resolve(clusterOf(true)) };
   const watch = new ClusterWatch({ peers, clock, logger: silentLogger });
-  watch.subscribe(() => {
-    polls += 1;
-  });
-  watch.observeLeader('n1');
+  const raft = new ArrayRaft();
+  raft.onChange(() => watch.observeLeader(raft));
   const running = watch.run();
-  await pass(clock, 0);
-
-  watch.observeLeader(null);
-  await pass(clock, 100);
-  expect(polls).toBe(1);
-  watch.observeLeader('n2');
-  await pass(clock, 0);
+  watch.observeLeader(raft);
   await pass(clock, 1000);
-  expect(polls).toBe(2);
-  watch.observeLeader(null);
+  watch.subscribe(() => events.push('poll'));
+  watch.onLeaderChange(() => events.push(`leader ${raft.status.leaderId}`));
+
+  raft.change({ leaderId: null, term: term(2), isTailDecided: false });
+  await pass(clock, 100);
+  raft.change({ leaderId: nodeId('n3') });
+  raft.change({ isTailDecided: true, commitIndex: logIndex(1) });
   await pass(clock, 200);
-  expect(polls).toBe(3);
+  expect(events.splice(0)).toEqual(['leader null', 'leader n3']);
+  raft.change({ commitIndex: logIndex(2) });
+  await pass(clock, 0);
+  expect(events.splice(0)).toEqual(['poll']);
+  await pass(clock, 1000);
+  raft.change({ leaderId: null });
+  await pass(clock, 200);
+  expect(events).toEqual(['leader null', 'poll']);
 
   watch.close();
   await running;

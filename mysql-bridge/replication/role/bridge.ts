@@ -40,7 +40,7 @@ const tickMs = 100;
 const stopStallMs = scaledDeadline(60_000);
 /** When all nodes stop together, the followers get this long to withdraw before the leader does. */
 const leaderStaysMs = scaledDeadline(1000);
-const joinForStopMs = scaledDeadline(10_000);
+const joinMsMax = scaledDeadline(10_000);
 const quiesceForStopMs = scaledDeadline(1500);
 
 /**
@@ -253,11 +253,12 @@ export class Bridge {
     this.#candidacy.update({ isOutranked });
   }
 
-  /** Starts a switchover, unless one is in progress. Never rejects. */
-  transfer(target: string | null): Promise<TransferOutcome> {
-    if (this.#transfer !== null) {
-      return Promise.resolve({ outcome: 'refused', reason: 'a transfer is under way' });
-    }
+  /**
+   * Starts a switchover, unless one is in progress. If it succeeds, this settles when the server
+   * follows its successor, so that the caller's next steps do not prolong the pause. Never rejects.
+   */
+  async transfer(target: string | null): Promise<TransferOutcome> {
+    if (this.#transfer !== null) return { outcome: 'refused', reason: 'a transfer is under way' };
     const transfer = Promise.withResolvers<TransferOutcome>();
     this.#transfer = transfer;
     this.#feed({
@@ -265,7 +266,9 @@ export class Bridge {
       target,
       deadlineMs: this.#options.transferDeadlineMs,
     });
-    return transfer.promise;
+    const end = await transfer.promise;
+    if (end.outcome === 'handed-over' && this.state.kind === 'joining') await this.#untilJoined();
+    return end;
   }
 
   /**
@@ -275,6 +278,7 @@ export class Bridge {
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;
+    // A shutdown during START REPLICA can hang.
     if (this.state.kind === 'joining') await this.#untilJoined();
     const canStopGracefully = await this.#quiesceForStop();
     this.#isClosed = true;
@@ -296,11 +300,10 @@ export class Bridge {
     await this.#marks.close();
   }
 
-  /** A former primary is joining when it stops, and a shutdown during START REPLICA can hang. */
   async #untilJoined(): Promise<void> {
     const changed = Promise.withResolvers<void>();
     const unsubscribe = this.onState(() => changed.resolve());
-    await withinDeadline(changed.promise, joinForStopMs, this.#parts.clock);
+    await withinDeadline(changed.promise, joinMsMax, this.#parts.clock);
     unsubscribe();
   }
 

@@ -18,6 +18,7 @@ import {
   type Trust,
   type WriteFate,
 } from './core/server-trust.ts';
+import { untilFirstCommit } from './first-commit.ts';
 
 /** How long a promotion waits for the applier before it checks for cancellation. */
 const catchUpSliceMs = 250;
@@ -62,7 +63,7 @@ export class RoleTasks {
       case 'start-server':
         return this.#startServer(signal);
       case 'follow':
-        return this.#follow();
+        return task.awaitsSuccessor ? this.#followSuccessor(signal) : this.#follow();
       case 'catch-up':
         return this.#catchUp(task.term, signal);
       case 'take-over':
@@ -261,6 +262,13 @@ export class RoleTasks {
   /** Reports that the rebuild mark is on disk. */
   feedMarkWritten({ reason, gtids }: RebuildCause): void {
     this.#events.feed({ kind: 'mark-written', reason, gtids });
+  }
+
+  /** Clients would wait for this server if leadership came back, so it then follows at once. */
+  async #followSuccessor(signal: AbortSignal): Promise<void> {
+    await untilFirstCommit(this.#parts, ({ role }) => signal.aborted || role === 'leader');
+    signal.throwIfAborted();
+    await this.#follow();
   }
 
   async #follow(): Promise<void> {

@@ -427,7 +427,7 @@ export class RoleMachine {
     this.#emit({ kind: 'transfer-ended', outcome: 'handed-over', reason });
     this.#cancelTask();
     this.#enter({ kind: 'joining' }, reason);
-    this.#run({ kind: 'follow' });
+    this.#run({ kind: 'follow', awaitsSuccessor: true });
   }
 
   #run(task: RoleTask): void {

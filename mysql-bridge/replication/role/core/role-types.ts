@@ -57,7 +57,8 @@ export type RoleTask =
   | { readonly kind: 'cut-binlog' }
   /** Starts mysqld, checks its GTIDs against the log, and attaches the intake in guard mode. */
   | { readonly kind: 'start-server' }
-  | { readonly kind: 'follow' }
+  /** After a switchover there is nothing to apply until the successor commits. */
+  | { readonly kind: 'follow'; readonly awaitsSuccessor?: true }
   | { readonly kind: 'catch-up'; readonly term: FencingEpoch }
   | { readonly kind: 'take-over'; readonly term: FencingEpoch }
   | { readonly kind: 'quiesce'; readonly deadlineMs: number }

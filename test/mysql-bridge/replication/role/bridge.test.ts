@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AssertionFailure } from '../../../../base/assert.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { type LogIndex, logIndex } from '../../../../raft/core/types.ts';
+import { firstCommitMsMax } from '../../../../mysql-bridge/replication/role/first-commit.ts';
+import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
 import { NotLeaderError } from '../../../../raft/errors.ts';
 import { FakeAdmin, settle } from './bridge-fakes.ts';
 import { opened, primary, replica } from './test-bridge.ts';
@@ -505,6 +506,7 @@ test('a planned transfer makes the server read-only, hands over, and follows wit
   await settle();
   node.world.follow(4);
   await settle();
+  await node.pass(firstCommitMsMax);
 
   expect(await transfer).toMatchObject({ outcome: 'handed-over' });
   expect(node.world.calls.taken()).toEqual([
@@ -519,6 +521,25 @@ test('a planned transfer makes the server read-only, hands over, and follows wit
     'events-off',
     'follow',
   ]);
+});
+
+test.each([
+  ['its successor commits', { commitIndex: logIndex(2) }],
+  ['leadership comes back', { role: 'leader', term: term(5) }],
+] as const)('a former primary sets up replication as soon as %s', async (_, change) => {
+  await using node = await primary();
+  const transfer = node.bridge.transfer(null);
+  await settle();
+  node.world.raft.change({ role: 'follower', term: term(4), isTailDecided: false });
+  await settle();
+  node.world.raft.change({ isTailDecided: true, commitIndex: logIndex(1) });
+  await node.pass(firstCommitMsMax - 100);
+  expect(node.world.calls.taken()).not.toContain('follow');
+
+  node.world.raft.change(change);
+  await transfer;
+
+  expect(node.world.calls.taken()).toContain('follow');
 });
 
 test('a primary shuts down gracefully only if it is read-only and has no unacked transaction (H2)', async () => {
