@@ -15,6 +15,8 @@ export interface OutboundStreamOptions extends Omit<DialOptions, 'to'> {
   readonly limits: Pick<TransportLimits, 'keepaliveMs'>;
   /** Called when the socket has drained after `write` returned false. */
   readonly onDrain?: () => void;
+  /** Called when the host has accepted the connection, before any handshake. */
+  readonly onConnect?: () => void;
   /** Called if the host refuses the connection. */
   readonly onNotListening?: () => void;
 }
@@ -46,6 +48,7 @@ export class OutboundStream {
       ...(onDrain && { onDrain }),
       onEnd: (reason) => this.#ended.resolve(reason),
     });
+    socket.once('connect', () => options.onConnect?.());
     socket.once('error', (error) => {
       if (!this.#isReady) this.#fault = handshakeFault(error);
       if (codeOf(error) === 'ECONNREFUSED') options.onNotListening?.();

@@ -164,6 +164,7 @@ export class PeerLink {
       hello: hello(),
       limits,
       clock,
+      onConnect: () => this.#outages.connected(),
       onDrain: () => this.#queue?.resume(),
       onNotListening: this.#options.onNotListening,
     });
@@ -223,7 +224,6 @@ export class PeerLink {
       },
     });
     this.#queue = queue;
-    this.#outages.connected();
     logger.info('peer-up', { peer: peer.id, wireVersion, isSecured: this.#channel === 'tls' });
     onState('up');
     const reason = await stream.ended;
