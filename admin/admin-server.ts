@@ -22,6 +22,15 @@ export interface AdminServerOptions extends Omit<RouteParts, 'guard'> {
 
 const defaultBodyBytesMax = 16 * 1024;
 
+function refuseSchema(): never {
+  throw new Error('the routes of the admin port check their requests with zod');
+}
+
+/** Fastify would otherwise load its compilers of JSON Schema, which delay the start of a node. */
+const schemaController = {
+  compilersFactory: { buildValidator: refuseSchema, buildSerializer: refuseSchema },
+};
+
 /** The admin port: serves the table in `routes.ts` over HTTP and HTTPS. */
 export class AdminServer {
   readonly #options: AdminServerOptions;
@@ -32,7 +41,7 @@ export class AdminServer {
   constructor(options: AdminServerOptions) {
     const { access, members, clock, logger } = options;
     this.#options = options;
-    this.#http = Fastify({ logger: false, bodyLimit: defaultBodyBytesMax });
+    this.#http = Fastify({ logger: false, bodyLimit: defaultBodyBytesMax, schemaController });
     // A browser lets a page of another site send plain text without asking for permission.
     this.#http.removeContentTypeParser('text/plain');
     this.#http.addContentTypeParser(uploadType, (_request, _body, done) => done(null));
