@@ -1,5 +1,6 @@
 import type {
   HeldLocks,
+  LockWait,
   SessionEnvironment,
   SessionHoldings,
 } from '../mysql-bridge/formats/protocol/holdings.ts';
@@ -50,6 +51,12 @@ export class HoldingsService {
   async lockHolders(): Promise<readonly number[]> {
     const locks = (await this.#ask((server) => server.locks())) ?? [];
     return [...locks].flatMap(([connectionId, kind]) => (kind === 'lasting' ? [connectionId] : []));
+  }
+
+  /** See `readLockWaits`. There are none if the server does not answer. */
+  async lockWaits(blockers: readonly number[]): Promise<readonly LockWait[]> {
+    const server = await this.#open();
+    return (await server?.lockWaits(blockers).catch(() => null)) ?? [];
   }
 
   /** The answer comes from a query that begins after this call. */

@@ -10,6 +10,7 @@ import type { SuspectDigest } from './core/suspect-statements.ts';
 import { holdWhenSafe } from './hold-attempts.ts';
 import { HoldingsService } from './holdings-service.ts';
 import { LeadershipRounds } from './leadership-rounds.ts';
+import { LockWaiters } from './lock-waiters.ts';
 import { awaitLongWork } from './long-work.ts';
 import { encodeClientError } from './mysql-errors.ts';
 import { type PortName, type ProxyCertificates, type ProxyOptions, portNames } from './options.ts';
@@ -99,6 +100,7 @@ export class NodeProxy implements ProxyContract {
     });
     this.#holdings = new HoldingsService(options.readHoldings);
     const accounts = new AccountLookups(options);
+    const waiters = new LockWaiters((blockers) => this.#holdings.lockWaits(blockers));
     this.#services = {
       lookUpUser: async (user) => {
         const lookup = await accounts.ask(user);
@@ -108,6 +110,7 @@ export class NodeProxy implements ProxyContract {
       rememberPassword: async ({ user, password }) => accounts.remember(user, password),
       survey: () => this.#holdings.survey(),
       holdings: (connectionId) => this.#holdings.session(connectionId),
+      waitedFor: (sessions) => waiters.waitedFor(sessions.worker, sessions),
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
       isCommitted: async (gtids) => (await options.isCommitted?.(gtids).catch(() => false)) ?? true,
       readSettings: async () => await this.#admission?.readSettings(),

@@ -5,6 +5,7 @@ import type {
   CommitVerdict,
 } from '../../mysql-bridge/replication/ledger/commit-search.ts';
 import type { UserLookup } from '../account-lookups.ts';
+import type { UnheardSessions } from '../core/lost-sessions.ts';
 import type { Survey } from '../holdings-service.ts';
 
 /** The requests that a worker can send to the main thread. */
@@ -15,6 +16,8 @@ export interface MainServices {
   /** See `HoldingsService` for both. */
   survey(nothing: null): Promise<Survey | null>;
   holdings(connectionId: number): Promise<SessionHoldings | null>;
+  /** See `LockWaiters`. */
+  waitedFor(sessions: UnheardSessions & { readonly worker: number }): Promise<readonly number[]>;
   findCommit(question: CommitQuestion): Promise<CommitVerdict>;
   isCommitted(gtids: string): Promise<boolean>;
   /** Settles when the workers have been sent the settings that the accounts have now. */

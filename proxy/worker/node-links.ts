@@ -17,6 +17,7 @@ import { readHeader } from './header-reader.ts';
 import { probeProtocol } from './probe-link.ts';
 import { SessionLink } from './session-link.ts';
 import type { ServerAddress, SessionSocket } from './session-socket.ts';
+import type { WorkerSettings } from './worker-messages.ts';
 
 /**
  * Version 0.1.0a has no TLS between nodes, and waits silently for a greeting. Newer nodes send
@@ -167,6 +168,7 @@ export class NodeLinks {
     const onSilent = (): void => log('forwarded-session-silent', { peer });
     if (socket.alpnProtocol === heartbeatLinkProtocol)
       link.startHeartbeats({
+        peer,
         clock: this.#clock,
         silenceMs: linkSilenceMs,
         hasOutageEnded,
@@ -186,4 +188,13 @@ export class NodeLinks {
     secured.once('close', () => this.#accepted.delete(secured));
     return true;
   }
+}
+
+/** Null if nodes forward without TLS. */
+export function nodeLinks(
+  { nodeCredentials, limits: { linkSilenceMs } }: WorkerSettings,
+  log: NodeLinksOptions['log'],
+): NodeLinks | null {
+  if (nodeCredentials === null) return null;
+  return new NodeLinks({ credentials: nodeCredentials, linkSilenceMs, log });
 }

@@ -2,9 +2,10 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import { goodbyeFrame, heartbeatMs, LinkHeartbeats } from '../core/wire/link-heartbeats.ts';
-import type { SessionSocket } from './session-socket.ts';
+import type { HeartbeatLink, SessionSocket } from './session-socket.ts';
 
 export interface HeartbeatOptions {
+  readonly peer: string;
   readonly clock: Clock;
   readonly silenceMs: number;
   /** See `LinkHeartbeats.tick`. */
@@ -18,11 +19,13 @@ export interface HeartbeatOptions {
  * started, bytes pass as they are.
  */
 export class SessionLink extends Duplex implements SessionSocket {
+  link: HeartbeatLink | undefined;
   readonly #socket: Socket;
   #heartbeats: LinkHeartbeats | null = null;
   /** Completes the write that waits until the other node takes more. */
   #onWritable: (() => void) | null = null;
   #hasEnded = false;
+  #arrivals = 0;
 
   constructor(socket: Socket) {
     super({ allowHalfOpen: false });
@@ -39,9 +42,10 @@ export class SessionLink extends Duplex implements SessionSocket {
   }
 
   /** Call this before the first bytes of the session. */
-  startHeartbeats({ clock, silenceMs, hasOutageEnded, onSilent }: HeartbeatOptions): void {
+  startHeartbeats({ peer, clock, silenceMs, hasOutageEnded, onSilent }: HeartbeatOptions): void {
     const heartbeats = new LinkHeartbeats(silenceMs);
     this.#heartbeats = heartbeats;
+    this.link = { peer, arrivals: () => this.#arrivals, cut: () => void this.#socket.destroy() };
     const stop = clock.every(heartbeatMs, () => {
       const heartbeat = heartbeats.tick(hasOutageEnded());
       if (heartbeat !== 'silent') return this.#send(heartbeat);
@@ -101,6 +105,7 @@ export class SessionLink extends Duplex implements SessionSocket {
       if (!this.push(bytes)) this.#socket.pause();
       return;
     }
+    this.#arrivals += 1;
     for (const data of this.#heartbeats.receive(bytes)) this.#deliver(data);
     if (this.#heartbeats.hasPeerLeft) {
       this.#endReading();

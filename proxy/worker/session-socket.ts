@@ -16,6 +16,8 @@ export interface SessionSocket {
   readonly destroyed: boolean;
   /** Only between nodes: the connection has failed, and the other node did not end the session. */
   readonly isBroken?: boolean;
+  /** Only between nodes that exchange heartbeats. */
+  readonly link?: HeartbeatLink | undefined;
   readonly writableNeedDrain: boolean;
   on(event: 'data', listener: (bytes: Uint8Array) => void): unknown;
   on(event: 'drain' | 'end' | 'close', listener: () => void): unknown;
@@ -43,6 +45,15 @@ export interface SessionSocket {
    * greeting, or null. It is undecided until the client has named its user.
    */
   readonly otherConnectionId?: number | 'undecided' | null;
+}
+
+export interface HeartbeatLink {
+  /** The node at the other end. */
+  readonly peer: string;
+  /** A count that grows whenever something arrives. */
+  arrivals(): number;
+  /** Breaks the connection, as a long silence does. */
+  cut(): void;
 }
 
 export interface ServerAddress {

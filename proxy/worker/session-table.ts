@@ -20,8 +20,9 @@ import { AdministratorReserve } from './administrator-reserve.ts';
 import { type Binding, bind, isStillWanted, refusalOf } from './binding.ts';
 import { Dialer } from './dialer.ts';
 import { IdleWatch } from './idle-watch.ts';
+import { LostSessionWatch } from './lost-session-watch.ts';
 import { MainRequests } from './main-requests.ts';
-import { NodeLinks } from './node-links.ts';
+import { type NodeLinks, nodeLinks } from './node-links.ts';
 import { ReadOnlyServers } from './read-only-servers.ts';
 import { ReadSampler } from './read-sampler.ts';
 import { refuseClient } from './refuse-client.ts';
@@ -74,6 +75,7 @@ export class SessionTable implements SessionHost {
   readonly #unfinished = new UnfinishedLogins();
   /** The TLS links to and from other nodes; null if nodes forward without TLS. */
   readonly links: NodeLinks | null;
+  readonly #lost: LostSessionWatch;
   readonly #rounds: RoundQueue;
   readonly #dialer: Dialer;
   readonly #timings: SharedTimings;
@@ -134,6 +136,7 @@ export class SessionTable implements SessionHost {
     this.serverSettings = settings.serverSettings;
     this.links = nodeLinks(settings, (event, fields) => this.log(event, fields));
     this.#dialer = new Dialer(settings, this, this.links);
+    this.#lost = new LostSessionWatch(settings.worker, this);
     this.#rounds = new RoundQueue(this.gate, settings.worker);
     const reserved = settings.administrator === undefined ? [] : portsWithReserve;
     this.#reserves = new Map(reserved.map((port) => [port, this.#newReserve(port)]));
@@ -204,6 +207,7 @@ export class SessionTable implements SessionHost {
     if (arrival.hasCapacityFor === undefined) this.#unfinished.add(session, arrival, this.#nowMs);
     this.#sinceMs.set(session, this.#nowMs);
     if (arrival.port === 'readOnly') this.#replicas.countSession();
+    if (arrival.port === 'forwardReadWrite') this.#lost.add(session, arrival.socket);
     session.attach();
     return session;
   }
@@ -311,6 +315,7 @@ export class SessionTable implements SessionHost {
     this.#forEach((session) => session.sweep());
     for (const reserve of this.#reserves.values()) reserve.sweep(this.#nowMs);
     this.reads.sweep(this.#nowMs, { isLast: this.isIdle });
+    this.#lost.sweep(sweepMs, this.#view);
     if (!this.#isEndingReadOnly) return;
     const connectionIds = this.#readOnlyServers.connectionIds();
     if (connectionIds.length > 0) this.#post({ kind: 'lingering', connectionIds });
@@ -436,6 +441,7 @@ export class SessionTable implements SessionHost {
 
   #closed(session: Session): void {
     this.#unfinished.delete(session);
+    this.#lost.delete(session);
     if (this.#sessions.delete(session)) this.gate.leaveSession(session.port);
   }
 
@@ -502,12 +508,4 @@ export class SessionTable implements SessionHost {
     this.#isEndingReadOnly = false;
     this.#post({ kind: 'read-only-ended' });
   }
-}
-
-function nodeLinks(
-  { nodeCredentials, limits: { linkSilenceMs } }: WorkerSettings,
-  log: (event: LogEvent<'warn'>, fields: LogFields) => void,
-): NodeLinks | null {
-  if (nodeCredentials === null) return null;
-  return new NodeLinks({ credentials: nodeCredentials, linkSilenceMs, log });
 }

@@ -1,17 +1,14 @@
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
 import type { Connection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
-import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';
-import { nodeId } from '../../raft/core/types.ts';
 import { socketOf } from '../../tools/client/driver-socket.ts';
 import { eventually } from '../support/eventually.ts';
-import { lowPort } from '../support/low-port.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
-import { scalarOf, serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
+import { LinkRelay } from './link-relay.ts';
+import { scalarOf, startAppServer, type TestProxy } from './proxy-support.ts';
 
 // Forwarded sessions pass a relay, which can stop one connection. The kernel still acknowledges
 // what is sent, so TCP would never notice.
@@ -22,8 +19,7 @@ const stack = new AsyncDisposableStack();
 let server: TestMySql;
 let root: Connection;
 let following: TestProxy;
-/** The two sockets of the relay's latest connection. */
-let relayed: readonly Socket[] = [];
+let relay: LinkRelay;
 
 beforeAll(async () => {
   server = stack.use(await startAppServer(1));
@@ -32,45 +28,13 @@ beforeAll(async () => {
     'CREATE TABLE app.t (id INT PRIMARY KEY, n INT); INSERT INTO app.t VALUES (1, 0)',
   );
   await root.query('CREATE TABLE app.other (id INT PRIMARY KEY)');
-  const [leader, host, port] = [nodeId('n1'), '127.0.0.1', await lowPort()];
-  const leading = await startNode(leader);
-  serve(leading, server);
-  const relay = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
-    const far = connect({
-      host,
-      port: leading.proxy.ports.forwardReadWrite,
-      allowHalfOpen: true,
-      noDelay: true,
-    });
-    relayed = [near, far];
-    for (const socket of relayed)
-      stack.adopt(socket, (one) => void one.destroy()).on('error', () => undefined);
-    near.pipe(far).pipe(near);
-  });
-  stack.defer(() => void relay.close());
-  await once(relay.listen(port, host), 'listening');
-  following = await startNode('n2');
-  following.proxy.setView({
-    readWrite: { kind: 'remote', nodeId: leader, host, port },
-    readOnly: null,
-  });
+  relay = stack.use(
+    await LinkRelay.start(server, { limits: { ...defaultProxyLimits, linkSilenceMs } }),
+  );
+  following = relay.following;
 });
 
 afterAll(() => stack.disposeAsync());
-
-async function startNode(id: string): Promise<TestProxy> {
-  const proxy = await startProxy({
-    ...server.logins,
-    nodeCredentials: await makeNodeCredentials({
-      secret: 'secret',
-      clusterId: '12345678',
-      node: nodeId(id),
-    }),
-    limits: { ...defaultProxyLimits, linkSilenceMs },
-    killConnections: async ([connectionId]) => void (await root.query(`KILL ${connectionId}`)),
-  });
-  return stack.use(proxy);
-}
 
 async function lockRow(): Promise<Connection> {
   const session = await following.connect();
@@ -79,7 +43,7 @@ async function lockRow(): Promise<Connection> {
 }
 
 function silenceLink(): void {
-  for (const socket of relayed) socket.unpipe();
+  for (const socket of relay.latest) socket.unpipe();
 }
 
 async function untilState(state: string): Promise<void> {
@@ -112,7 +76,7 @@ test('a COMMIT that is sent into a silent link has an unknown outcome', async ()
 
 test.each<[string, (session: Connection) => unknown]>([
   ['falls silent', silenceLink],
-  ['closes without a goodbye', () => relayed.map((socket) => socket.destroy())],
+  ['closes without a goodbye', () => relay.latest.map((socket) => socket.destroy())],
   [
     'falls silent while the client sends ahead',
     (session) => {
@@ -146,7 +110,7 @@ test('the locks of a slow reader on a silent link are released', async () => {
 
 test('a statement whose client leaves goes on, as at a plain server', async () => {
   const [session, blocker] = [await following.connect(), await server.connect()];
-  const closed = Promise.all(relayed.map((socket) => once(socket, 'close')));
+  const closed = Promise.all(relay.latest.map((socket) => once(socket, 'close')));
   await blocker.query('BEGIN; INSERT INTO app.other VALUES (2)');
   session.query('INSERT INTO app.other VALUES (2)').catch(messageOf);
   await untilState('update');
@@ -169,10 +133,10 @@ test('a long statement, a slow reader, an idle session and a short cut are no fa
   socketOf(slow).pause();
   const echo = scalarOf(slow, `SELECT '${text}' AS text`);
   await untilState('Sending to client');
-  for (const socket of relayed) socket.cork();
+  for (const socket of relay.latest) socket.cork();
   const slept = long.query(outlastSilence);
   await root.query(`DO SLEEP(${linkSilenceMs / 3000})`);
-  for (const socket of relayed) socket.uncork();
+  for (const socket of relay.latest) socket.uncork();
   await slept;
   socketOf(slow).resume();
 

@@ -10,6 +10,7 @@ import { FakeClock } from '../support/fake-clock.ts';
 function linkOn(socket: Socket): SessionLink {
   const link = new SessionLink(socket.setNoDelay());
   link.startHeartbeats({
+    peer: 'n2',
     clock: new FakeClock(),
     silenceMs: 1000,
     hasOutageEnded: () => false,

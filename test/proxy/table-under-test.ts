@@ -6,7 +6,7 @@ import type { ProxyView } from '../../proxy/proxy-api.ts';
 import { SharedGate } from '../../proxy/shared-gate.ts';
 import { SharedMovedIds } from '../../proxy/shared-moved-ids.ts';
 import { SharedTimings } from '../../proxy/shared-timings.ts';
-import type { SessionSocket } from '../../proxy/worker/session-socket.ts';
+import type { HeartbeatLink, SessionSocket } from '../../proxy/worker/session-socket.ts';
 import { SessionTable, sweepMs } from '../../proxy/worker/session-table.ts';
 import type { FromWorker } from '../../proxy/worker/worker-messages.ts';
 import { answer, greeting, modern, Response } from './core/wire.ts';
@@ -17,6 +17,7 @@ export class FakeSocket extends EventEmitter implements SessionSocket {
   readonly remoteAddress = '127.0.0.1';
   readonly remotePort = 1;
   readonly writableNeedDrain = false;
+  link: HeartbeatLink | undefined;
   destroyed = false;
   isEnded = false;
   #written: Uint8Array[] = [];
@@ -135,8 +136,7 @@ export class TableUnderTest {
     this.table.receive({ kind: 'confirmed' });
   }
 
-  connect(port: PortName = 'readWrite'): FakeSocket {
-    const client = new FakeSocket();
+  connect(port: PortName = 'readWrite', client: FakeSocket = new FakeSocket()): FakeSocket {
     this.table.accept(client, port, null, true);
     return client;
   }

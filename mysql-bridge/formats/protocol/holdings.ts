@@ -35,3 +35,9 @@ export interface SessionEnvironment {
   /** The programs that may set the seed of RAND(). */
   readonly seedingPrograms: readonly string[];
 }
+
+/** One session waits for a lock of another. Both are connection ids; a background thread has 0. */
+export interface LockWait {
+  readonly waiter: number;
+  readonly blocker: number;
+}

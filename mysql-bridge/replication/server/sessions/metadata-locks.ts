@@ -84,7 +84,8 @@ function isWaiting({ isGranted, awaitsFlush = false }: MetadataLock): boolean {
   return !isGranted || awaitsFlush;
 }
 
-function waitsFor(waiting: MetadataLock, other: MetadataLock): boolean {
+/** Whether a request cannot be granted because of another lock or request. */
+export function waitsFor(waiting: MetadataLock, other: MetadataLock): boolean {
   if (waiting.object !== other.object) return false;
   if (waiting.awaitsFlush) return !isWaiting(other) && !other.isTableClosed;
   if (!other.isGranted) return (yieldsTo[waiting.type] ?? ['EXCLUSIVE']).includes(other.type);

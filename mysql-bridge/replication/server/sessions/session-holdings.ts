@@ -1,10 +1,12 @@
 import type {
   HeldLocks,
+  LockWait,
   SessionEnvironment,
   SessionHoldings,
 } from '../../../formats/protocol/holdings.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
+import { readLockWaits } from './lock-waits.ts';
 import { readSessionIds } from './process-list.ts';
 import { readEnvironment } from './session-environment.ts';
 
@@ -19,6 +21,8 @@ export interface ServerHoldings {
   environment(): Promise<SessionEnvironment>;
   /** The locks of the node's own account are left out. */
   locks(): Promise<ReadonlyMap<number, HeldLocks>>;
+  /** See `readLockWaits`. */
+  lockWaits(blockers: readonly number[]): Promise<readonly LockWait[]>;
   connectionIds(): Promise<ReadonlySet<number>>;
   /** A session that the server does not report on is missing. */
   sessions(connectionIds: readonly number[]): Promise<ReadonlyMap<number, SessionHoldings>>;
@@ -61,6 +65,7 @@ export async function readHoldings(
   return {
     environment: () => readEnvironment(query),
     locks: () => readLocks(query),
+    lockWaits: (blockers) => readLockWaits(query, blockers),
     connectionIds: () => readSessionIds(query),
     sessions: async (connectionIds) => {
       const rows = await query(sessionsSql(connectionIds, signs.listsStatements));
