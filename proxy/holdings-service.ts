@@ -26,7 +26,7 @@ interface Batch {
 export class HoldingsService {
   readonly #open: () => Promise<ServerHoldings | null>;
   #server: Promise<ServerHoldings | null> = Promise.resolve(null);
-  #environment: Promise<SessionEnvironment | null> = Promise.resolve(null);
+  #environment: Promise<SessionEnvironment | null> | null = null;
   /** The sessions that wait for the query under way, to be asked about together. */
   #nextBatch: Batch | null = null;
   #latestAnswer: Promise<unknown> = Promise.resolve();
@@ -41,8 +41,13 @@ export class HoldingsService {
     this.#environment = this.#ask((server) => server.environment());
   }
 
+  /** Called when a promotion begins, which needs a survey only if a read-only session moves. */
+  forgetEnvironment(): void {
+    this.#environment = null;
+  }
+
   async survey(): Promise<Survey | null> {
-    if ((await this.#environment) === null) this.prepare();
+    if (this.#environment === null || (await this.#environment) === null) this.prepare();
     const environment = await this.#environment;
     const locks = await this.#ask((server) => server.locks());
     return environment === null || locks === null ? null : { environment, locks };

@@ -24,6 +24,7 @@ import {
   type ProxyView,
   type SessionList,
 } from './proxy-api.ts';
+import { ReaderExit } from './reader-exit.ts';
 import { SessionDrain } from './session-drain.ts';
 import { SessionLists } from './session-lists.ts';
 import { type RaftPosition, SharedGate } from './shared-gate.ts';
@@ -31,7 +32,7 @@ import { SharedMovedIds } from './shared-moved-ids.ts';
 import { SharedTimings } from './shared-timings.ts';
 import { StatementHold } from './statement-hold.ts';
 import { type MainServices, serve } from './worker/main-requests.ts';
-import type { FromWorker } from './worker/worker-messages.ts';
+import type { FromWorker, ToWorker } from './worker/worker-messages.ts';
 import { WorkerBarrier } from './worker-barrier.ts';
 import { WorkerPool, type WorkerPoolOptions, type Workers } from './worker-pool.ts';
 
@@ -67,6 +68,7 @@ export class NodeProxy implements ProxyContract {
   readonly drain: SessionDrain;
   readonly #rounds: LeadershipRounds;
   readonly #hold: StatementHold;
+  readonly #readerExit: ReaderExit;
   readonly #holdings: HoldingsService;
   readonly #lists: SessionLists;
   readonly #barrier: WorkerBarrier;
@@ -76,13 +78,9 @@ export class NodeProxy implements ProxyContract {
   #addresses: ProxyOptions['addresses'];
   #view: ProxyView = { readWrite: null, readOnly: null };
   #stopLeaseCopies: (() => void) | null = null;
-  #readOnlyEnd: {
-    readonly done: PromiseWithResolvers<void>;
-    readonly workers: Set<number>;
-  } | null = null;
   /** Counts the requests to hold and to release statements. Each supersedes the earlier ones. */
   #holdRequests = 0;
-  #isKilling = false;
+  readonly #beingKilled = new Set<number>();
 
   constructor(options: ProxyOptions, platform: ProxyPlatform = systemPlatform) {
     assert(options.workers > 0, 'a proxy has at least one worker');
@@ -129,17 +127,11 @@ export class NodeProxy implements ProxyContract {
     this.#lists = new SessionLists(options.workers, () =>
       this.#pool?.postAll({ kind: 'list-sessions' }),
     );
-    this.drain = new SessionDrain({
-      gate: this.#gate,
-      clock: options.clock,
-      postAll: (message) => this.#pool?.postAll(message),
-    });
-    this.#hold = new StatementHold({
-      gate: this.#gate,
-      clock: options.clock,
-      workers: options.workers,
-      postAll: (message) => this.#pool?.postAll(message),
-    });
+    const postAll = (message: ToWorker): void => this.#pool?.postAll(message);
+    const parts = { gate: this.#gate, clock: options.clock, workers: options.workers, postAll };
+    this.drain = new SessionDrain(parts);
+    this.#hold = new StatementHold(parts);
+    this.#readerExit = new ReaderExit(parts);
   }
 
   /** Null if the node has no server. */
@@ -212,8 +204,7 @@ export class NodeProxy implements ProxyContract {
     this.#lists.end();
     this.#barrier.end();
     this.#pool = null;
-    this.#readOnlyEnd?.done.resolve();
-    this.#readOnlyEnd = null;
+    this.#readerExit.end();
   }
 
   /**
@@ -223,7 +214,10 @@ export class NodeProxy implements ProxyContract {
   setView(view: ProxyView): void {
     const isChanged = !isSameView(view, this.#view);
     this.#view = view;
-    const mayServeReadOnly = view.readOnly?.kind === 'local' && this.#readOnlyEnd === null;
+    // The view alone would end the sessions that can move.
+    if (view.isPromoting === true && this.#gate.epoch('read-only') !== 0)
+      void this.endLocalReadOnlySessions();
+    const mayServeReadOnly = view.readOnly?.kind === 'local' && !this.#readerExit.isRunning;
     const opens = mayServeReadOnly && this.#gate.epoch('read-only') === 0;
     if (opens) this.#gate.open('read-only');
     if (isChanged || opens) this.#pool?.postAll({ kind: 'view', view });
@@ -261,15 +255,9 @@ export class NodeProxy implements ProxyContract {
   }
 
   async endLocalReadOnlySessions(): Promise<void> {
+    if (this.#gate.epoch('read-only') !== 0) this.#holdings.forgetEnvironment();
     this.#gate.close('read-only');
-    const pool = this.#pool;
-    if (pool === null) return;
-    if (this.#readOnlyEnd === null) {
-      const workers = new Set(Array(this.#options.workers).keys());
-      this.#readOnlyEnd = { done: Promise.withResolvers<void>(), workers };
-      pool.postAll({ kind: 'end-read-only' });
-    }
-    await this.#readOnlyEnd.done.promise;
+    if (this.#pool !== null) await this.#readerExit.run();
   }
 
   /** See `SharedGate.setFreshAsOf`. */
@@ -429,7 +417,7 @@ export class NodeProxy implements ProxyContract {
         this.#options.onReads?.(message.samples);
         break;
       case 'read-only-ended':
-        this.#readOnlyEnded(worker);
+        this.#readerExit.receive(worker);
         break;
       case 'log':
         this.#options.logger.warn(message.event, message.fields);
@@ -454,26 +442,18 @@ export class NodeProxy implements ProxyContract {
     this.#gate.setLease(BigInt(Math.floor(this.#options.host.leaseUntilMs() * 1e6)));
   }
 
-  /** Runs one attempt at a time. The workers ask again while connections remain. */
+  /** A connection has one attempt at a time. The workers ask again while connections remain. */
   async #killLingering(connectionIds: readonly number[]): Promise<void> {
-    if (this.#isKilling) return;
-    this.#isKilling = true;
-    await this.#kill(connectionIds);
-    this.#isKilling = false;
+    const ids = connectionIds.filter((id) => !this.#beingKilled.has(id));
+    if (ids.length === 0) return;
+    for (const id of ids) this.#beingKilled.add(id);
+    await this.#kill(ids);
+    for (const id of ids) this.#beingKilled.delete(id);
   }
 
   async #kill(connectionIds: readonly number[]): Promise<void> {
     await this.#options.killConnections(connectionIds).catch((thrown: unknown) => {
       this.#options.logger.warn('kill-failed', { reason: messageOf(thrown) });
     });
-  }
-
-  #readOnlyEnded(worker: number): void {
-    const end = this.#readOnlyEnd;
-    if (end === null) return;
-    end.workers.delete(worker);
-    if (end.workers.size > 0) return;
-    this.#readOnlyEnd = null;
-    end.done.resolve();
   }
 }

@@ -58,6 +58,8 @@ export interface ProxyView {
   readonly readOnly: ProxyTarget | null;
   /** All replicas that the read-only port chooses from. Without any, it leads to `readOnly`. */
   readonly replicas?: readonly ReplicaTarget[];
+  /** The local replica is about to become the primary, so its read-only sessions leave it. */
+  readonly isPromoting?: boolean;
   /** Without it, only Raft's own rounds confirm leadership. */
   readonly probeQuorum?: ProbeQuorum;
   readonly leaderLoss?: LeaderLoss;
@@ -244,7 +246,10 @@ export interface Proxy {
    * Before the first call, and after that time, they wait.
    */
   renewPermissions(untilMs: number): void;
-  /** Ends the read-only sessions on the local server before a promotion, and waits for them. */
+  /**
+   * Before a promotion, moves the read-only sessions of the local server to other replicas, or ends
+   * them. Settles when none of their commands runs on that server, or can reach it.
+   */
   endLocalReadOnlySessions(): Promise<void>;
   /** Ends the read-only sessions with these connections to the local server: PROXY_READER_ENDED. */
   endReaders(connectionIds: readonly number[]): void;

@@ -39,6 +39,7 @@ export function proxyView(facts: {
     readWrite: readWriteTarget(facts),
     readOnly: raft.isRemoved ? { kind: 'removed' } : (replicas[0]?.target ?? null),
     replicas,
+    ...(facts.role.kind === 'catching-up' && { isPromoting: true }),
     ...probeQuorumOf(facts),
     ...(disconnectedNodes.length > 0 && { disconnectedNodes }),
     ...(reason !== null && { reason }),

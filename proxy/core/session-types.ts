@@ -66,6 +66,8 @@ export interface SessionArrival {
   readonly backwardPrograms?: readonly string[];
   /** False if the previous statement is known to have left no warning or error. */
   readonly hadWarnings?: boolean | undefined;
+  /** The bound of a read-only session on staleness: see `SessionStaleness`. */
+  readonly staleMs?: number | null;
 }
 
 /** The session's data for a new server, besides the state that is read from the old one. */

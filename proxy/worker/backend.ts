@@ -77,6 +77,11 @@ export class Backend {
     return this.#host.gate.epoch(permission.kind) === permission.epoch;
   }
 
+  /** The local replica is being promoted, and waits until this session has left it. */
+  get isPromoted(): boolean {
+    return this.isLocalReplica && !this.hasPermission;
+  }
+
   /** Null unless the server is a primary whose node reports its commit index. */
   get mark(): LogMark | null {
     if (this.#mark === null || !this.isLocal) return this.#mark;
@@ -137,10 +142,16 @@ export class Backend {
     this.#isReleased = true;
     const isAbandoned = this.#isRunningLocally && connectionId !== null;
     if (isAbandoned) this.#host.abandoned.add(this.socket, connectionId);
-    if (this.isLocalReplica) this.#host.letReadOnlyServerGo(this.socket, connectionId);
+    if (this.isLocalReplica) this.#host.readers.servers.letGo(this.socket, connectionId);
     else if (hasQuit) this.socket.destroySoon();
     else if (isAbandoned) this.#closeWhenAnswered();
     else this.socket.destroy();
+  }
+
+  /** Closes a connection on which no command of the client is under way. */
+  hangUp(): void {
+    this.#isReleased = true;
+    this.socket.destroy();
   }
 
   get #isRunningLocally(): boolean {

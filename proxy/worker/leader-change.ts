@@ -5,8 +5,10 @@ import type { SessionState } from '../core/move/session-state.ts';
 import type { SessionMachine } from '../core/session-machine.ts';
 import type { Hold, SessionInput } from '../core/session-types.ts';
 import type { LinkNotice } from '../core/wire/link-frames.ts';
+import type { PortName } from '../options.ts';
 import type { ListedSession } from '../proxy-api.ts';
 import type { Backend } from './backend.ts';
+import { accessOf, isForwarding } from './binding.ts';
 import type { Frontend } from './frontend.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
@@ -20,7 +22,7 @@ const ping = encodePacket(Uint8Array.of(CommandCode.ping), 0);
 
 /** The parts of a session that `LeaderChange` uses. */
 export interface LeaderChangeSession {
-  readonly isForwarded: boolean;
+  readonly port: PortName;
   readonly machine: SessionMachine;
   readonly frontend: Frontend;
   readonly client: SessionClient;
@@ -36,12 +38,15 @@ export interface LeaderChangeSession {
 }
 
 /**
- * Handles a change of leader for a read-write session. After a switchover, the session moves to the
- * new primary if it can. After a crash, it learns the outcome of its last command.
+ * Handles a change of leader for a session. After a switchover, a read-write session moves to the
+ * new primary if it can. After a crash, it learns the outcome of its last command. A read-only
+ * session whose replica is promoted moves to another replica.
  */
 export class LeaderChange {
   readonly #session: LeaderChangeSession;
   readonly #host: SessionHost;
+  readonly #isForwarded: boolean;
+  readonly #isReader: boolean;
   #move: SessionMove | null = null;
   /** The move has not begun yet, which keeps its cost out of the pause of the busy sessions. */
   #postponed: { readonly from: Backend; readonly untilMs: number } | null = null;
@@ -64,20 +69,29 @@ export class LeaderChange {
   constructor(session: LeaderChangeSession, host: SessionHost) {
     this.#session = session;
     this.#host = host;
+    this.#isForwarded = isForwarding(session.port);
+    this.#isReader = accessOf(session.port) === 'read-only';
   }
 
   /** The work that must not begin now, because the session is leaving its server or has left it. */
   get hold(): Hold {
+    if (this.#session.server()?.isPromoted) return 'statements';
     if (!this.#isOnPrimary()) return this.#wait === null ? 'nothing' : 'statements';
     // The main thread may close the gate and lift its hold just after the session found it open.
     return this.#host.isHandingOver ? 'statements' : this.#host.gate.hold;
   }
 
+  /** The replica is being promoted, but still serves the statement or transaction under way. */
+  get isFinishing(): boolean {
+    return this.#session.server()?.isPromoted === true && this.#host.readers.stage !== 'ending';
+  }
+
   /** Why a switchover would end the session; null if this node knows of no reason. */
   get obstacle(): string | null {
-    const { frontend, isForwarded, machine } = this.#session;
-    // Version 0.1.0 forwards sessions without frames.
-    if (isForwarded && !frontend.isFramed) return 'it comes through a node of an earlier version';
+    const { frontend, machine } = this.#session;
+    // Version 0.1.0 forwards sessions without frames, and version 0.5.0 read-only ones.
+    if (this.#isForwarded && !frontend.isFramed)
+      return 'it comes through a node of an earlier version';
     return machine.moveObstacle;
   }
 
@@ -96,8 +110,7 @@ export class LeaderChange {
 
   /** See `SessionMachineOptions.inquirer`. */
   get inquirer(): 'this-node' | 'other-node' | 'nobody' {
-    const { frontend, isForwarded } = this.#session;
-    if (isForwarded) return frontend.isFramed ? 'other-node' : 'nobody';
+    if (this.#isForwarded) return this.#session.frontend.isFramed ? 'other-node' : 'nobody';
     return (this.#session.server()?.mark ?? null) === null ? 'nobody' : 'this-node';
   }
 
@@ -117,9 +130,10 @@ export class LeaderChange {
 
   /** The machine has taken an input. A session that waited only for an answer ends with it. */
   stepped(): void {
+    if (this.#isReader && this.#leavesReplica() === 'ends') this.#end();
     if (this.#wait === null) return;
     this.#hurryIfClientWaits();
-    const isAnswered = this.#session.machine.phase === 'idle';
+    const isAnswered = this.#session.machine.phase === 'idle' && !this.#isReadingTransaction;
     if (isAnswered && this.#move === null && !this.#mayMove) this.#end();
   }
 
@@ -147,8 +161,12 @@ export class LeaderChange {
     if (isDue && this.#mayMove) this.#announce();
   }
 
-  /** Begins the move if the local primary has handed over. Returns whether it has begun. */
-  leavesLocalPrimary(): boolean {
+  /**
+   * Begins the move if the local server has changed its role. Returns whether the move has begun,
+   * or will begin when the session is idle.
+   */
+  leavesLocalServer(): boolean {
+    if (this.#isReader) return this.#leavesReplica() === 'moves';
     const server = this.#host.isHandingOver ? this.#session.server() : null;
     if (server?.isLocalPrimary !== true || server.hasPermission) return false;
     const { isLoggedIn, phase } = this.#session.machine;
@@ -166,7 +184,7 @@ export class LeaderChange {
     if (this.#wait === 'state') return true;
     const isAsked = this.#session.server() !== null && this.#session.machine.phase === 'turn';
     const isAnnounced = this.#host.nowMs < this.#switchoverUntilMs;
-    if (!isAsked && !this.#mayMove) {
+    if (!isAsked && !this.#mayMove && !this.#isReadingTransaction) {
       if (isAnnounced) this.#reportEnd(this.#whyNotMovable);
       return false;
     }
@@ -186,8 +204,10 @@ export class LeaderChange {
   }
 
   serverLost(): void {
+    // The other node has counted the end of such a transaction.
+    if (this.#isReadingTransaction) return;
     if (this.#wait === 'state' || this.#postponed !== null)
-      this.#reportEnd('the former primary went away before its turn');
+      this.#reportEnd('its former server went away before its turn');
   }
 
   /** The server was lost during a command. Asks the log what became of it. */
@@ -223,7 +243,7 @@ export class LeaderChange {
   /** The session has given up its server, or has ended. */
   release(): void {
     if (this.#move !== null) this.#host.gate.countMove('moving', -1);
-    this.#postponed?.from.release({ connectionId: null, hasQuit: false });
+    this.#postponed?.from.hangUp();
     this.#postponed = null;
     this.#move?.cancel();
     this.#move = null;
@@ -239,8 +259,36 @@ export class LeaderChange {
   }
 
   get #mayMove(): boolean {
-    const isServed = this.#isOnPrimary() || this.#session.server()?.isFramed === true;
+    const server = this.#session.server();
+    const isServed = server !== null && (server.isLocal || server.isFramed);
     return isServed && this.#session.machine.isAtMovablePoint && this.obstacle === null;
+  }
+
+  /** The node of its replica decides whether this transaction may finish. */
+  get #isReadingTransaction(): boolean {
+    const isFramed = this.#session.server()?.isFramed === true;
+    return this.#isReader && isFramed && this.#session.machine.inTransaction;
+  }
+
+  /** Null unless the session is on the local replica, and that is being promoted. */
+  #leavesReplica(): 'moves' | 'ends' | null {
+    const server = this.#session.server();
+    const { stage } = this.#host.readers;
+    if (stage === 'none' || server?.isPromoted !== true) return null;
+    const { inTransaction, isLoggedIn, phase } = this.#session.machine;
+    if (phase === 'quit') return 'ends';
+    const isBusy = phase !== 'idle' || inTransaction;
+    if (isBusy ? stage === 'ending' : !this.#mayMove) {
+      const busyReason = 'its statement or transaction has outlasted the wait of the promotion';
+      if (isLoggedIn) this.#reportEnd(isBusy ? busyReason : this.#whyNotMovable);
+      return 'ends';
+    }
+    if (isLoggedIn && this.#isAnnouncementDue()) this.#announce();
+    if (!isBusy) {
+      this.#leave(server);
+      this.#host.settled();
+    }
+    return 'moves';
   }
 
   get #whyNotMovable(): string {
@@ -255,11 +303,12 @@ export class LeaderChange {
   /** An announcement is repeated well before it expires. */
   #isAnnouncementDue(): boolean {
     const { limits, nowMs } = this.#host;
-    return this.#session.isForwarded && nowMs - this.#announcedAtMs >= limits.failoverWaitMs / 4;
+    return this.#isForwarded && nowMs - this.#announcedAtMs >= limits.failoverWaitMs / 4;
   }
 
   #announceSwitchover(): void {
-    if (this.#host.isHandingOver && this.#isAnnouncementDue() && this.#mayMove) this.#announce();
+    const isHandingOver = this.#host.isHandingOver && this.#isOnPrimary();
+    if (isHandingOver && this.#isAnnouncementDue() && this.#mayMove) this.#announce();
   }
 
   /** Makes the node that has forwarded the session wait for its state. */
@@ -282,17 +331,18 @@ export class LeaderChange {
     this.#move?.reconsider();
     // The client's command stays here. The former primary's node never answers the ping, but it
     // sends the state of a session at once when a command waits.
-    if (this.#session.machine.phase === 'idle') this.#session.server()?.socket.write(ping);
+    const { inTransaction, phase } = this.#session.machine;
+    if (phase === 'idle' && !inTransaction) this.#session.server()?.socket.write(ping);
   }
 
   /** `from` is the local server, or the state that another node has read from its own. */
   #leave(from: Backend | SessionState): void {
-    const { client, isForwarded, machine } = this.#session;
+    const { client, machine, port } = this.#session;
     const server = this.#session.server();
     this.#session.detach({ isKept: from === server });
     if (machine.phase !== 'idle') this.#session.step({ kind: 'left' });
     const isClientWaiting = (): boolean => this.#dueMs !== null;
-    this.#move = new SessionMove({ client, isForwarded, isClientWaiting, machine }, this.#host);
+    this.#move = new SessionMove({ client, isClientWaiting, machine, port }, this.#host);
     this.#host.gate.countMove('moving');
     this.#beginWait('move');
     const { moving } = this.#host.gate.moves;
@@ -305,8 +355,7 @@ export class LeaderChange {
     this.#postponed = null;
     void move?.run(from).then((result) => {
       if (move === this.#move) this.#moved(result);
-      else if (result.kind === 'arrived')
-        result.server.release({ connectionId: null, hasQuit: false });
+      else if (result.kind === 'arrived') result.server.hangUp();
     });
   }
 

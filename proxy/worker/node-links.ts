@@ -11,7 +11,7 @@ import { SilentHosts } from '../../base/silent-hosts.ts';
 import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { framedLinkProtocol } from '../core/wire/link-frames.ts';
-import { heartbeatLinkProtocol } from '../core/wire/link-heartbeats.ts';
+import { heartbeatLinkProtocol, readerFramesProtocol } from '../core/wire/link-heartbeats.ts';
 import type { ProxyView } from '../proxy-api.ts';
 import { readHeader } from './header-reader.ts';
 import { probeProtocol } from './probe-link.ts';
@@ -24,7 +24,8 @@ import type { WorkerSettings } from './worker-messages.ts';
  * first. One that takes longer than this is mistaken for an old node, and connects again.
  */
 const silenceMs = 100;
-const protocols = { ALPNProtocols: [heartbeatLinkProtocol, framedLinkProtocol] };
+const heartbeatProtocols = [readerFramesProtocol, heartbeatLinkProtocol];
+const protocols = { ALPNProtocols: [...heartbeatProtocols, framedLinkProtocol] };
 /** Version 0.3.0 would log a failed handshake if it were offered no protocol that it knows. */
 const allProtocols = { ALPNProtocols: [probeProtocol, ...protocols.ALPNProtocols] };
 
@@ -34,6 +35,8 @@ export interface Forwarded {
   readonly origin: ClientOrigin | null;
   /** See `link-frames.ts`. Version 0.1.0 reads no frames. */
   readonly readsFrames?: boolean;
+  /** The same for a read-only session. Version 0.5.0 reads no frames for it. */
+  readonly readsReaderFrames?: boolean;
   /** The connection carries term probes instead of a session. */
   readonly isForProbes?: boolean;
 }
@@ -158,7 +161,8 @@ export class NodeLinks {
     const link = new SessionLink(secured);
     this.#watch(link, secured, this.#accepted.get(secured) ?? '');
     const readsFrames = protocols.ALPNProtocols.includes(secured.alpnProtocol || '');
-    return { socket: link, origin, readsFrames };
+    const readsReaderFrames = secured.alpnProtocol === readerFramesProtocol;
+    return { socket: link, origin, readsFrames, readsReaderFrames };
   }
 
   #watch(link: SessionLink, socket: TLSSocket, peer: string): void {
@@ -166,7 +170,7 @@ export class NodeLinks {
     const hasOutageEnded = (): boolean =>
       this.#clock.monotonicMs() - (this.#returnedAtMs.get(peer) ?? -Infinity) < linkSilenceMs;
     const onSilent = (): void => log('forwarded-session-silent', { peer });
-    if (socket.alpnProtocol === heartbeatLinkProtocol)
+    if (heartbeatProtocols.includes(socket.alpnProtocol || ''))
       link.startHeartbeats({
         peer,
         clock: this.#clock,

@@ -45,6 +45,7 @@ export class ServerDialogue implements BackendEvents {
   #wake: (() => void) | null = null;
   #isLost = false;
   #isLoggingIn = false;
+  #isGreeted = false;
 
   /** Takes over the events of `backend`. */
   constructor(backend: Backend, capabilities: number) {
@@ -75,6 +76,11 @@ export class ServerDialogue implements BackendEvents {
     return this.#isLost || this.#received.length > 0;
   }
 
+  /** The server has sent a greeting, and no error in its place. */
+  get isGreeted(): boolean {
+    return this.#isGreeted;
+  }
+
   /** The server has been given a user's name, and has not admitted it yet. */
   get isLoggingIn(): boolean {
     return this.#isLoggingIn;
@@ -101,6 +107,7 @@ export class ServerDialogue implements BackendEvents {
     };
     const send = (payload: Uint8Array, sequence: number): void => {
       this.#isLoggingIn = true;
+      this.#isGreeted = true;
       if (read === 1) socket.logInStarted?.(user);
       socket.write(read === 1 ? answer(payload, sequence) : encodePacket(payload, sequence));
     };

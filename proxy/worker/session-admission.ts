@@ -69,6 +69,11 @@ export class SessionAdmission implements Admission {
     this.#host.admission.readSettings(() => this.#requestDone());
   }
 
+  /** The session has moved here, with this value of `@binraft_stale_ms`. */
+  arrived(staleMs: number | null): void {
+    this.#staleness = new SessionStaleness(staleMs);
+  }
+
   admit(run: Run, text: Uint8Array | null, kind: () => StatementKind): AdmissionVerdict {
     if (this.#requests > 0) return 'wait';
     return this.#session.server()?.isLocal === true ? this.#decide(run, text, kind) : 'pass';

@@ -12,6 +12,7 @@ import type { SharedMovedIds } from '../shared-moved-ids.ts';
 import type { AbandonedStatements } from './abandoned-statements.ts';
 import { accessOf, type Binding, isForwarding } from './binding.ts';
 import type { IdleWatch } from './idle-watch.ts';
+import type { LeavingReaders } from './leaving-readers.ts';
 import { userOf } from './login-name.ts';
 import type { MainRequests } from './main-requests.ts';
 import type { ReadSampler } from './read-sampler.ts';
@@ -26,6 +27,7 @@ export interface SessionHost {
   readonly world: SessionWorld;
   readonly main: MainRequests;
   readonly abandoned: AbandonedStatements;
+  readonly readers: LeavingReaders;
   readonly movedIds: SharedMovedIds;
   /** The sessions that leave the former primary after a switchover, and that enter the new one. */
   readonly departures: MoveQueue;
@@ -70,10 +72,6 @@ export interface SessionHost {
   requestRound(): bigint;
   /** Calls `confirmed` on the session once that round is confirmed. */
   awaitRound(session: RoundWaiter, round: bigint): void;
-  /**
-   * Takes the connection of an ended read-only session, and tracks it until the server closes it.
-   */
-  letReadOnlyServerGo(server: SessionSocket, connectionId: number | null): void;
   /**
    * Reports that a client of the local primary has its whole response. Returns whether the command
    * committed anything.

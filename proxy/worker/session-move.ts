@@ -1,17 +1,21 @@
+import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { SessionEnvironment } from '../../mysql-bridge/formats/protocol/holdings.ts';
 import { messageWithoutValues } from '../../mysql-bridge/formats/sql/without-values.ts';
 import { MySqlConnectionError } from '../../mysql-bridge/replication/client/errors.ts';
+import { restoredBound } from '../core/admission/stale-choice.ts';
 import { movedAnswer } from '../core/login/moved-login.ts';
 import type { MoveQueue, QueuedMove } from '../core/move/move-queue.ts';
 import { lockObstacle, unreported } from '../core/move/obstacles.ts';
 import { beginTransaction, readPreviousStatement, readState } from '../core/move/read-state.ts';
+import { awaitSeenCommits, readSeenCommits } from '../core/move/seen-commits.ts';
 import { finishState, restoreState, type SessionState } from '../core/move/session-state.ts';
 import type { SessionMachine } from '../core/session-machine.ts';
 import type { SessionArrival } from '../core/session-types.ts';
+import type { PortName } from '../options.ts';
 import { Backend } from './backend.ts';
-import { type Binding, forwardedTlsOf } from './binding.ts';
+import { accessOf, type Binding, forwardedTlsOf, isForwarding } from './binding.ts';
 import { movedLogin } from './moved-account.ts';
 import { ServerDialogue } from './server-dialogue.ts';
 import type { SessionClient } from './session-client.ts';
@@ -22,10 +26,12 @@ const idleDelayMs = 300;
 /** This many moves take seconds anyway, so idle sessions also wait for the busy ones to arrive. */
 export const crowdOfMoves = 100;
 const crowdDelayMs = 1500;
+/** A replica that has not greeted after this long is given up if there is another. */
+export const greetingMs: number = scaledDeadline(1_000);
 const unknownPassword = 'its password has changed or is unknown';
 
 export type MoveResult =
-  /** The session is ready on the new primary. */
+  /** The session is ready on its new server. */
   | {
       readonly kind: 'arrived';
       readonly server: Backend;
@@ -40,26 +46,29 @@ export interface MovingSession {
   readonly client: SessionClient;
   /** Its record does not change during the move, and is made only when it is needed. */
   readonly machine: Pick<SessionMachine, 'login' | 'record'>;
-  readonly isForwarded: boolean;
+  readonly port: PortName;
   readonly isClientWaiting: () => boolean;
 }
 
 /**
- * Takes one session from the former primary to the new one after a switchover. The node of the
- * former primary reads the session's state, and the client's own node restores it.
+ * Takes one session from the former primary to the new one, or from a promoted replica to another.
+ * The node of the former server reads the session's state, and the client's own node restores it.
  */
 export class SessionMove implements QueuedMove {
   readonly #session: MovingSession;
   readonly #host: SessionHost;
   /** The conversation under way with the former or the new server. */
   #current: { readonly server: Backend; readonly dialogue: ServerDialogue } | null = null;
-  #isEntering = false;
+  readonly #isReader: boolean;
+  /** When the latest attempt to enter a server began; null before the first. */
+  #enteredAtMs: number | null = null;
   #isCancelled = false;
   #wake: (() => void) | null = null;
 
   constructor(session: MovingSession, host: SessionHost) {
     this.#session = session;
     this.#host = host;
+    this.#isReader = accessOf(session.port) === 'read-only';
   }
 
   get isUrgent(): boolean {
@@ -71,7 +80,7 @@ export class SessionMove implements QueuedMove {
     try {
       const state = from instanceof Backend ? await this.#leave(from) : from;
       if (typeof state === 'string') return { kind: 'failed', reason: state };
-      if (this.#session.isForwarded) return { kind: 'read', state };
+      if (isForwarding(this.#session.port)) return { kind: 'read', state };
       if (state.previous === undefined && this.#session.machine.record.mayHaveSetTransaction)
         return { kind: 'failed', reason: 'SET TRANSACTION may still be in effect' };
       return await this.#inTurn(this.#host.arrivals, () => this.#arrive(state));
@@ -86,9 +95,12 @@ export class SessionMove implements QueuedMove {
    * Called when time has passed, the client has sent bytes, or the view or a permission changed.
    */
   reconsider(): void {
-    const server = this.#isEntering ? this.#current?.server : undefined;
-    if (server !== undefined) {
-      if (server.hasPermission && this.#host.isStillWanted(server.binding, 'readWrite')) return;
+    const host = this.#host;
+    if (this.#enteredAtMs !== null && this.#current !== null) {
+      const { dialogue, server } = this.#current;
+      const isWanted = host.isStillWanted(server.binding, this.#session.port, this.#isReader);
+      const isLate = !dialogue.isGreeted && host.nowMs >= this.#enteredAtMs + greetingMs;
+      if (server.hasPermission && isWanted && !(isLate && this.#triesNext(server.binding))) return;
       this.#hangUp();
     }
     this.#wake?.();
@@ -144,27 +156,43 @@ export class SessionMove implements QueuedMove {
     if (dialogue.inTransaction) return 'it has an open transaction';
     await dialogue.run(beginTransaction());
     const holdings = await this.#host.main.ask('holdings', record.connectionId);
-    return await dialogue.run(readState({ ...previous, environment, holdings, record }));
+    const state = await dialogue.run(readState({ ...previous, environment, holdings, record }));
+    if (typeof state === 'string' || !this.#isReader) return state;
+    return { ...state, seenCommits: await dialogue.run(readSeenCommits()) };
   }
 
   async #arrive(state: SessionState): Promise<MoveResult> {
-    this.#isEntering = true;
     while (!this.#isCancelled) {
-      const binding = this.#host.bind('readWrite');
-      try {
-        if (binding !== null) return await this.#enter(binding, state);
-      } catch (thrown) {
-        if (codeOf(thrown) !== 'MYSQL_CONNECTION_LOST') throw thrown;
-      }
+      const binding = this.#host.bind(this.#session.port);
+      const result = binding === null ? null : await this.#tryToEnter(binding, state);
+      if (result !== null) return result;
       // A connection that was given up for another target needs no pause.
-      const isGivenUp = binding !== null && this.#current === null;
+      const isGivenUp = binding !== null && (this.#current === null || this.#triesNext(binding));
       this.#hangUp();
       if (!isGivenUp) await this.#nextWakeUp();
     }
-    return { kind: 'failed', reason: 'no primary took it in time' };
+    return { kind: 'failed', reason: 'no server took it in time' };
   }
 
-  async #enter(binding: Binding, state: SessionState): Promise<MoveResult> {
+  /** The server has not let this session in. Returns whether another replica is tried. */
+  #triesNext(binding: Binding): boolean {
+    return this.#isReader && this.#host.replicaFailed(binding);
+  }
+
+  /** Null if another attempt may succeed. */
+  async #tryToEnter(binding: Binding, state: SessionState): Promise<MoveResult | null> {
+    this.#enteredAtMs = this.#host.nowMs;
+    try {
+      return await this.#enter(binding, state);
+    } catch (thrown) {
+      const isRefused = this.#isReader && this.#current?.dialogue.isGreeted === false;
+      if (isRefused || codeOf(thrown) === 'MYSQL_CONNECTION_LOST') return null;
+      throw thrown;
+    }
+  }
+
+  /** Null if the replica lacks what the session has seen. */
+  async #enter(binding: Binding, state: SessionState): Promise<MoveResult | null> {
     const { client } = this.#session;
     const { record } = this.#session.machine;
     const login = movedLogin(record, state.secret, this.#host);
@@ -176,7 +204,10 @@ export class SessionMove implements QueuedMove {
       choices: record.choices,
       answer: (payload, sequence) => {
         if (!server.isLocal && !server.isFramed)
-          throw new MySqlConnectionError('MYSQL_AUTH_UNSUPPORTED', 'the new primary is too old');
+          throw new MySqlConnectionError(
+            'MYSQL_AUTH_UNSUPPORTED',
+            'the new server has a node of an earlier version',
+          );
         const greetedId = server.isLocal ? null : record.greetedId;
         return movedAnswer({
           payload,
@@ -187,6 +218,10 @@ export class SessionMove implements QueuedMove {
       },
     });
     if (this.#isCancelled) return { kind: 'failed', reason: 'it has ended' };
+    if (state.seenCommits !== undefined) {
+      if (!(await dialogue.run(awaitSeenCommits(state.seenCommits)))) return null;
+      this.#host.replicaGreeted(binding);
+    }
     const reason = await dialogue.run(restoreState(state));
     if (reason !== null) return { kind: 'failed', reason };
     const statementIds: number[] = [];
@@ -197,7 +232,13 @@ export class SessionMove implements QueuedMove {
       throw new MySqlConnectionError('MYSQL_CONNECTION_LOST', 'it was cut off');
     this.#current = null;
     const backwardPrograms = state.previous?.backwardPrograms ?? ['found_rows'];
-    const arrival = { backwardPrograms, hadWarnings: state.previous?.hadWarnings, statementIds };
+    const staleMs = this.#isReader ? restoredBound(state.statements) : null;
+    const arrival = {
+      backwardPrograms,
+      hadWarnings: state.previous?.hadWarnings,
+      staleMs,
+      statementIds,
+    };
     return { kind: 'arrived', server, connectionId, arrival };
   }
 
@@ -209,7 +250,7 @@ export class SessionMove implements QueuedMove {
   }
 
   #hangUp(): void {
-    this.#current?.server.release({ connectionId: null, hasQuit: false });
+    this.#current?.server.hangUp();
     this.#current?.dialogue.onLost();
     this.#current = null;
   }

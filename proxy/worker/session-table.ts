@@ -17,13 +17,13 @@ import { SharedMovedIds } from '../shared-moved-ids.ts';
 import { SharedTimings } from '../shared-timings.ts';
 import { AbandonedStatements } from './abandoned-statements.ts';
 import { AdministratorReserve } from './administrator-reserve.ts';
-import { type Binding, bind, isStillWanted, refusalOf } from './binding.ts';
+import { type Binding, bind, isForwarding, isStillWanted, refusalOf } from './binding.ts';
 import { Dialer } from './dialer.ts';
 import { IdleWatch } from './idle-watch.ts';
+import { LeavingReaders } from './leaving-readers.ts';
 import { LostSessionWatch } from './lost-session-watch.ts';
 import { MainRequests } from './main-requests.ts';
 import { type NodeLinks, nodeLinks } from './node-links.ts';
-import { ReadOnlyServers } from './read-only-servers.ts';
 import { ReadSampler } from './read-sampler.ts';
 import { refuseClient } from './refuse-client.ts';
 import { RoundQueue, type RoundWaiter } from './round-queue.ts';
@@ -65,6 +65,7 @@ export class SessionTable implements SessionHost {
   readonly admission: WorkerAdmission;
   readonly reads: ReadSampler;
   readonly abandoned: AbandonedStatements;
+  readonly readers: LeavingReaders;
   readonly movedIds: SharedMovedIds;
   readonly departures: MoveQueue = new MoveQueue(idleMovesMax);
   readonly arrivals: MoveQueue = new MoveQueue(idleMovesMax);
@@ -80,7 +81,6 @@ export class SessionTable implements SessionHost {
   readonly #dialer: Dialer;
   readonly #timings: SharedTimings;
   readonly #readNowMs: () => number;
-  readonly #readOnlyServers: ReadOnlyServers;
   readonly #replicas = new ReplicaChoice();
   readonly #reserves: ReadonlyMap<PortName, AdministratorReserve>;
   #view: ProxyView = { readWrite: null, readOnly: null };
@@ -98,7 +98,6 @@ export class SessionTable implements SessionHost {
   /** This worker has been quiet since the hold began, so a closing gate means a switchover. */
   #isHandingOver = false;
   #survey: Promise<Survey | null> | null = null;
-  #isEndingReadOnly = false;
 
   constructor(settings: WorkerSettings, post: (message: FromWorker) => void, world: SessionWorld) {
     this.#settings = settings;
@@ -140,7 +139,7 @@ export class SessionTable implements SessionHost {
     this.#rounds = new RoundQueue(this.gate, settings.worker);
     const reserved = settings.administrator === undefined ? [] : portsWithReserve;
     this.#reserves = new Map(reserved.map((port) => [port, this.#newReserve(port)]));
-    this.#readOnlyServers = new ReadOnlyServers(() => this.#checkReadOnlyEnded());
+    this.readers = new LeavingReaders(post);
   }
 
   get nowMs(): number {
@@ -162,7 +161,7 @@ export class SessionTable implements SessionHost {
 
   /** No time-out is pending, so sweeps can stop until the next session arrives. */
   get isIdle(): boolean {
-    return this.isEmpty && !this.#isEndingReadOnly;
+    return this.isEmpty && this.readers.stage === 'none';
   }
 
   /** `origin` is the client's address; null if the forwarding node did not send it. */
@@ -172,7 +171,7 @@ export class SessionTable implements SessionHost {
     origin: ClientOrigin | null,
     readsFrames = false,
   ): void {
-    const isFramed = readsFrames && port === 'forwardReadWrite';
+    const isFramed = readsFrames && isForwarding(port);
     const arrival = { socket: client, port, origin, readsFrames: isFramed };
     const reserve = this.#reserves.get(port);
     // The node that forwards a read-only session then tries another replica.
@@ -291,15 +290,15 @@ export class SessionTable implements SessionHost {
       case 'drain':
         this.#drainStage = message.stage;
         break;
+      case 'move-read-only':
+        this.#survey = null;
+        this.readers.move(this.#sessions);
+        break;
       case 'end-read-only':
-        this.#endReadOnly();
+        this.readers.end();
         break;
       case 'end-readers':
-        this.#forEach((session) => {
-          const { connectionId = 0, port } = session.listed ?? {};
-          if (port === 'read-only' && message.connectionIds.includes(connectionId))
-            session.end('in-the-way');
-        });
+        this.#endReaders(message.connectionIds);
         break;
       case 'kill-notice':
         this.#forEach((session) => session.expectKill(message.connectionId, message.notice));
@@ -316,9 +315,7 @@ export class SessionTable implements SessionHost {
     for (const reserve of this.#reserves.values()) reserve.sweep(this.#nowMs);
     this.reads.sweep(this.#nowMs, { isLast: this.isIdle });
     this.#lost.sweep(sweepMs, this.#view);
-    if (!this.#isEndingReadOnly) return;
-    const connectionIds = this.#readOnlyServers.connectionIds();
-    if (connectionIds.length > 0) this.#post({ kind: 'lingering', connectionIds });
+    this.readers.sweep();
   }
 
   close(): void {
@@ -375,7 +372,8 @@ export class SessionTable implements SessionHost {
   }
 
   survey(): Promise<Survey | null> {
-    this.#survey ??= this.main.ask('survey', null);
+    const ask = (): Promise<Survey | null> => this.main.ask('survey', null);
+    this.#survey ??= this.readers.detached?.then(ask) ?? ask();
     return this.#survey;
   }
 
@@ -422,15 +420,12 @@ export class SessionTable implements SessionHost {
     this.#rounds.add(session, round);
   }
 
-  letReadOnlyServerGo(server: SessionSocket, connectionId: number | null): void {
-    this.#readOnlyServers.letGo(server, connectionId);
-  }
-
   answered(connectionId: number): boolean {
     return this.#timings.answered(connectionId, this.#readNowMs);
   }
 
   settled(): void {
+    this.readers.settled();
     if (!this.#mustReportQuiet || this.#isBusyOnPrimary) return;
     this.#mustReportQuiet = false;
     this.#isHandingOver = true;
@@ -497,15 +492,10 @@ export class SessionTable implements SessionHost {
     this.#isHandingOver = false;
   }
 
-  #endReadOnly(): void {
-    this.#isEndingReadOnly = true;
-    this.#forEach((session) => session.reconsider());
-    this.#checkReadOnlyEnded();
-  }
-
-  #checkReadOnlyEnded(): void {
-    if (!this.#isEndingReadOnly || !this.#readOnlyServers.isEmpty) return;
-    this.#isEndingReadOnly = false;
-    this.#post({ kind: 'read-only-ended' });
+  #endReaders(connectionIds: readonly number[]): void {
+    this.#forEach((session) => {
+      const { connectionId = 0, port } = session.listed ?? {};
+      if (port === 'read-only' && connectionIds.includes(connectionId)) session.end('in-the-way');
+    });
   }
 }

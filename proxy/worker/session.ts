@@ -1,5 +1,4 @@
 import { assertNever } from '../../base/assert.ts';
-import { scaledDeadline } from '../../base/deadline.ts';
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { ClientErrorCode, KillNotice } from '../core/client-error.ts';
 import { type DrainVerdict, drainVerdict } from '../core/drain-rule.ts';
@@ -18,12 +17,11 @@ import { LeaderChange, type LeaderChangeSession } from './leader-change.ts';
 import { SessionAdmission } from './session-admission.ts';
 import type { Arrival, SessionClient } from './session-client.ts';
 import { machineSettings, type SessionHost } from './session-host.ts';
+import { greetingMs } from './session-move.ts';
 import { SessionTimes } from './session-times.ts';
 
 /** The pause between two attempts to reach a server for a session that waits. */
 const retryMs = 100;
-/** A replica that has not greeted after this long is given up if there is another. */
-const greetingMs = scaledDeadline(1_000);
 
 type State = 'opening' | 'open' | 'parted' | 'closing' | 'closed';
 
@@ -143,7 +141,7 @@ export class Session {
    * switchover, the session looks for another server instead.
    */
   end(cause: EndCause): void {
-    if (cause === 'moved' && this.leaderChange.leavesLocalPrimary()) return;
+    if (cause === 'moved' && this.leaderChange.leavesLocalServer()) return;
     if (this.#state === 'open') {
       this.#step({ kind: 'end', cause }, strictView);
     } else if (this.#state === 'parted' && cause === 'closing') {
@@ -239,7 +237,7 @@ export class Session {
 
   #newLeaderChange(): LeaderChange {
     const session: LeaderChangeSession = {
-      isForwarded: isForwarding(this.port),
+      port: this.port,
       machine: this.#machine,
       frontend: this.#client,
       client: this.#asClient,
@@ -266,6 +264,7 @@ export class Session {
 
   #adopt(server: Backend, input: SessionInput): void {
     this.#use(server);
+    if (input.kind === 'arrived') this.#admission.arrived(input.staleMs ?? null);
     this.leaderChange.loggedIn();
     this.#endTurn();
     this.#step(input, strictView);
@@ -281,7 +280,7 @@ export class Session {
     this.#times.clientSpoke();
     if (this.#state === 'parted' && this.#client.answerWithoutServer(bytes)) this.#close();
     if (this.#state !== 'open') return;
-    const goesOn = this.#hasPermission() || this.leaderChange.leavesLocalPrimary();
+    const goesOn = this.#hasPermission() || this.leaderChange.leavesLocalServer();
     if (goesOn) this.#step({ kind: 'client-bytes', bytes }, this.#view());
     // A command in these bytes is answered with "not executed".
     else this.#step({ kind: 'end', cause: 'moved', unread: bytes }, strictView);
@@ -341,7 +340,7 @@ export class Session {
   }
 
   #hasPermission(): boolean {
-    return this.#server?.hasPermission ?? true;
+    return (this.#server?.hasPermission ?? true) || this.leaderChange.isFinishing;
   }
 
   /**

@@ -118,7 +118,8 @@ class ProxyWorker {
   #acceptForwarded(socket: Socket, name: PortName, pending: PendingLogins): void {
     pending.add(socket);
     const { links } = this.#table;
-    const accept = ({ socket: client, origin, readsFrames, isForProbes }: Forwarded): void => {
+    const accept = ({ socket: client, origin, isForProbes, ...node }: Forwarded): void => {
+      const readsFrames = name === 'forwardReadOnly' ? node.readsReaderFrames : node.readsFrames;
       pending.loggedIn(socket);
       this.#keepSweeping();
       if (isForProbes) answerProbes(client, this.#table.gate);

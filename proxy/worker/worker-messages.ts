@@ -77,6 +77,8 @@ export type ToWorker =
   | { readonly kind: 'account-hosts'; readonly hosts: readonly string[] }
   | { readonly kind: 'admission'; readonly event: AdmissionEvent }
   | { readonly kind: 'drain'; readonly stage: DrainStage }
+  /** See `ReaderExit` for both. */
+  | { readonly kind: 'move-read-only' }
   | { readonly kind: 'end-read-only' }
   | { readonly kind: 'end-readers'; readonly connectionIds: readonly number[] }
   | { readonly kind: 'kill-notice'; readonly connectionId: number; readonly notice: KillNotice }
@@ -102,7 +104,7 @@ export type FromWorker =
    * Connections of read-only sessions that have ended but still run something on the local server.
    */
   | { readonly kind: 'lingering'; readonly connectionIds: readonly number[] }
-  /** No connection of a read-only session is left on the local server. */
+  /** No command of a read-only session runs on the local server, or can reach it. */
   | { readonly kind: 'read-only-ended' }
   | { readonly kind: 'suspect-ended'; readonly digest: string }
   /** The connection to the local server ended while this statement ran. */

@@ -346,6 +346,120 @@ test('when an application has all sessions, the administrator gets in and ends o
   expect(await answerTo(victim, 'SELECT 1')).not.toBe('1');
 });
 
+/** Two sessions at each node. Those of the leader's port go to both replicas. */
+async function openReaders(stack: AsyncDisposableStack): Promise<readonly Session[]> {
+  const [leader, first, second] = await roles();
+  await untilServedBy(leader.readOnlyPort, [first, second]);
+  const ports = [leader, leader, leader, first, second].flatMap(({ readOnlyPort }) => [
+    readOnlyPort,
+    readOnlyPort,
+  ]);
+  const readers: Session[] = [];
+  for (const port of ports) readers.push(stack.use(await connectApp(cluster, port)));
+  return readers;
+}
+
+function answersTo(readers: readonly Session[], sql: string): Promise<readonly string[]> {
+  return Promise.all(readers.map((reader) => answerTo(reader, sql)));
+}
+
+/** Keeps the node's applier from changing the table, while sessions can still read it. */
+async function holdApplier(node: TestNode, table: string): Promise<Session> {
+  const root = await connectRoot(node);
+  await root.query('BEGIN');
+  await root.query(`SELECT * FROM ${table} FOR SHARE`);
+  return root;
+}
+
+async function createCounter(schema: string): Promise<Session> {
+  const writer = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
+  await writer.query(`CREATE DATABASE ${schema}; USE ${schema};
+    CREATE TABLE t (id INT PRIMARY KEY, n INT); INSERT INTO t VALUES (1, 0)`);
+  await cluster.settled();
+  return writer;
+}
+
+test('in a switchover, read-only sessions move with their state, and still cannot write', async () => {
+  await using stack = new AsyncDisposableStack();
+  stack.use(await createCounter('moving'));
+  const readers = await openReaders(stack);
+  const state = "SELECT CONCAT_WS(' ', DATABASE(), @own, @@time_zone, n + ?) AS state FROM t";
+  for (const [at, reader] of readers.entries()) {
+    await reader.query(`USE moving; SET @own = ${at}, time_zone = '+03:00'`);
+    await reader.query(`SET @binraft_stale_ms = ${at % 2 === 0 ? 'NULL' : 60_000}`);
+    await reader.execute(state, [0]);
+  }
+
+  const [leader, first, second] = await roles();
+  for (const target of [first, second, leader]) {
+    const report = await cluster.transfer(target.id);
+
+    expect(report).toMatchObject({ outcome: 'handed-over', sessions: { ended: 0 } });
+    for (const [at, reader] of readers.entries()) {
+      expect((await reader.execute(state, [7]))[0]).toEqual([{ state: `moving ${at} +03:00 7` }]);
+      expect(await answerTo(reader, 'DELETE FROM t')).toContain('read-only');
+    }
+  }
+});
+
+test('a read-only session never moves to a replica that lacks what it has seen (C7)', async () => {
+  await using stack = new AsyncDisposableStack();
+  const writer = stack.use(await createCounter('seen'));
+  const [, target, lagging] = await roles();
+  const readers: Session[] = [];
+  for (let count = 0; count < 8; count += 1)
+    readers.push(stack.use(await connectApp(cluster, target.readOnlyPort)));
+  await untilServedBy(target.readOnlyPort, [target]);
+  stack.use(await holdApplier(lagging, 'seen.t'));
+  await writer.query('UPDATE t SET n = 1');
+  const read = (): Promise<readonly string[]> => answersTo(readers, 'SELECT n FROM seen.t');
+  await eventually(async () => !(await read()).includes('0') || null, 'the readers see the write');
+
+  await cluster.transfer(target.id);
+
+  expect(await read()).toEqual(readers.map(() => '1'));
+});
+
+test('a read-only session that has moved keeps its bound on staleness', async () => {
+  await using stack = new AsyncDisposableStack();
+  const writer = stack.use(await createCounter('bound'));
+  const readers = await openReaders(stack);
+  await answersTo(readers, 'SET @binraft_stale_ms = 0');
+  const [former, target, other] = await roles();
+  await cluster.transfer(target.id);
+  expect(await answersTo(readers, 'SELECT n FROM bound.t')).toEqual(readers.map(() => '0'));
+  for (const replica of [former, other]) stack.use(await holdApplier(replica, 'bound.t'));
+
+  await writer.query('UPDATE t SET n = 1');
+
+  for (const answer of await answersTo(readers, 'SELECT n FROM bound.t'))
+    expect(answer).toContain('PROXY_REPLICA_BEHIND');
+});
+
+test('read-only sessions with a lock or long work end in a switchover, and write nothing', async () => {
+  await using stack = new AsyncDisposableStack();
+  const writer = stack.use(await createCounter('ending'));
+  const [, target] = await roles();
+  await untilServedBy(target.readOnlyPort, [target]);
+  const open = async (): Promise<Session> =>
+    stack.use(await connectApp(cluster, target.readOnlyPort));
+  const [locking, reading, sleeping] = [await open(), await open(), await open()];
+  await locking.query("DO GET_LOCK('job', 0)");
+  await reading.query('BEGIN; SELECT * FROM ending.t');
+  const slept = answerTo(sleeping, "DO GET_LOCK('job', 600); DELETE FROM ending.t");
+  const root = stack.use(await connectRoot(target));
+  const waits = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'";
+  await eventually(async () => (await answerTo(root, waits)) === '1' || null, 'a session waits');
+
+  const report = await cluster.transfer(target.id);
+
+  expect(report).toMatchObject({ outcome: 'handed-over', sessions: { ended: 3 } });
+  expect(await slept).toContain('PROXY_SESSION_MOVED');
+  for (const reader of [locking, reading])
+    expect(await answerTo(reader, 'SELECT 1')).not.toBe('1');
+  expect(await answerTo(writer, "SELECT GET_LOCK('job', 600) + COUNT(*) FROM t")).toBe('2');
+});
+
 test('while the node of one replica hangs, the other replica serves the port of the leader', async () => {
   const [leader, hanging, other] = await roles();
   const { pid } = await cluster.nodeStatus(hanging.id);

@@ -21,7 +21,7 @@ class Primary extends TableUnderTest {
       this.isCut = true;
     };
     client.link = { peer: 'n2', arrivals: () => this.arrivals, cut };
-    this.connect('forwardReadWrite', client);
+    this.connect('forwardReadWrite', { client });
     this.newestServer.say(greeting(modern));
     client.say(answer(modern, 'app'));
     this.newestServer.say(new Response(modern, 2).ok().bytes);

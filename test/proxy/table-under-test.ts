@@ -136,8 +136,11 @@ export class TableUnderTest {
     this.table.receive({ kind: 'confirmed' });
   }
 
-  connect(port: PortName = 'readWrite', client: FakeSocket = new FakeSocket()): FakeSocket {
-    this.table.accept(client, port, null, true);
+  connect(
+    port: PortName = 'readWrite',
+    { client = new FakeSocket(), readsFrames = port === 'forwardReadWrite' } = {},
+  ): FakeSocket {
+    this.table.accept(client, port, null, readsFrames);
     return client;
   }
 

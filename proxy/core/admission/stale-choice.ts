@@ -1,4 +1,4 @@
-import { fromLatin1 } from '../../../base/bytes.ts';
+import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { tokensOf, unquoted } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ProxyClientError } from '../client-error.ts';
@@ -21,9 +21,13 @@ const unreadable: ProxyClientError = {
  * took effect, so the strictest possible bound applies until the next assignment.
  */
 export class SessionStaleness {
-  #possible: readonly Bound[] = [null];
+  #possible: readonly Bound[];
   /** The values that the current command assigns, in order. */
   #assigned: readonly Bound[] = [];
+
+  constructor(bound: Bound = null) {
+    this.#possible = [bound];
+  }
 
   get isChosen(): boolean {
     return this.#assigned.length > 0 || this.#possible.some((bound) => bound !== null);
@@ -52,6 +56,11 @@ export class SessionStaleness {
     this.#assigned = [];
     return true;
   }
+}
+
+/** The bound that the statements of a moved session assign; null if they assign none. */
+export function restoredBound(statements: readonly string[]): Bound {
+  return statements.flatMap((sql) => assignedBy(latin1(sql)) ?? []).at(-1) ?? null;
 }
 
 /** Returns null if one of the values is not a literal in range. */

@@ -30,6 +30,8 @@ export interface SessionState {
   readonly statements: readonly string[];
   /** They are set last, because they change how statements are read. */
   readonly variables: SystemVariables;
+  /** Only for a read-only session: see `seen-commits.ts`. */
+  readonly seenCommits?: string;
   /** See `previous-statement.ts`. Version 0.2.0 does not send this field. */
   readonly previous?: {
     readonly foundRows: number;
@@ -46,14 +48,14 @@ export interface SessionState {
 export function* restoreState(state: SessionState): Dialogue<string | null> {
   const [[account, roles] = []] = yield `SELECT CAST(CURRENT_USER() AS BINARY),
     CAST(CURRENT_ROLE() AS BINARY), LAST_INSERT_ID(${state.insertId})`;
-  if (account !== state.account) return 'the new primary would give it another account';
+  if (account !== state.account) return 'the new server would give it another account';
   const setRoles = roles === state.roles ? [] : [`SET ROLE ${state.roles}`];
   const statements = [...setRoles, ...state.statements];
   if (!statements.every((statement) => /^USE `\w+`$/.test(statement))) yield 'SET NAMES utf8mb4';
   for (const statement of statements) yield statement;
   const changed = state.variables.changed.filter(([name]) => name !== nextTransaction);
   const refused = yield* restoreVariables({ ...state.variables, changed });
-  return refused === null ? null : `the new primary does not take its value of ${refused}`;
+  return refused === null ? null : `the new server does not take its value of ${refused}`;
 }
 
 /** Restores what other commands would disturb, so it runs after statements have been prepared. */

@@ -54,6 +54,8 @@ function* userAssignment(variable: string): Dialogue<string | null> {
     yield `SELECT LENGTH(${variable}), CHARSET(${variable}), COLLATION(${variable})`;
   if (Number(bytes) > userValueBytesMax) return null;
   const isNull = bytes === '';
+  // The node of a replica accepts only a literal for this variable.
+  if (isNull && variable.toLowerCase() === '@binraft_stale_ms') return `SET ${variable} = NULL`;
   const typed = isNull ? `IFNULL(${variable}, 0)` : variable;
   // A cast would round some doubles, so a number is read as the server prints it.
   const numberSql = characterSet === 'binary' ? `, ${typeSql(typed)}, ${variable}` : '';

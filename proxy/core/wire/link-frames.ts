@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, concatBytes, fromUtf8, utf8 } from '../../../base/bytes.ts';
 import type { SessionState } from '../move/session-state.ts';
 
-// The frames that the primary's node sends to a node that has forwarded a read-write session. Each
+// The frames that the node of a server sends to a node that has forwarded a session to it. Each
 // frame is three bytes of length, one byte of kind, and a body. Version 0.1.0 sends MySQL's bytes
 // without frames. Those begin with a greeting, whose fourth byte is 0, and no kind is 0.
 

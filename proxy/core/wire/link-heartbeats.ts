@@ -10,6 +10,11 @@
 
 /** The ALPN name of such a connection. Its data is that of `framedLinkProtocol`. */
 export const heartbeatLinkProtocol = 'binraft-session/3';
+/**
+ * The same, from a node that reads frames for read-only sessions too. Version 0.5.0 would move
+ * such a session to the primary if it got the session's state.
+ */
+export const readerFramesProtocol = 'binraft-session/4';
 export const heartbeatMs = 1000;
 /**
  * A node stops writing while the other one's session has this much to read. That is half of the
