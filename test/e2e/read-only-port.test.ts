@@ -455,8 +455,7 @@ test('read-only sessions with a lock or long work end in a switchover, and write
 
   expect(report).toMatchObject({ outcome: 'handed-over', sessions: { ended: 3 } });
   expect(await slept).toContain('PROXY_SESSION_MOVED');
-  for (const reader of [locking, reading])
-    expect(await answerTo(reader, 'SELECT 1')).not.toBe('1');
+  for (const reader of [locking, reading]) expect(await answerTo(reader, 'SELECT 1')).not.toBe('1');
   expect(await answerTo(writer, "SELECT GET_LOCK('job', 600) + COUNT(*) FROM t")).toBe('2');
 });
 

@@ -1,11 +1,14 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { messageOf } from '../../base/errors.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import { isSettled } from '../../fault-test/checks/convergence.ts';
+import { connectApp } from '../support/app-connection.ts';
 import { patientTickMs } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { chosenMysqld } from '../support/mysql-server.ts';
+import { kill, pause } from '../support/processes.ts';
 import {
   appPassword,
   type Figures,
@@ -102,6 +105,39 @@ function testMixedVersions(release: Release): void {
     await expectMovesTo('n3');
   });
 
+  test('read-only sessions stay on replicas or end when either version is promoted', async () => {
+    await restart('n1');
+    await settled();
+    await runCommand(['transfer', 'n3', ...admin()]);
+    await expectReadersOnReplicas('n1');
+    await expectReadersOnReplicas('n2');
+  });
+
+  if (release.version === '0.5.0') {
+    test('a lost follower of the release gives up only the locks that others wait for', async () => {
+      await restart('n1');
+      await settled();
+      await runCommand(['transfer', 'n1', ...admin()]);
+      const follower = (await settled()).find(({ node }) => node === 'n2')?.pid ?? Number.NaN;
+      await using rival = await nodes.connect('n1');
+      await using wanted = await nodes.connect('n2');
+      await using unwanted = await nodes.connect('n2');
+      await wanted.query("DO GET_LOCK('wanted', 0)");
+      await unwanted.query("DO GET_LOCK('unwanted', 0)");
+
+      await pause(follower);
+      const [rows] = await rival
+        .query("SELECT GET_LOCK('wanted', 600) AS got")
+        .finally(() => kill(follower, 'SIGCONT'));
+
+      expect(rows).toEqual([{ got: 1 }]);
+      await expect(wanted.query('DO 1')).rejects.toThrow();
+      expect((await unwanted.query("SELECT RELEASE_LOCK('unwanted') AS had"))[0]).toEqual([
+        { had: 1 },
+      ]);
+    });
+  }
+
   test('a node of either version finds the nodes of both versions equal', async () => {
     await restart('n1');
     await settled();
@@ -161,6 +197,26 @@ async function expectMovesTo(target: string): Promise<void> {
     await expect(pending.query('DELETE FROM shop.visits WHERE FALSE')).rejects.toThrow(
       /READ ONLY|closed|PROXY_NOT_EXECUTED/,
     );
+  }
+}
+
+async function expectReadersOnReplicas(target: string): Promise<void> {
+  await settled();
+  await using stack = new AsyncDisposableStack();
+  const readers = [];
+  for (const id of [...ids, ...ids, ...ids, ...ids]) {
+    const reader = stack.use(await connectApp({ appPassword }, nodes.ports(id).readOnly));
+    await reader.query('SET @kept = 7');
+    readers.push(reader);
+  }
+
+  await mustSucceed(['transfer', target, ...admin()]);
+
+  for (const reader of readers) {
+    const answer = await reader
+      .query('SELECT @kept AS kept, @@super_read_only AS isReplica')
+      .then(([rows]) => JSON.stringify(rows), messageOf);
+    expect(answer).toMatch(/^\[{"kept":7,"isReplica":1}]$|closed|PROXY_(?:NOT_EXECUTED|SESSION_)/);
   }
 }
 
