@@ -9,7 +9,7 @@ const reportWaitMs = scaledDeadline(20_000);
 
 type Nodes = ClusterStatus['nodes'];
 
-/** What one switchover has done to the read-write sessions of all nodes. */
+/** What one switchover has done to the sessions of all nodes. */
 export interface MovedSessions extends MoveCounts {
   /** The nodes that did not answer, have restarted meanwhile, or are too old to count. */
   readonly uncountedNodes: readonly string[];
@@ -23,7 +23,8 @@ export async function awaitMoves(
   const untilMs = clock.monotonicMs() + reportWaitMs;
   // A single poll could miss a session that is between two nodes.
   let wasStill = reachedOf({ nodes: before }).every(
-    ({ proxy }) => proxy.moves === undefined || proxy.readWriteSessions === 0,
+    ({ proxy }) =>
+      proxy.moves === undefined || proxy.readWriteSessions + proxy.readOnlySessions === 0,
   );
   for (;;) {
     const sessions = movesBetween(before, (await peers.status()).nodes);
