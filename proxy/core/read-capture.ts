@@ -25,7 +25,7 @@ const plainValue = /^[\w,:+/-]*$/;
 
 /** Copies some of a session's reads, with which replicas warm their buffer pools. */
 export class ReadCapture {
-  readonly #sample: SampleRead | undefined;
+  readonly #sample: SampleRead;
   #schema = '';
   #serverCollation = 0;
   /** The variables that decide how a statement is read, with their values as SQL. */
@@ -33,7 +33,7 @@ export class ReadCapture {
   #commit: (() => void) | null = null;
   #responseBytes = 0;
 
-  constructor(sample: SampleRead | undefined) {
+  constructor(sample: SampleRead) {
     this.#sample = sample;
   }
 
@@ -65,7 +65,7 @@ export class ReadCapture {
     this.#commit = null;
     // The kind `locking-read` is only a suspicion, for which a word in a string is enough.
     const isRead = command.kind === 'table-read' || command.kind === 'locking-read';
-    const take = isRead ? this.#sample?.() : null;
+    const take = isRead ? this.#sample() : null;
     if (!take || !run.isLast || run.length > commandBytesMax) return;
     const statement =
       command.text === null ? prepared.executionOf(run) : { text: command.text, parameters: null };
@@ -86,6 +86,11 @@ export class ReadCapture {
 
   answered({ hasFailed, isSeries }: Pick<ResponseStream, 'hasFailed' | 'isSeries'>): void {
     if (!hasFailed && !isSeries && this.#responseBytes <= responseBytesMax) this.#commit?.();
+    this.cancel();
+  }
+
+  /** The command will get no response from this server. */
+  cancel(): void {
     this.#commit = null;
   }
 

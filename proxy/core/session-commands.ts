@@ -1,6 +1,7 @@
 import { fromLatin1 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { asksForGtids, gtidTracking } from './guard/gtid-tracking.ts';
+import type { LoginFacts } from './login/login-machine.ts';
 import {
   asksAboutPreviousStatement,
   firstStatement,
@@ -11,6 +12,7 @@ import { UnreportedState } from './move/unreported-state.ts';
 import type { LostCommand } from './outcome.ts';
 import { isPoolReset } from './parted-client.ts';
 import { PreparedStatements } from './prepared-statements.ts';
+import { ReadCapture, type SampleRead } from './read-capture.ts';
 import type { CommandRecord, SessionArrival, SessionMachineOptions } from './session-types.ts';
 import { type Confirming, TransactionSteps } from './transaction-steps.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
@@ -22,6 +24,7 @@ export class SessionCommands {
   readonly prepared: PreparedStatements = new PreparedStatements();
   readonly variables: SeenVariables = new SeenVariables();
   readonly steps: TransactionSteps;
+  readonly reads: ReadCapture;
   /** The latest command, as it was when it began. */
   latest: LostCommand = { kind: 'none', inTransaction: false };
   #code = -1;
@@ -35,7 +38,8 @@ export class SessionCommands {
   /** See `SessionArrival`. Null unless the session has moved, and has run no statement since. */
   #lost: LostDiagnostics | null = null;
 
-  constructor(confirming: () => Confirming) {
+  constructor(confirming: () => Confirming, sampleRead: SampleRead) {
+    this.reads = new ReadCapture(sampleRead);
     this.steps = new TransactionSteps(confirming);
   }
 
@@ -79,8 +83,9 @@ export class SessionCommands {
   }
 
   /** A login or a change of user has begun. */
-  logIn(capabilities: number): void {
-    this.prepared.logIn(capabilities);
+  logIn(facts: LoginFacts): void {
+    this.prepared.logIn(facts.capabilities);
+    this.reads.logIn(facts);
     this.#reset();
     this.steps.clear();
   }
@@ -89,6 +94,7 @@ export class SessionCommands {
     this.prepared.report(change);
     this.#unreported.report(change);
     this.steps.report(change);
+    this.reads.report(change);
   }
 
   /** `text` is the command's SQL, if it has any. Returns the result of `TransactionSteps.begin`. */
@@ -104,6 +110,13 @@ export class SessionCommands {
     return this.steps.begin({ code: run.code, kind, text }, before);
   }
 
+  /** The first run of the command that has begun, which goes to the server now. */
+  forServer(run: Run, text: Uint8Array | null): Run {
+    const command = this.prepared.forServer(run);
+    this.reads.begin(run, { kind: this.latest.kind, text }, this.prepared);
+    return command;
+  }
+
   /** `packet` returns a copy of the whole command, or null if it was too large to keep. */
   answered(response: ResponseStream, packet: () => Uint8Array | null): void {
     const text = this.#text ?? this.prepared.namedPacket;
@@ -114,6 +127,7 @@ export class SessionCommands {
     } else if (kind === 'other') this.#unreported.mayHaveNamedObjects = true;
     this.prepared.answered(response, packet);
     this.steps.answered(response);
+    this.reads.answered(response);
     if (kind !== 'none') this.#lost = null;
     if (this.#code === CommandCode.setOption && !response.hasFailed) this.#option = packet();
     if (this.#code === CommandCode.resetConnection) this.#reset();

@@ -12,7 +12,6 @@ import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-mac
 import { killScript } from './move/kill-script.ts';
 import { OwnCommands } from './own-commands.ts';
 import type { Script } from './own-statements.ts';
-import { ReadCapture } from './read-capture.ts';
 import { ServerHalf } from './server-half.ts';
 import { SessionCommands } from './session-commands.ts';
 import { SessionEnd } from './session-end.ts';
@@ -45,9 +44,9 @@ export class SessionMachine {
   readonly #guard: CommandGuard;
   readonly #commands = new SessionCommands(
     () => this.#options.confirming?.(this.login.user) ?? 'each',
+    () => this.#options.sampleRead?.() ?? null,
   );
   readonly #own: OwnCommands;
-  readonly #reads: ReadCapture;
   readonly #end: SessionEnd;
   #effects: SessionEffect[] = [];
   #phase: SessionPhase = 'greeting';
@@ -62,7 +61,6 @@ export class SessionMachine {
     this.login = new LoginMachine(options);
     this.#guard = new CommandGuard(options, () => this.login.user);
     this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
-    this.#reads = new ReadCapture(options.sampleRead);
     this.#server = this.#newServer({ capabilities: 0, isTracked: false });
     this.#own = new OwnCommands({
       guard: this.#guard,
@@ -204,7 +202,6 @@ export class SessionMachine {
       onChange: (change) => {
         this.#guard.report(change);
         this.#commands.report(change);
-        this.#reads.report(change);
       },
       onCommit: (gtids) => this.#options.commits?.()?.report(gtids),
       wantsGtids: () => this.#commands.wantsGtids(this.#options),
@@ -257,7 +254,7 @@ export class SessionMachine {
   #respond(followed: Uint8Array, gate: GateView): void {
     const response = this.#response();
     this.#guard.answer(followed);
-    this.#reads.answer(followed);
+    this.#commands.reads.answer(followed);
     const bytes = response.numbered(followed, this.#client.nextSequence);
     const needsRound =
       !response.isReleased && !gate.mayLeave && !this.#commands.steps.mayLeave(response);
@@ -293,7 +290,6 @@ export class SessionMachine {
     this.#phase = 'idle';
     this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response()));
     this.#server.cursors.answered(this.#response());
-    this.#reads.answered(this.#response());
     this.#commands.answered(this.#response(), this.#client.stream.copyCommand);
     this.#client.stream.forgetCommand();
     this.#options.admission?.answered(this.#response(), this.#commands.latest.kind);
@@ -386,9 +382,8 @@ export class SessionMachine {
     }
     if (this.#phase === 'answer') this.#server = this.#newServer(step.facts);
     this.#guard.logIn(step.facts);
-    this.#reads.logIn(step.facts);
     this.#server.cursors.clear();
-    this.#commands.logIn(step.facts.capabilities);
+    this.#commands.logIn(step.facts);
     this.#beginTurn(this.#rule);
     this.#server.send(step.packet);
   }
@@ -444,8 +439,7 @@ export class SessionMachine {
 
   #sendCommand(run: Run, text: Uint8Array | null, gate: GateView): void {
     const steps = this.#guard.scriptFor(run, this.inTransaction) ?? this.#killScript(run, text);
-    const command = this.#commands.prepared.forServer(run);
-    this.#reads.begin(run, { kind: this.#commands.latest.kind, text }, this.#commands.prepared);
+    const command = this.#commands.forServer(run, text);
     if (steps === null) {
       this.#isSending = true;
       this.#takeRun(command, gate);
@@ -464,7 +458,7 @@ export class SessionMachine {
     this.#own.cancel();
     this.#client.stream.rewindCommand();
     this.#guard.answered({ hasFailed: true, preparedId: 0 });
-    this.#reads.answered({ hasFailed: true, isSeries: false });
+    this.#commands.reads.cancel();
     this.#response().begin('none');
     this.#isSending = false;
     this.#phase = 'idle';
