@@ -22,6 +22,7 @@ import { SuccessorWait } from '../cluster/successor-wait.ts';
 import { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { CommitTimings } from '../mysql-bridge/replication/intake/commit-timings.ts';
+import { ReadMeter } from '../mysql-bridge/replication/server/disk/read-meter.ts';
 import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
 import { type NodeId, nodeId } from '../raft/core/types.ts';
 import type { Raft, RaftStatus } from '../raft/raft-api.ts';
@@ -109,6 +110,7 @@ export class NodeShell {
   readonly logger: Logger;
   /** See `OriginGuardOptions.foreignPeers`. */
   readonly foreignPeers: Set<NodeId> = new Set();
+  readonly ownReads: ReadMeter;
   readonly #options: ShellOptions;
   readonly #startedMs: number;
   readonly #backups: BackupLeases;
@@ -180,6 +182,7 @@ export class NodeShell {
       dataPath(dataDirectory, 'mysql'),
     ]);
     this.#diskSync = lifetime.own(new DiskSyncWatch(probe, this.clock));
+    this.ownReads = new ReadMeter(() => this.#diskSync.readBytes, this.clock);
     this.#halfOpen = new HalfOpenWatch(members, world.findHalfOpenCallers);
     this.#dns = new DnsWatch({ members, resolver: world.hostResolver, logger: this.logger });
   }

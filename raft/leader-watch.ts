@@ -9,6 +9,7 @@ export interface LeaderWatchOptions {
   readonly status: () => RaftStatus;
   /** When the write to the log that is in flight began; null when there is none. */
   readonly writeInFlightSinceMs: () => number | null;
+  readonly wasDiskBusy: () => boolean;
   readonly abdicate: (reason: string) => void;
   readonly onInput: (input: Input) => void;
 }
@@ -54,7 +55,8 @@ export class LeaderWatch {
     if (write.ticks === config.electionTicksMax) onInput({ kind: 'probe-disks' });
     if (write.ticks <= config.electionTicksMax) return;
     write.probeIndex ??= lastIndex;
-    if (commitIndex >= write.probeIndex) write.ticksSinceProof += 1;
+    // Behind this node's own reads, the next leader's writes would wait as long.
+    if (!this.#options.wasDiskBusy() && commitIndex >= write.probeIndex) write.ticksSinceProof += 1;
     const areOthersBetter = write.ticksSinceProof >= provenTimeouts * config.electionTicksMax;
     const isDue = areOthersBetter || write.ticks >= patienceTicks(config);
     if (isDue && !isTransferring)

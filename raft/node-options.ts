@@ -26,6 +26,8 @@ export interface RaftNodeOptions {
    * has no database.
    */
   readonly snapshots?: SnapshotStore;
+  /** Whether this node's own reads have kept its disk busy since the last call. */
+  readonly wasDiskBusy?: () => boolean;
   /** Length of a tick; equal on all nodes. */
   readonly tickMs?: number;
   /** Whether the log must stay readable for version 0.1.0a. Asked at each tick. */

@@ -305,6 +305,7 @@ export class RaftNode implements Raft {
       tickMs: this.#tickMs,
       status: () => this.status,
       writeInFlightSinceMs: () => this.#runner.writeInFlightSinceMs,
+      wasDiskBusy: () => this.#options.wasDiskBusy?.() ?? false,
       abdicate: (reason) => this.abdicate(reason),
       onInput: (input) => this.#loop.enqueue(input),
     });

@@ -59,6 +59,11 @@ export class DiskSyncWatch {
     );
   }
 
+  /** What these processes have read from their disks so far. */
+  get readBytes(): number {
+    return sumOf([...this.#processes.keys()], (pid) => this.#probe?.trafficOf(pid)?.readBytes ?? 0);
+  }
+
   /** Null during the first ten seconds, because a few syncs may all be slow by chance. */
   get times(): DiskSyncTimes | null {
     if (!this.#hasFullWindow) return null;

@@ -8,6 +8,7 @@ import { logOfMember } from '../../cluster/member-logs.ts';
 import { withoutOutsiders } from '../../cluster/outsiders.ts';
 import type { NodeStatus } from '../../cluster/status/node-status.ts';
 import type { PeerLogs } from '../../log-store/peer-logs.ts';
+import type { ReadMeter } from '../../mysql-bridge/replication/server/disk/read-meter.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
 import type { Member } from '../../raft/core/membership.ts';
 import { isJoint, memberOf } from '../../raft/core/membership.ts';
@@ -58,6 +59,7 @@ export interface RaftWiring {
   /** Returns this node's current certificate for other nodes. Null: links have no TLS. */
   readonly credentials: (() => NodeCredentials) | null;
   readonly peerLogs: PeerLogs;
+  readonly ownReads: ReadMeter;
   /** See `OriginGuardOptions.foreignPeers`. */
   readonly foreignPeers: Set<NodeId>;
 }
@@ -82,11 +84,11 @@ export interface Consensus {
 
 export function raftWiring(
   { world, logger, onFatal }: Pick<RaftWiring, 'world' | 'logger' | 'onFatal'>,
-  shell: Pick<RaftWiring, 'config' | 'book' | 'lifetime' | 'foreignPeers'> & {
+  shell: Pick<RaftWiring, 'config' | 'book' | 'lifetime' | 'foreignPeers' | 'ownReads'> & {
     readonly certificates: AdminCredentials;
   },
 ): RaftWiring {
-  const { config, book, lifetime, foreignPeers } = shell;
+  const { config, book, lifetime, foreignPeers, ownReads } = shell;
   const credentials = currentCredentials(shell.certificates);
   // The log opens before the control plane exists, so it has a link of its own.
   const link = withoutOutsiders(
@@ -95,7 +97,18 @@ export function raftWiring(
   );
   const peerLogs: PeerLogs = () =>
     config.members.filter(({ id }) => id !== config.node).map((one) => logOfMember(one, link));
-  return { config, world, logger, onFatal, book, lifetime, credentials, peerLogs, foreignPeers };
+  return {
+    config,
+    world,
+    logger,
+    onFatal,
+    book,
+    lifetime,
+    credentials,
+    peerLogs,
+    foreignPeers,
+    ownReads,
+  };
 }
 
 /** This node among the members that its settings name. */
@@ -203,6 +216,7 @@ export function buildRaft(
     logger,
     onFatal,
     ...extras,
+    wasDiskBusy: () => wiring.ownReads.wasBusy(),
     tickMs,
     isUpgrading: () => transport.plainLinks === 'allowed',
   });

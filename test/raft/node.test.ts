@@ -38,7 +38,7 @@ async function open(
   {
     isLeaseOn = false,
     ...options
-  }: Pick<RaftNodeOptions, 'snapshots'> & Pick<RaftConfig, 'isLeaseOn'> = {},
+  }: Pick<RaftNodeOptions, 'snapshots' | 'wasDiskBusy'> & Pick<RaftConfig, 'isLeaseOn'> = {},
 ): Promise<Bench> {
   const machine = new ScriptedMachine(status);
   const store = new ManualStore();
@@ -446,8 +446,10 @@ test('abdication steps down at once when there is nobody to hand over to', async
   expect(kindsOf(machine.inputs)).toEqual(['transfer-leadership', 'step-down']);
 });
 
-async function openWithHungWrite(): Promise<Bench & { pass: (ms: number) => Promise<void> }> {
-  const bench = await open();
+async function openWithHungWrite(
+  isDiskBusy = false,
+): Promise<Bench & { pass: (ms: number) => Promise<void> }> {
+  const bench = await open(undefined, { wasDiskBusy: () => isDiskBusy });
   const { machine, clock, transport } = bench;
   const write = { ioId: 1, hardState: null, truncateFrom: null, snapshot: null, entries: [] };
   machine.onStep = ({ kind }) => {
@@ -471,6 +473,18 @@ test('a leader whose log write hangs gives leadership up if the others still com
   await pass(1000);
   machine.become({ commitIndex: logIndex(2) });
   await pass(3975);
+  expect(kindsOf(machine.inputs)).not.toContain('transfer-leadership');
+  await pass(50);
+
+  expect(kindsOf(machine.inputs)).toContain('transfer-leadership');
+});
+
+test('a leader whose log write waits behind its own reads stays for 15 seconds', async () => {
+  const { machine, pass } = await openWithHungWrite(true);
+
+  await pass(1000);
+  machine.become({ commitIndex: logIndex(2) });
+  await pass(13_975);
   expect(kindsOf(machine.inputs)).not.toContain('transfer-leadership');
   await pass(50);
 
