@@ -15,8 +15,6 @@ const metadataLocksSql = (blockers: readonly number[]): string => `
   WHERE LOCK_STATUS = 'PENDING'
     OR (LOCK_STATUS = 'GRANTED' AND PROCESSLIST_ID IN (${blockers.join(', ')}))`;
 
-const anyRowWaitSql = 'SELECT 1 FROM performance_schema.data_lock_waits LIMIT 1';
-
 /**
  * `BLOCKING_THREAD_ID` is of no use: the lock on an inserted row is created by the first thread
  * that waits for it, and is listed under that thread. A transaction takes its table locks itself.
@@ -59,7 +57,7 @@ export async function readLockWaits(
 }
 
 async function readRowWaits(query: Query, blockers: readonly number[]): Promise<LockWait[]> {
-  if (blockers.length === 0 || (await query(anyRowWaitSql)).length === 0) return [];
+  if (blockers.length === 0) return [];
   const rows = await query(rowWaitsSql(blockers));
   return rows.map((row) => ({ waiter: Number(row['waiter']), blocker: Number(row['blocker']) }));
 }
