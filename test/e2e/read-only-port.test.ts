@@ -446,8 +446,9 @@ test('read-only sessions with a lock or long work end in a switchover, and write
   const [locking, reading, sleeping] = [await open(), await open(), await open()];
   await locking.query("DO GET_LOCK('job', 0)");
   await reading.query('BEGIN; SELECT * FROM ending.t');
-  const slept = answerTo(sleeping, "DO GET_LOCK('job', 600); DELETE FROM ending.t");
   const root = stack.use(await connectRoot(target));
+  await root.query("DO GET_LOCK('barrier', 0)");
+  const slept = answerTo(sleeping, "DO GET_LOCK('barrier', 600); DELETE FROM ending.t");
   const waits = "SELECT COUNT(*) FROM information_schema.processlist WHERE state = 'User lock'";
   await eventually(async () => (await answerTo(root, waits)) === '1' || null, 'a session waits');
 
@@ -455,6 +456,7 @@ test('read-only sessions with a lock or long work end in a switchover, and write
 
   expect(report).toMatchObject({ outcome: 'handed-over', sessions: { ended: 3 } });
   expect(await slept).toContain('PROXY_SESSION_MOVED');
+  await root.query("DO RELEASE_LOCK('barrier')");
   for (const reader of [locking, reading]) expect(await answerTo(reader, 'SELECT 1')).not.toBe('1');
   expect(await answerTo(writer, "SELECT GET_LOCK('job', 600) + COUNT(*) FROM t")).toBe('2');
 });
