@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { fromUtf8 } from '../../base/bytes.ts';
 import { Capability, ServerStatus } from '../../mysql-bridge/formats/protocol/constants.ts';
@@ -120,4 +121,42 @@ test('a forwarded transaction stays with a promoted replica until that node ends
 
   expect(client.isEnded).toBe(false);
   expect(server.take()).toEqual(query('COMMIT'));
+});
+
+test('a replica that lacks what a session has seen is given up for the next one (C7)', async () => {
+  const replicas = ['n2', 'n3', 'n4'].map((id) => {
+    const target = { kind: 'remote', nodeId: nodeId(id), host: id, port: 1 } as const;
+    return { nodeId: id, isFit: true, target };
+  });
+  const readOnly = replicas[0]?.target ?? null;
+  const worker = new TableUnderTest({ readWrite: null, readOnly, replicas });
+  const say = async (bytes: Uint8Array): Promise<void> => {
+    worker.newestServer.say(new LinkWriter().bytes(bytes, null));
+    await setImmediate();
+  };
+  const client = worker.connect('readOnly');
+  await say(greeting(tracked));
+  client.say(answer(tracked, 'mover'));
+  await say(new Response(tracked, 2).ok().bytes);
+  const state = {
+    account: 'mover@%',
+    roles: 'NONE',
+    insertId: '0',
+    statements: [],
+    variables: { changed: [], defaults: [] },
+    seenCommits: 'uuid:1-7',
+  };
+  worker.newestServer.say(noticeFrame({ kind: 'state', state }) ?? new Uint8Array());
+  await setImmediate();
+  const lagging = worker.newestServer;
+  await say(greeting(tracked));
+  lagging.take();
+  await say(new Response(tracked, 2).ok().bytes);
+  expect(fromUtf8(lagging.take())).toContain("WAIT_FOR_EXECUTED_GTID_SET('uuid:1-7'");
+
+  await say(new Response(tracked).columns(1).rows(['1']).end().bytes);
+
+  expect(lagging.take()).toHaveLength(0);
+  expect([lagging.destroyed, client.isEnded]).toEqual([true, false]);
+  expect(worker.newestServer).not.toBe(lagging);
 });
