@@ -49,7 +49,9 @@ export async function transferLeadership(
   const report = await local.transfer(successor.target);
   if (report.outcome !== 'handed-over') return report;
   const serving = await awaitServing(raft.term, options);
-  const durationMs = clock.monotonicMs() - begunMs;
+  // The former primary reports late, so that its polls do not prolong the pause.
+  const servingMs = serving.kind === 'node' ? serving.forMs : 0;
+  const durationMs = Math.max(0, clock.monotonicMs() - begunMs - servingMs);
   if (serving.kind === 'nobody') {
     return { ...report, durationMs, isServing: false, reason: serving.reason };
   }
@@ -106,7 +108,7 @@ async function awaitSuccessor(
 }
 
 type Serving =
-  | { readonly kind: 'node'; readonly id: string }
+  | { readonly kind: 'node'; readonly id: string; readonly forMs: number }
   | { readonly kind: 'nobody'; readonly reason: string };
 
 /** Waits for a node that accepts writes in a term after `term`. */
@@ -118,10 +120,15 @@ async function awaitServing(term: number, { clock, peers }: TransferOptions): Pr
     );
     const later = statuses.filter(({ raft }) => raft.role === 'leader' && raft.term > term);
     const serving = later.find(({ proxy }) => proxy.isGateOpen);
-    if (serving !== undefined) return { kind: 'node', id: serving.node };
+    if (serving !== undefined) return { kind: 'node', id: serving.node, forMs: msInRole(serving) };
     if (clock.monotonicMs() >= untilMs) return { kind: 'nobody', reason: whyNotServing(later[0]) };
     await clock.delay(pollMs);
   }
+}
+
+/** By the node's own clock. */
+function msInRole({ clockMs, mysql }: NodeStatus): number {
+  return clockMs === undefined ? 0 : Math.max(0, clockMs - Date.parse(mysql.since));
 }
 
 function whyNotServing(leader: NodeStatus | undefined): string {
