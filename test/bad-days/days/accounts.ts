@@ -4,7 +4,7 @@ import { assert } from '../../../base/assert.ts';
 import { replaceFileSync } from '../../../base/durable-files.ts';
 import type { Day } from '../day.ts';
 import { failureOf, runAll, testPassword } from '../sql.ts';
-import { inParallel, promotedReplica, staysReady, switchOver, switchoverPause } from './common.ts';
+import { inParallel, staysReady, switchOver, switchoverPause } from './common.ts';
 
 // Logins, and changes of passwords.
 
@@ -52,7 +52,7 @@ export const accountDays: readonly Day[] = [
     name: 'discarded-password',
     story:
       'An account locks after three failed logins. Five of its sessions have used a password that is then discarded, and a switchover follows',
-    allowances: [promotedReplica, switchoverPause],
+    allowances: [switchoverPause],
     async trouble(scene) {
       const dba = await scene.connect('administrator');
       await runAll(dba, [

@@ -24,12 +24,6 @@ export const failover: Allowance = {
   reason: 'a failover ends the sessions on the old and the new primary',
 };
 
-export const promotedReplica: Allowance = {
-  clients: ['replica readers'],
-  errors: 2,
-  reason: 'read-only sessions end on the replica that becomes primary',
-};
-
 /**
  * Open transactions end first, and each moved session logs in again. A plain server does nothing.
  */

@@ -14,13 +14,18 @@ import {
   onCluster,
   pidOf,
   processesOf,
-  promotedReplica,
   staysReady,
   successorOf,
   switchOver,
 } from './common.ts';
 
 // Hosts and processes that stall, slow down or die.
+
+const endedLockHolder: Allowance = {
+  clients: ['rivals'],
+  errors: 1,
+  reason: 'a session of that replica is ended after 3 s if others wait for its lock',
+};
 
 export const hostDays: readonly Day[] = [
   {
@@ -32,7 +37,7 @@ export const hostDays: readonly Day[] = [
   {
     name: 'replica-snapshot',
     story: "A snapshot pauses one replica's virtual machine for 5 s ([Patroni][patroni])",
-    allowances: [stalledReplica(6.5)],
+    allowances: [stalledReplica(6.5), endedLockHolder],
     trouble: onCluster(({ farReplica }) => stall([farReplica], 5000)),
   },
   {
@@ -54,7 +59,6 @@ export const hostDays: readonly Day[] = [
     name: 'log-reader-hangs',
     story:
       "The pipes of the nodes' standard output are full, and a switchover makes every node log",
-    allowances: [promotedReplica],
     trouble: onCluster(async (scene, cluster) => {
       for (const { logPipe } of cluster.nodes) scene.use(await logPipe.clog());
       const switchover = await switchOver(scene);

@@ -26,8 +26,8 @@ export const lostHostDays: readonly Day[] = [
       ownClients,
       {
         clients: ['rivals'],
-        pauseMs: 18_000,
-        reason: 'the primary keeps their locks for 15 s, in case it returns',
+        pauseMs: 6000,
+        reason: 'the primary keeps their locks for 3 s, in case it returns',
       },
     ],
     trouble: onCluster((scene, cluster) => vanishWithLock(scene, cluster, scene.farReplica)),
