@@ -221,3 +221,24 @@ test('a semisynchronous replica falls back to asynchronous by itself', async () 
   const [rows] = await observer.query(status);
   expect(rows).toMatchObject([{ Value: 'OFF' }]);
 });
+
+test("a replica that was loaded from a dump needs no table for the nodes' histograms", async () => {
+  await using primary = await startPrimary(1);
+  await using source = await startSource(primary);
+  await using replica = await startTestMySql({ serverId: 2 });
+  await follow(replica, source.port);
+  const session = await primary.connect();
+
+  await session.query(
+    `SET sql_log_bin = OFF; CREATE TABLE mysql.binraft_histograms (id INT PRIMARY KEY, value TEXT);
+     SET sql_log_bin = ON; REPLACE INTO mysql.binraft_histograms VALUES (1, REPEAT('x', 60000));
+     SET binlog_rows_query_log_events = ON; DELETE FROM mysql.binraft_histograms;
+     CREATE DATABASE app; CREATE TABLE app.binraft_histograms (id INT PRIMARY KEY);
+     INSERT INTO app.binraft_histograms VALUES (7)`,
+  );
+  await source.append(primary);
+  await applied(replica, source);
+
+  const [rows] = await (await replica.connect()).query('SELECT id FROM app.binraft_histograms');
+  expect(rows).toEqual([{ id: 7 }]);
+});

@@ -1,8 +1,9 @@
 import { concatBytes } from '../../../base/bytes.ts';
 import type { EntryPayload } from '../../formats/binlog/entry-payload.ts';
 import { type BinlogEvent, decodeEvent, encodeEvent } from '../../formats/binlog/event-codec.ts';
-import { decodeEventHeader } from '../../formats/binlog/event-header.ts';
+import { decodeEventHeader, eventHeaderBytes } from '../../formats/binlog/event-header.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
+import { mappedName } from '../../formats/rows/table-map.ts';
 
 // Two statements about accounts fail on a server that is not of this cluster and has MySQL's
 // defaults, and would stop its replication:
@@ -13,6 +14,8 @@ import { EventType } from '../../formats/binlog/event-types.ts';
 // - REVOKE … ON a schema FROM an account that has the privilege on everything: error 1141 where
 //   `partial_revokes` is off. With IF EXISTS it is a warning there, and does the same as without
 //   where it is on.
+//
+// The rows of the nodes' table of histograms are left out too, because a dump lacks that table.
 
 /** REVOKE IF EXISTS (MySQL 8.0.30 release notes). */
 const ifExistsSince = 80_030;
@@ -26,12 +29,14 @@ const plainRevoke = /^((?:\s|\/\*(?!!)[^*]*\*\/)*revoke)\s+(?!if\s+exists\b)/i;
  */
 export function forOtherServers(payload: EntryPayload, internalUser: string): EntryPayload {
   const { events, fragment, isFinal } = payload;
-  if (fragment > 0 || !isFinal || events.length > accountBytesMax) return payload;
+  if (fragment > 0 || !isFinal) return payload;
   const gtidBytes = decodeEventHeader(events).eventSize;
   const second = decodeEventHeader(events, gtidBytes);
-  // Such a statement is a transaction of its own.
-  const isStatement = second.type === EventType.query;
-  if (!isStatement || gtidBytes + second.eventSize !== events.length) return payload;
+  if (second.type !== EventType.query) return payload;
+  const secondEnd = gtidBytes + second.eventSize;
+  // A statement about accounts is a transaction of its own.
+  if (secondEnd < events.length) return withoutHistograms(payload, gtidBytes, secondEnd);
+  if (events.length > accountBytesMax) return payload;
   const gtid = decodeEvent(events.subarray(0, gtidBytes));
   const query = decodeEvent(events.subarray(gtidBytes));
   if (gtid.body.kind !== 'gtid' || query.body.kind !== 'query') return payload;
@@ -43,7 +48,22 @@ export function forOtherServers(payload: EntryPayload, internalUser: string): En
   });
   if (adapted === statement) return payload;
   const body = { ...query.body, statement: Buffer.from(adapted, 'latin1') };
-  return withStatement(payload, gtid, encodeEvent({ ...query, body }));
+  return withEvents(payload, gtid, encodeEvent({ ...query, body }));
+}
+
+/** A node changes no other table in such a transaction, so only BEGIN and its commit remain. */
+function withoutHistograms(payload: EntryPayload, beginAt: number, rowsAt: number): EntryPayload {
+  const { events } = payload;
+  const endOf = (at: number): number => at + decodeEventHeader(events, at).eventSize;
+  let at = rowsAt;
+  if (decodeEventHeader(events, at).type === EventType.rowsQuery) at = endOf(at);
+  if (decodeEventHeader(events, at).type !== EventType.tableMap) return payload;
+  const body = Buffer.from(events.subarray(at + eventHeaderBytes, endOf(at)));
+  const { schema, name } = mappedName(body);
+  if (schema !== 'mysql' || name !== 'binraft_histograms') return payload;
+  while (endOf(at) < events.length) at = endOf(at);
+  const kept = concatBytes([events.subarray(beginAt, rowsAt), events.subarray(at)]);
+  return withEvents(payload, decodeEvent(events.subarray(0, beginAt)), kept);
 }
 
 /** `version` is that of the server that logged the statement: 80030 for 8.0.30. */
@@ -65,17 +85,17 @@ export function adaptStatement(
  * The GTID event tells the length of the whole transaction, its own included, in a number of
  * variable length.
  */
-function withStatement(
+function withEvents(
   payload: EntryPayload,
   gtid: BinlogEvent,
-  statementEvent: Uint8Array,
+  laterEvents: Uint8Array,
 ): EntryPayload {
   let gtidEvent = encodeEvent(gtid);
   for (let pass = 0; pass < 2; pass += 1) {
-    const transactionLength = BigInt(gtidEvent.length + statementEvent.length);
+    const transactionLength = BigInt(gtidEvent.length + laterEvents.length);
     const body = gtid.body.kind === 'gtid' ? { ...gtid.body, transactionLength } : gtid.body;
     gtidEvent = encodeEvent({ ...gtid, body });
   }
-  const events = concatBytes([gtidEvent, statementEvent]);
+  const events = concatBytes([gtidEvent, laterEvents]);
   return { ...payload, events, transactionBytes: BigInt(events.length) };
 }
