@@ -237,10 +237,7 @@ export class SessionTable implements SessionHost {
         this.#rounds.releaseConfirmed();
         break;
       case 'view':
-        this.#view = message.view;
-        this.#probeWith(message.view.probeQuorum);
-        this.links?.follow(message.view);
-        this.#forEach((session) => session.reconsider());
+        this.#follow(message.view);
         break;
       case 'gate-changed':
         if (this.gate.epoch('gate') === 0) this.#rounds.clear();
@@ -394,6 +391,13 @@ export class SessionTable implements SessionHost {
     const round = this.gate.nextRound;
     this.#probes.request(this.isCrowded);
     return round;
+  }
+
+  #follow(view: ProxyView): void {
+    this.#view = view;
+    this.#probeWith(view.probeQuorum);
+    this.links?.follow(view);
+    this.#forEach((session) => session.reconsider());
   }
 
   #probeWith(quorum: ProbeQuorum | undefined): void {

@@ -1,5 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parseDocument } from 'yaml';
 import { answerOf, askNode } from '../../tools/client/admin-client.ts';
@@ -55,11 +56,11 @@ async function readHotRows(port: number): Promise<void> {
 
 async function pagesInMemory(id: string): Promise<number> {
   await using root = await connectRoot(cluster.node(id));
-  const [[{ pages }]] = (await root.query(
+  const [[row]] = await root.query<RowDataPacket[]>(
     `SELECT COUNT(*) AS pages FROM information_schema.INNODB_BUFFER_PAGE WHERE SPACE =
        (SELECT SPACE FROM information_schema.INNODB_TABLESPACES WHERE NAME = 'warm/t')`,
-  )) as never;
-  return pages;
+  );
+  return row?.['pages'];
 }
 
 /** Restarts a replica with an empty buffer pool and these settings, and returns its id. */

@@ -93,7 +93,7 @@ async function samplesOf(client: Connection, work: () => Promise<unknown>) {
 
 /** The queries that a server runs during `work`, with the values of their parameters. */
 async function loggedOn(connection: Connection, work: () => Promise<unknown>) {
-  const [[{ since }]] = (await connection.query('SELECT NOW(6) + 0 AS since')) as never;
+  const since = await scalarOf(connection, 'SELECT NOW(6) + 0');
   await connection.query("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = ON");
   await work();
   await connection.query('SET GLOBAL general_log = OFF');
