@@ -10,8 +10,7 @@ import { ReplicaChoice } from '../core/replica-choice.ts';
 import { SuspectStatements } from '../core/suspect-statements.ts';
 import type { Survey } from '../holdings-service.ts';
 import { confirmingOf, type PortName, type ProxyLimits } from '../options.ts';
-import type { ProbeQuorum, ProxyView, SessionList } from '../proxy-api.ts';
-import { sessionsToList } from '../session-lists.ts';
+import type { ProbeQuorum, ProxyView } from '../proxy-api.ts';
 import { SharedGate } from '../shared-gate.ts';
 import { SharedMovedIds } from '../shared-moved-ids.ts';
 import { SharedTimings } from '../shared-timings.ts';
@@ -30,6 +29,7 @@ import { RoundQueue, type RoundWaiter } from './round-queue.ts';
 import { Session } from './session.ts';
 import type { Arrival, SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
+import { blockingSessions, SessionListing } from './session-listing.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
 import { TermProbes } from './term-probes.ts';
 import { UnfinishedLogins } from './unfinished-logins.ts';
@@ -38,8 +38,6 @@ import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts'
 
 /** The interval at which time-outs are checked. */
 export const sweepMs = 100;
-/** The maximum number of sessions that a worker reports as blocking a switchover. */
-const blockingMax = 20;
 /**
  * While the primary runs this many commands, a further command requests its round only when its
  * response arrives, so that one round serves many (proxy/DESIGN.md).
@@ -72,7 +70,7 @@ export class SessionTable implements SessionHost {
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();
-  readonly #sinceMs = new WeakMap<Session, number>();
+  readonly #listing = new SessionListing();
   readonly #unfinished = new UnfinishedLogins();
   /** The TLS links to and from other nodes; null if nodes forward without TLS. */
   readonly links: NodeLinks | null;
@@ -204,7 +202,7 @@ export class SessionTable implements SessionHost {
     });
     this.#sessions.add(session);
     if (arrival.hasCapacityFor === undefined) this.#unfinished.add(session, arrival, this.#nowMs);
-    this.#sinceMs.set(session, this.#nowMs);
+    this.#listing.began(session, this.#nowMs);
     if (arrival.port === 'readOnly') this.#replicas.countSession();
     if (arrival.port === 'forwardReadWrite') this.#lost.add(session, arrival.socket);
     session.attach();
@@ -254,7 +252,7 @@ export class SessionTable implements SessionHost {
         this.#reportBlocking();
         break;
       case 'list-sessions':
-        this.#post({ kind: 'sessions', list: this.#list() });
+        this.#post({ kind: 'sessions', list: this.#listing.list(this.#sessions, this.#nowMs) });
         break;
       case 'barrier':
         this.#post(message);
@@ -466,22 +464,11 @@ export class SessionTable implements SessionHost {
     for (const session of [...this.#sessions]) callback(session);
   }
 
-  #list(): SessionList {
-    const sessions = [...this.#sessions].flatMap((session) => {
-      const { listed } = session;
-      const sinceMs = this.#sinceMs.get(session) ?? this.#nowMs;
-      return listed === null ? [] : [{ ...listed, ageMs: Math.round(this.#nowMs - sinceMs) }];
-    });
-    return { sessions: sessionsToList(sessions), total: sessions.length };
-  }
-
   #reportBlocking(): void {
     // The transfer is given up, so a transaction that ends now must not close idle sessions.
     this.#mustReportQuiet = false;
     this.#isHandingOver = false;
-    const busy = [...this.#sessions].filter((session) => session.isBusyOnPrimary);
-    const sessions = busy.slice(0, blockingMax).map((session) => session.describe());
-    this.#post({ kind: 'blocking', sessions });
+    this.#post({ kind: 'blocking', sessions: blockingSessions(this.#sessions) });
   }
 
   #endHold(isHandedOver: boolean): void {

@@ -54,7 +54,7 @@ export function forOtherServers(payload: EntryPayload, internalUser: string): En
 /** A node changes no other table in such a transaction, so only BEGIN and its commit remain. */
 function withoutHistograms(payload: EntryPayload, beginAt: number, rowsAt: number): EntryPayload {
   const { events } = payload;
-  const endOf = (at: number): number => at + decodeEventHeader(events, at).eventSize;
+  const endOf = (start: number): number => start + decodeEventHeader(events, start).eventSize;
   let at = rowsAt;
   if (decodeEventHeader(events, at).type === EventType.rowsQuery) at = endOf(at);
   if (decodeEventHeader(events, at).type !== EventType.tableMap) return payload;
