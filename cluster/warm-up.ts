@@ -25,7 +25,7 @@ const pauseMs = 200;
 /** A replica that lags for longer is busy with the load, and not with its warming. */
 const lagMsMax = 5000;
 
-/** The replica to which a switchover would go now; null if there is none, or if it does not warm. */
+/** The replica to which a switchover would go now; null unless it is one that is warmed. */
 export function nodeToWarm(cluster: ClusterStatus, target: string | null): NodeStatus | null {
   const all = reachedOf(cluster);
   const self = all.find(({ mysql }) => mysql.role === 'primary')?.node;

@@ -113,9 +113,11 @@ export class NodeParts {
     const serverIdentity = world.makeServerIdentity?.();
     const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
     const keys = { secrets: certificates, identity: serverIdentity?.pem ?? null, addressKey };
-    this.server = world.createServer(
-      serverOptions(config, { ...keys, installation, clock, logger, formats: storage.formats }),
-    );
+    const sessions = config.mysql.warmReplicas ? world.createWarmingSessions?.() : undefined;
+    this.server = world.createServer({
+      ...serverOptions(config, { ...keys, installation, clock, logger, formats: storage.formats }),
+      earlySessions: sessions,
+    });
     this.proxy = this.#buildProxy({ serverTrust: serverIdentity?.trust ?? null, addressKey });
     raft.onChange((status) => this.proxy.followRaft(status));
     this.#gate = this.#buildGate();
@@ -147,8 +149,8 @@ export class NodeParts {
     );
     this.#disk = buildDiskSpaceWatch(shell, world);
     this.#space = buildSpace(foundation, this, () => this.#connect());
-    const connect = (): SqlConnection => this.#connect();
-    this.warming = buildWarming(foundation, this, { space: this.#space, connect });
+    const own = { raft, space: this.#space, connect: () => this.#connect() };
+    this.warming = sessions ? buildWarming(shell, { ...this, ...own, sessions }) : null;
     this.#move = this.#buildMoveWatch();
     this.#buildSnapshots();
     this.verification = this.#buildVerification();

@@ -26,6 +26,7 @@ import { SettingsManager } from '../mysql-bridge/replication/settings/settings-m
 import { SnapshotDirectory } from '../mysql-bridge/replication/snapshot/snapshot-directory.ts';
 import { SourceServer } from '../mysql-bridge/replication/source/source-server.ts';
 import { SpaceGuard } from '../mysql-bridge/replication/space/space-guard.ts';
+import { WarmingSessions } from '../mysql-bridge/replication/warming/warming-sessions.ts';
 import { systemPlatform } from '../proxy/node-proxy.ts';
 import { createRaftNode, TcpTransport } from '../raft/index.ts';
 import { readAppAccount, readDeclaration } from './config/config.ts';
@@ -89,6 +90,7 @@ export function systemWorld(clock: Clock): World {
     createRaft: createRaftNode,
     createEventManager: (parts) => together(new EventManager(parts), new HistogramManager(parts)),
     createSettingsManager: (options) => new SettingsManager(options),
+    createWarmingSessions: () => new WarmingSessions(),
     createSpaceGuard: (options) => new SpaceGuard(options),
     createServer: (options) => new MysqldProcess(options),
     makeServerIdentity,

@@ -36,6 +36,7 @@ import type {
   SourceServerOptions,
 } from '../mysql-bridge/replication/source/source-server.ts';
 import type { SpaceGuardOptions } from '../mysql-bridge/replication/space/space-guard.ts';
+import type { WarmingSessions } from '../mysql-bridge/replication/warming/warming-sessions.ts';
 import type { ProxyPlatform } from '../proxy/node-proxy.ts';
 import type { TlsIdentity } from '../proxy/options.ts';
 import type { Disk } from '../raft/core/disk.ts';
@@ -151,6 +152,8 @@ export interface World {
   readonly createEventManager?: (parts: EventManagerParts) => ScheduledEvents;
   /** Without it a server does not get the cluster-wide settings. */
   readonly createSettingsManager?: (options: SettingsManagerOptions) => { close(): void };
+  /** Without it replicas are not warmed. */
+  readonly createWarmingSessions?: () => WarmingSessions;
   /** Without it nothing keeps a statement from filling the disk. */
   readonly createSpaceGuard?: (options: SpaceGuardOptions) => { close(): void };
   /** Without it only a wrong checksum counts as damage. */

@@ -58,7 +58,6 @@ export function serverOptions(
       performanceSchema: config.mysql.statistics,
       extraOptions: extraOptions(config),
     },
-    isWarmed: config.mysql.warmReplicas,
     isLogCopied: config.mysql.logToStdout,
     mayReturnToFirstRelease: () =>
       formats?.status.current === directoryFormats.first && !formats.status.mayBeNewCluster,

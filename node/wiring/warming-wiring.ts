@@ -1,16 +1,33 @@
 import { scaledDeadline } from '../../base/deadline.ts';
 import { isOutOfService } from '../../cluster/status/rank.ts';
+import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import { writableTerm } from '../../mysql-bridge/replication/role/core/role-machine.ts';
+import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
 import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type { MySqlExit } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { MySqlExit, MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
 import { PoolWatch } from '../../mysql-bridge/replication/warming/pool-watch.ts';
 import { ReadSupplier } from '../../mysql-bridge/replication/warming/read-supplier.ts';
 import {
   ReplicaWarmer,
   type ReplicaWarmerParts,
 } from '../../mysql-bridge/replication/warming/replica-warmer.ts';
-import type { NodeFoundation, NodeParts } from '../parts.ts';
+import type { WarmingSessions } from '../../mysql-bridge/replication/warming/warming-sessions.ts';
+import type { NodeProxy } from '../../proxy/index.ts';
+import type { Raft } from '../../raft/raft-api.ts';
+import type { ControlPlane, NodeShell } from '../shell.ts';
 import type { WriteSpace } from '../write-space.ts';
+
+export interface WarmingWiring {
+  readonly bridge: Bridge;
+  readonly connect: () => SqlConnection;
+  readonly control: Pick<ControlPlane, 'link'>;
+  readonly freshness: Freshness;
+  readonly proxy: NodeProxy;
+  readonly raft: Pick<Raft, 'status'>;
+  readonly server: MySqlServer;
+  readonly sessions: WarmingSessions;
+  readonly space: WriteSpace;
+}
 
 /** Both sides of warming. The server's role decides which of them works. */
 export interface NodeWarming {
@@ -20,15 +37,9 @@ export interface NodeWarming {
 
 const askTimeoutMs = scaledDeadline(2000);
 
-/** Null if the server is not warmed. */
-export function buildWarming(
-  foundation: NodeFoundation,
-  parts: Pick<NodeParts, 'bridge' | 'control' | 'freshness' | 'proxy' | 'server'>,
-  { space, connect }: { readonly space: WriteSpace; readonly connect: () => SqlConnection },
-): NodeWarming | null {
-  const { config, clock, drain, lifetime, logger } = foundation.shell;
-  const { bridge, freshness, proxy, server } = parts;
-  if (!config.mysql.warmReplicas || server.warmingSessions === undefined) return null;
+export function buildWarming(shell: NodeShell, parts: WarmingWiring): NodeWarming {
+  const { config, clock, drain, lifetime, logger } = shell;
+  const { bridge, connect, freshness, proxy, raft, server, sessions, space } = parts;
   const pool = new PoolWatch(lifetime.own(connect()), clock);
   const supplier = new ReadSupplier({ pool, clock, sample: (rate) => proxy.sampleReads(rate) });
   let exit = Promise.withResolvers<MySqlExit>();
@@ -36,15 +47,15 @@ export function buildWarming(
   const warmer = new ReplicaWarmer({
     facts: () => ({
       isSuccessor:
-        foundation.storage.raft.status.memberKind === 'voter' &&
+        raft.status.memberKind === 'voter' &&
         config.priority > 0 &&
         !isOutOfService({ drain: drain.state }),
       lagMs: freshness.lagMs,
       isShortOfSpace: space.status.level === 'full' || space.status.level === 'nearly-full',
       hasReaders: proxy.counts().readOnlySessions > 0,
     }),
-    sessions: () => server.warmingSessions ?? [],
-    ask: askPrimary(foundation, parts),
+    sessions,
+    ask: askPrimary(shell, parts),
     killQuery: async (id) => await bridge.accountAdmin?.killQuery(id).catch(() => undefined),
     exit: () => exit.promise,
     pool,
@@ -60,11 +71,11 @@ export function buildWarming(
 }
 
 function askPrimary(
-  { shell: { config }, storage }: NodeFoundation,
-  { control }: Pick<NodeParts, 'control'>,
+  { config }: NodeShell,
+  { control, raft }: WarmingWiring,
 ): ReplicaWarmerParts['ask'] {
   return async (asked) => {
-    const { leaderId } = storage.raft.status;
+    const { leaderId } = raft.status;
     const leader = config.members.find(({ id }) => id === leaderId && id !== config.node);
     if (leader === undefined) return null;
     const request = { kind: 'reads', request: { ...asked, node: config.node } } as const;

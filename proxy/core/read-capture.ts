@@ -1,6 +1,6 @@
 import { fromLatin1, utf8 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
-import type { SampledRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
+import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import { isHarmlessRead } from './harmless-read.ts';
 import type { LoginFacts } from './login/login-machine.ts';
 import type { PreparedStatements } from './prepared-statements.ts';
@@ -8,14 +8,6 @@ import type { StatementKind } from './statement-kind.ts';
 import type { ResponseStream } from './wire/response-stream.ts';
 import type { StateChange } from './wire/state-report.ts';
 import type { Run } from './wire/wire-cutter.ts';
-
-export type CapturedRead = Omit<SampledRead, 'shape'>;
-
-/**
- * Counts a read that begins. Returns null unless a sample is due, and otherwise the function that
- * takes the read once it has succeeded.
- */
-export type SampleRead = () => ((read: CapturedRead) => void) | null;
 
 /** The limit for a statement's text, and again for its parameters. */
 const commandBytesMax = 16 * 1024;

@@ -1,5 +1,6 @@
 import { fromLatin1 } from '../../base/bytes.ts';
 import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
+import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import { asksForGtids, gtidTracking } from './guard/gtid-tracking.ts';
 import type { LoginFacts } from './login/login-machine.ts';
 import {
@@ -12,7 +13,7 @@ import { UnreportedState } from './move/unreported-state.ts';
 import type { LostCommand } from './outcome.ts';
 import { isPoolReset } from './parted-client.ts';
 import { PreparedStatements } from './prepared-statements.ts';
-import { ReadCapture, type SampleRead } from './read-capture.ts';
+import { ReadCapture } from './read-capture.ts';
 import type { CommandRecord, SessionArrival, SessionMachineOptions } from './session-types.ts';
 import { type Confirming, TransactionSteps } from './transaction-steps.ts';
 import type { ResponseStream } from './wire/response-stream.ts';

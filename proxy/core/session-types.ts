@@ -1,10 +1,10 @@
 import type { HandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
+import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import type { ClientErrorCode, KillNotice, ProxyClientError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
 import type { LoginName } from './login/login-packet.ts';
 import type { LoginVerifier } from './login/login-script.ts';
 import type { LogVerdict } from './outcome.ts';
-import type { SampleRead } from './read-capture.ts';
 import type { StatementKind } from './statement-kind.ts';
 import type { SuspectStatements } from './suspect-statements.ts';
 import type { Confirming, StepAnswer } from './transaction-steps.ts';

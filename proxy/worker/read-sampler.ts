@@ -1,11 +1,12 @@
 import { latin1, utf8 } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import {
+  type CapturedRead,
   type ReadSamples,
   readMsMax,
   type SampledRead,
+  type SampleRead,
 } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
-import type { CapturedRead, SampleRead } from '../core/read-capture.ts';
 import { statementDigest } from '../core/statement-digest.ts';
 import type { SuspectStatements } from '../core/suspect-statements.ts';
 

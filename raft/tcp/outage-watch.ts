@@ -1,11 +1,12 @@
 import type { Clock } from '../../base/clock.ts';
+import { scaledDeadline } from '../../base/deadline.ts';
 import type { PortAnswer } from '../../base/dial-port.ts';
 
 /** TCP repeats a lost packet after 200 ms, which mends anything shorter than this. */
 const silenceMsMin = 400;
 const probeEveryMs = 200;
 /** A probe ends before TCP would repeat its packet, so that it tests one moment only. */
-const probeTimeoutMs = 900;
+const probeTimeoutMs = scaledDeadline(900);
 /** About as long as a leader waits for its majority. */
 const probesMax = 75;
 

@@ -12,6 +12,7 @@ import {
   ReplicaWarmer,
 } from '../../mysql-bridge/replication/warming/replica-warmer.ts';
 import { runRound } from '../../mysql-bridge/replication/warming/warming-round.ts';
+import { WarmingSessions } from '../../mysql-bridge/replication/warming/warming-sessions.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { kill } from '../support/processes.ts';
@@ -36,6 +37,7 @@ const schema = `
     BEGIN DO GET_LOCK('held', 0); LOOP DO SLEEP(0.01); END LOOP; RETURN 1; END;
   CREATE VIEW staying AS SELECT stays() AS one FROM t`;
 
+const warming = new WarmingSessions();
 let primary: TestMySql;
 let replica: TestMySql;
 let proxy: TestProxy;
@@ -48,7 +50,7 @@ beforeAll(async () => {
   proxy = await startProxy({ workers: 1, onReads: ({ reads }) => samples.push(...reads) });
   serve(proxy, primary);
   proxy.proxy.sampleReads(5000);
-  replica = await startTestMySql({ serverId: 2, isWarmed: true });
+  replica = await startTestMySql({ serverId: 2, earlySessions: warming });
   root = await replica.connect();
   await root.query(`SET GLOBAL super_read_only = OFF, SESSION sql_log_bin = OFF; ${schema}`);
   await root.query(
@@ -68,7 +70,7 @@ function readOf(sql: string, shape = 1): SampledRead {
 
 function repeat(reads: readonly SampledRead[]) {
   return runRound(reads, {
-    sessions: replica.server.warmingSessions.slice(0, 1),
+    sessions: warming.all.slice(0, 1),
     mayGoOn: () => true,
     killQuery: async (id) => void (await root.query(`KILL QUERY ${id}`)),
     clock,
@@ -161,7 +163,7 @@ test('only reads that have succeeded quickly, alone and without locks are sample
 });
 
 test('the warming sessions leave no account, no transaction and no writable server', async () => {
-  expect(replica.server.warmingSessions).toHaveLength(4);
+  expect(warming.all).toHaveLength(4);
   const hosts = "SELECT GROUP_CONCAT(Host ORDER BY Host) FROM mysql.user WHERE User = 'binraft'";
   expect(await scalarOf(root, hosts)).toBe('127.0.0.1,localhost');
   expect(await scalarOf(root, 'SELECT @@GLOBAL.gtid_executed')).toBe('');
@@ -169,7 +171,7 @@ test('the warming sessions leave no account, no transaction and no writable serv
 
 test('an administrator cannot end a warming session, and sees no query in it afterwards', async () => {
   await repeat([readOf('SELECT * FROM t')]);
-  const id = replica.server.warmingSessions[0]?.ids.connectionId;
+  const id = warming.all[0]?.ids.connectionId;
   const socketPath = replica.server.socketPath;
   const administrator = await createConnection({ socketPath, user: 'administrator' });
   onTestFinished(() => administrator.destroy());
@@ -253,7 +255,7 @@ function startWarmer(reads: readonly SampledRead[], facts: Partial<ReplicaFacts>
       hasReaders: false,
       ...facts,
     }),
-    sessions: () => replica.server.warmingSessions,
+    sessions: warming,
     ask: async (request) => ({ ...take('n2', request), missesPerSecond: 0 }),
     killQuery: () => Promise.resolve(),
     exit: () => exit.promise,
@@ -275,14 +277,14 @@ test.each([
   [{ lagMs: null }, 'replication comes first'],
   [{ isShortOfSpace: true }, 'its disk is nearly full'],
 ])('a replica with %o repeats nothing, even in a hurry', async (facts, heldBackBy) => {
-  using warming = startWarmer([readOf('SELECT * FROM t')], facts);
-  expect(await warming.warmer.hurry()).toEqual({ percent: null, isWarm: false, heldBackBy });
+  using started = startWarmer([readOf('SELECT * FROM t')], facts);
+  expect(await started.warmer.hurry()).toEqual({ percent: null, isWarm: false, heldBackBy });
 });
 
 test('a replica that would not take over warms only for a switchover', async () => {
-  using warming = startWarmer([readOf('SELECT * FROM big WHERE id = 100')], { isSuccessor: false });
-  expect(warming.warmer.status).toMatchObject({ heldBackBy: 'it would not take over' });
-  expect(await warming.warmer.hurry()).toMatchObject({ percent: 100, isWarm: true });
+  using started = startWarmer([readOf('SELECT * FROM big WHERE id = 100')], { isSuccessor: false });
+  expect(started.warmer.status).toMatchObject({ heldBackBy: 'it would not take over' });
+  expect(await started.warmer.hurry()).toMatchObject({ percent: 100, isWarm: true });
 });
 
 test.each([
@@ -291,16 +293,16 @@ test.each([
 ] as const)(
   'after a %s during a read, another replica gets the shapes %j',
   async (signal, left) => {
-    using warming = startWarmer([readOf('SELECT * FROM t', 1), readOf('SELECT * FROM staying', 2)]);
+    using started = startWarmer([readOf('SELECT * FROM t', 1), readOf('SELECT * FROM staying', 2)]);
     await eventually(
       async () => (await scalarOf(root, "SELECT IS_FREE_LOCK('held')")) === 0 || null,
       'the read runs',
     );
-    expect(warming.take('n3')).toMatchObject({ isBusy: true, reads: [] });
+    expect(started.take('n3')).toMatchObject({ isBusy: true, reads: [] });
 
     kill(replica.server.pid ?? 0, signal);
     const { reads } = await eventually(() => {
-      const delivery = warming.take('n3');
+      const delivery = started.take('n3');
       return Promise.resolve(delivery.isBusy ? null : delivery);
     }, "it is the other replica's turn");
 

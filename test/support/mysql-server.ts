@@ -21,6 +21,7 @@ import type {
   InternalAccount,
   MySqlInstallation,
 } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { EarlySessions } from '../../mysql-bridge/replication/server/options/mysqld-options.ts';
 import { MysqldProcess } from '../../mysql-bridge/replication/server/process/mysqld-process.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import { makeServerIdentity, type ServerIdentity } from '../../node/identity/server-identity.ts';
@@ -36,8 +37,7 @@ export interface TestMySqlOptions {
   readonly serverId?: number;
   readonly tuning?: Partial<ServerTuning>;
   readonly logger?: Logger;
-  /** Each start opens the sessions for warming. */
-  readonly isWarmed?: boolean;
+  readonly earlySessions?: EarlySessions;
   /** False: prepared but not started. */
   readonly isStarted?: boolean;
   /** The parent of the server's directory. The default is the temporary directory. */
@@ -187,7 +187,7 @@ async function newServer(
       // Tests read a binlog afterwards. A node's dump is attached all the time, and protects it.
       extraOptions: { binlog_expire_logs_seconds: '600', ...options.tuning?.extraOptions },
     },
-    isWarmed: options.isWarmed ?? false,
+    earlySessions: options.earlySessions,
     startTimeoutMs: 600_000,
     clock,
     logger: options.logger ?? silentLogger,

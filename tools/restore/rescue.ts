@@ -64,7 +64,7 @@ export async function runRescue(
   terminal.line(
     `MySQL: ${installation.version}\nServer options: ${shared} (from ${shortPath(configFile)}). A cluster that imports this data needs the same.`,
   );
-  const server = new MysqldProcess({ ...options, isWarmed: false, startTimeoutMs: stallMs });
+  const server = new MysqldProcess({ ...options, startTimeoutMs: stallMs });
   await server.prepare();
   if (formatOf(dataDirectory) > directoryFormats.first) await cutBinlog(dataDirectory, terminal);
   const ended = Promise.withResolvers<void>();

@@ -19,6 +19,14 @@ export interface SampledRead {
   readonly parameters: string | null;
 }
 
+export type CapturedRead = Omit<SampledRead, 'shape'>;
+
+/**
+ * Counts a read that begins. Returns null unless a sample is due, and otherwise the function that
+ * takes the read once it has succeeded.
+ */
+export type SampleRead = () => ((read: CapturedRead) => void) | null;
+
 /** The primary's proxy samples no slower read, and a replica gives a read no more time. */
 export const readMsMax: number = scaledDeadline(250);
 

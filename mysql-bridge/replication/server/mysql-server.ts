@@ -1,6 +1,5 @@
 import type { MySqlExit } from '../role/core/role-servers.ts';
 import type { RebuildCause } from '../role/core/role-types.ts';
-import type { WarmingSession } from '../warming/warming-session.ts';
 import type { SnapshotCopy } from './copy/snapshot-files.ts';
 import type { ProcessActivity } from './process/activity-meter.ts';
 
@@ -63,8 +62,6 @@ export interface MySqlServer {
   readonly activity?: ServerActivity | null;
   /** A value that changes while the process works. See `ProgressDeadline`. */
   readonly progress?: number | null;
-  /** The sessions that the running server has for warming. A simulated server is not warmed. */
-  readonly warmingSessions?: readonly WarmingSession[];
   /** The Unix socket for the node's ordinary connections. */
   readonly socketPath: string;
   /** Loopback port that the proxy's sessions use. */

@@ -3,13 +3,13 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
 import type { MySqlExit } from '../server/mysql-server.ts';
-import { type Pace, paces, type RoundCost, readsForRound, restAfter } from './core/pace.ts';
+import { paces, type RoundCost, readsForRound, restAfter, type WarmingPace } from './core/pace.ts';
 import type { ReadRequest } from './core/read-stock.ts';
 import { heldBackByLag, WarmthMeter, type WarmthStatus } from './core/warmth.ts';
 import type { PoolWatch } from './pool-watch.ts';
 import type { ReadAnswer } from './read-supplier.ts';
 import { type RoundOptions, runRound } from './warming-round.ts';
-import type { WarmingSession } from './warming-session.ts';
+import type { WarmingSessions } from './warming-sessions.ts';
 
 /** What the node knows about its replica at this moment. */
 export interface ReplicaFacts {
@@ -23,7 +23,7 @@ export interface ReplicaFacts {
 
 export interface ReplicaWarmerParts extends Pick<RoundOptions, 'killQuery'> {
   readonly facts: () => ReplicaFacts;
-  readonly sessions: () => readonly WarmingSession[];
+  readonly sessions: Pick<WarmingSessions, 'all'>;
   /** Returns null if no primary answers, or if it takes no samples. Never rejects. */
   readonly ask: (request: Omit<ReadRequest, 'node'>) => Promise<ReadAnswer | null>;
   readonly pool: PoolWatch;
@@ -141,7 +141,7 @@ export class ReplicaWarmer {
     const untilMs = clock.monotonicMs() + pace.roundMs;
     const result = await runRound(supply.reads, {
       ...this.#parts,
-      sessions: this.#openSessions().slice(0, pace.sessions),
+      sessions: this.#parts.sessions.all.slice(0, pace.sessions),
       mayGoOn: () =>
         this.#run === run &&
         clock.monotonicMs() < untilMs &&
@@ -159,7 +159,7 @@ export class ReplicaWarmer {
 
   async #ask(
     run: ReplicaRun,
-    { count, pace }: { readonly count: number; readonly pace: Pace },
+    { count, pace }: { readonly count: number; readonly pace: WarmingPace },
   ): Promise<ReadAnswer | null> {
     const isWorking = this.#obstacle() === null;
     const perSecond =
@@ -192,7 +192,7 @@ export class ReplicaWarmer {
     return this.#parts.clock.monotonicMs() < this.#urgentUntilMs;
   }
 
-  #paceOf(run: ReplicaRun): Pace {
+  #paceOf(run: ReplicaRun): WarmingPace {
     if (this.#isUrgent) return paces.urgent;
     return this.#isFilled(run) || this.#yieldsToReaders() ? paces.keeping : paces.filling;
   }
@@ -211,13 +211,10 @@ export class ReplicaWarmer {
   /** Why no read may be repeated now. */
   #obstacle(): string | null {
     const { isShortOfSpace, isSuccessor, lagMs } = this.#parts.facts();
-    if (this.#openSessions().length === 0) return 'it has no session for that until MySQL restarts';
+    if (this.#parts.sessions.all.length === 0)
+      return 'it has no session for that until MySQL restarts';
     if (!isSuccessor && !this.#isUrgent) return 'it would not take over';
     if (isShortOfSpace) return 'its disk is nearly full';
     return lagMs === null || lagMs > lagMsMax ? heldBackByLag : null;
-  }
-
-  #openSessions(): readonly WarmingSession[] {
-    return this.#parts.sessions().filter(({ isOpen }) => isOpen);
   }
 }

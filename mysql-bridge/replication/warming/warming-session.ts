@@ -33,7 +33,7 @@ export interface SessionIds {
   readonly threadId: string;
 }
 
-/** A session that repeats the primary's reads. Its methods reject only if its connection is lost. */
+/** Repeats the primary's reads. Its methods reject only if its connection is lost. */
 export class WarmingSession {
   readonly ids: SessionIds;
   readonly #connection: DiscardingConnection;

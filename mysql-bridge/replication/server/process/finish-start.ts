@@ -30,6 +30,7 @@ export async function finishStart(connection: SqlConnection, server: StartedServ
   await configureComponents(connection, server);
   await limitRows(connection, server);
   if (addressKey !== undefined) await verifyClientAddresses(connection, { addressKey, port });
+  await server.earlySessions?.open(connection, server);
 }
 
 async function configureComponents(

@@ -4,8 +4,6 @@ import { join } from 'node:path';
 import { assert } from '../../../../base/assert.ts';
 import { messageOf } from '../../../../base/errors.ts';
 import { ProgressDeadline, whileProgressing } from '../../../../base/progress-deadline.ts';
-import { openWarmingSessions } from '../../warming/open-sessions.ts';
-import type { WarmingSession } from '../../warming/warming-session.ts';
 import { classifyAccount, writeAccountMark } from '../accounts/account-mark.ts';
 import { repairAccounts } from '../accounts/account-repair.ts';
 import { serverConfig } from '../config/server-config.ts';
@@ -128,10 +126,6 @@ export class MysqldProcess implements MySqlServer {
 
   get progress(): number | null {
     return this.#run?.phase?.meter.progress ?? null;
-  }
-
-  get warmingSessions(): readonly WarmingSession[] {
-    return this.#run?.warmingSessions ?? [];
   }
 
   async prepare(): Promise<void> {
@@ -391,7 +385,6 @@ export class MysqldProcess implements MySqlServer {
         finishLogCopy: this.#options.isLogCopied ? copyErrorLog(logEnd, this.#options) : null,
         stopCrashPolls: null,
         phase: null,
-        warmingSessions: [],
         exited,
         isEndWanted: false,
         isSudden: false,
@@ -438,8 +431,7 @@ export class MysqldProcess implements MySqlServer {
     const { pid } = run.child;
     run.isSudden ||= !run.isEndWanted && pid !== undefined && isEnding(pid);
     run.isEndWanted = true;
-    // Open sessions would delay a shutdown.
-    for (const session of run.warmingSessions) session.close();
+    this.#options.earlySessions?.close();
     run.child.kill(signal);
     return run;
   }
@@ -463,12 +455,7 @@ export class MysqldProcess implements MySqlServer {
       while (!deadline.hasPassed) {
         if (run.isOver) throw startFailureOf(await run.exited.promise, this.#options);
         problem = await this.#probe.problemOf(connection);
-        if (problem === null) {
-          await finishStart(connection, started);
-          if (started.isWarmed)
-            run.warmingSessions = await openWarmingSessions(connection, started);
-          return;
-        }
+        if (problem === null) return await finishStart(connection, started);
         await clock.delay(readyPollMs);
         deadline.observe(this.progress);
       }
@@ -491,7 +478,6 @@ interface Run {
   stopCrashPolls: (() => void) | null;
   /** Null once the process was killed. */
   phase: { readonly name: ServerActivity['phase']; readonly meter: ActivityMeter } | null;
-  warmingSessions: readonly WarmingSession[];
   isEndWanted: boolean;
   /** The process began to exit before it was told to. */
   isSudden: boolean;

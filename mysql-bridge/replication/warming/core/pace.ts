@@ -1,7 +1,7 @@
 import { stockLimits } from './read-stock.ts';
 
 /** How hard a replica works on warming. It repeats reads in rounds, and rests between them. */
-export interface Pace {
+export interface WarmingPace {
   readonly sessions: number;
   readonly readsPerSecondMax: number;
   /** The share of one processor that MySQL and the node may use together. */
@@ -11,7 +11,7 @@ export interface Pace {
   readonly roundMs: number;
 }
 
-export const paces: Readonly<Record<'keeping' | 'filling' | 'urgent', Pace>> = {
+export const paces: Readonly<Record<'keeping' | 'filling' | 'urgent', WarmingPace>> = {
   /** Enough to measure the warmth, and to follow slow changes of the load. */
   keeping: {
     sessions: 1,
@@ -49,7 +49,7 @@ const nodeMsPerRead = 0.15;
 const firstRoundReads = 20;
 
 /** How many reads the next round can finish within its limits, judging by the previous one. */
-export function readsForRound(pace: Pace, previous: RoundCost | null): number {
+export function readsForRound(pace: WarmingPace, previous: RoundCost | null): number {
   if (previous === null || previous.reads === 0) return firstRoundReads;
   const { reads, elapsedMs } = previous;
   const limits = [
@@ -61,7 +61,7 @@ export function readsForRound(pace: Pace, previous: RoundCost | null): number {
 }
 
 /** The rest that keeps the budget, also if the round was far more expensive than expected. */
-export function restAfter(pace: Pace, cost: RoundCost): number {
+export function restAfter(pace: WarmingPace, cost: RoundCost): number {
   const periodMs = Math.max(pace.periodMs, processorMsOf(cost) / pace.processorShare);
   return Math.max(0, periodMs - cost.elapsedMs);
 }

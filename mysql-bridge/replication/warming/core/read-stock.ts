@@ -29,7 +29,7 @@ export const stockLimits = {
   readsMax: 20_000,
   bytesMax: 8 * 1024 * 1024,
   ageMsMax: 60 * 60_000,
-  /** A server may crash just after it has answered, so a sample waits until the primary lives on. */
+  /** A server may crash just after it has answered, so a sample waits this long. */
   quarantineMs: 1000,
   /** A replica that is silent this long has lost its node, for which no read is to blame. */
   turnMsMax: 15_000,

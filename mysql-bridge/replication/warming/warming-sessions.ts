@@ -9,6 +9,7 @@ import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
 import { textOf } from '../server/control/server-facts.ts';
 import type { InternalAccount } from '../server/mysql-server.ts';
+import type { EarlySessions } from '../server/options/mysqld-options.ts';
 import { paces } from './core/pace.ts';
 import { DiscardingConnection } from './discarding-connection.ts';
 import { WarmingSession } from './warming-session.ts';
@@ -29,12 +30,29 @@ const localAddress = '127.0.0.2';
 const privileges = 'SELECT, SERVICE_CONNECTION_ADMIN, CONNECTION_ADMIN, SYSTEM_USER';
 const timeoutMs = scaledDeadline(30_000);
 
+/** The sessions that the running server has for warming. */
+export class WarmingSessions implements EarlySessions {
+  #sessions: readonly WarmingSession[] = [];
+
+  get all(): readonly WarmingSession[] {
+    return this.#sessions.filter(({ isOpen }) => isOpen);
+  }
+
+  async open(control: SqlConnection, server: StartedServer): Promise<void> {
+    this.#sessions = await openWarmingSessions(control, server);
+  }
+
+  close(): void {
+    for (const session of this.#sessions) session.close();
+  }
+}
+
 /**
  * Opens sessions that can only read, on a server that has just started and has no client yet. Their
  * account is dropped at once, and MySQL leaves open sessions their privileges. Returns none if the
  * server refuses a step. If this rejects, the server must be killed.
  */
-export async function openWarmingSessions(
+async function openWarmingSessions(
   control: SqlConnection,
   server: StartedServer,
 ): Promise<readonly WarmingSession[]> {
