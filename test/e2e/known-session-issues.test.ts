@@ -95,6 +95,10 @@ describe('a session with SESSION_VARIABLES_ADMIN that its pool resets before a s
       await using root = await connectRoot(cluster.node((await cluster.leader()).node));
       await root.query('GRANT SESSION_VARIABLES_ADMIN ON *.* TO clerk');
     }
+    // Behind this many idle sessions, a move begins only after the former primary has the settings
+    // of a replica.
+    await using crowd = new AsyncDisposableStack();
+    for (let count = 0; count < 800; count += 1) crowd.use(await logIn('clerk', 'p'));
     await using session = await logIn('clerk', 'p');
     expect(await firstValue(session, 'SELECT @@innodb_strict_mode')).toBe(1);
     await session.reset();
