@@ -128,7 +128,11 @@ test('a switchover first warms a cold target, from the samples that the primary 
   expect((await cluster.nodeStatus(id)).warmth?.heldBackBy).toBe('it would not take over');
   expect(await pagesInMemory(id)).toBeLessThan(0.1 * hotPages);
 
-  expect(await binraft('transfer', id)).toContain(`handed over to ${id}`);
+  const earlierLog = cluster.logOf(id);
 
+  // A node of priority 0 passes the role on at once, so the report may name a third node.
+  expect(await binraft('transfer', id)).toContain('handed over to');
+
+  expect(cluster.logOf(id).slice(earlierLog.length)).toContain('"role":"leader"');
   expect(await pagesInMemory(id)).toBeGreaterThan(0.9 * hotPages);
 });

@@ -123,11 +123,14 @@ test('a lock is lasting only if it outlives its statement and its transaction', 
     const answer = session.query(sql).catch(() => undefined);
     const waits = async () => {
       const [rows] = await root.query(
-        `SELECT state FROM information_schema.processlist WHERE id = ${session.threadId}`,
+        `SELECT command, state FROM information_schema.processlist WHERE id = ${session.threadId}`,
       );
-      return /User lock|semi-sync ACK|handler commit/.exec(JSON.stringify(rows));
+      const state = kind === 'lasting' ? /Sleep/ : /User lock|semi-sync ACK|handler commit/;
+      return state.exec(JSON.stringify(rows));
     };
-    await (kind === 'lasting' ? answer : eventually(waits, `${sql} waits`));
+    // MySQL sends its answer a moment before it marks the session as idle.
+    if (kind === 'lasting') await answer;
+    await eventually(waits, `the session of ${sql} waits`);
 
     expect((await server?.locks())?.get(session.threadId), sql).toBe(kind);
   }
