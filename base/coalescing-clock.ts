@@ -1,7 +1,6 @@
 import { after, type Clock } from './clock.ts';
+import { beatMs } from './scheduler.ts';
 
-/** The default tick of Raft, for which a node wakes up anyway. */
-const beatMs = 25;
 /** Shorter delays are part of some work in progress, which must not become slower. */
 const sharedDelayMsMin = 200;
 const sharedMsMax = 2000;

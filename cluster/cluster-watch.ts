@@ -1,3 +1,4 @@
+import { backgroundTasks } from '../base/background-tasks.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../base/failing-checks.ts';
@@ -9,8 +10,8 @@ import { type ClusterSummary, summarize } from './status/cluster-summary.ts';
 import { type ClusterStatus, type WritesSeen, withoutRelays } from './status/node-status.ts';
 import type { ProblemCode } from './status/problems.ts';
 
-const pauseMs = 5000;
-const pauseWithoutWritesMs = 1000;
+/** The watch keeps its own loop, because its subscribers may ask for other periods. */
+const { everyMs: pauseWithoutWritesMs, restMs: pauseMs = 0 } = backgroundTasks.cluster;
 /** An election that succeeds takes less. Polls in its middle would only slow it down. */
 const electionMs = 200;
 /** MySQL's error messages end at 512 bytes. */

@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import type { Logger } from '../base/logger.ts';
+import { schedule } from '../base/scheduler.ts';
 import { withinDeadline } from '../base/within-deadline.ts';
 import type { MySqlServer } from '../mysql-bridge/replication/server/mysql-server.ts';
 import type { NodeProxy } from '../proxy/index.ts';
@@ -22,7 +23,6 @@ const gatherMs = 5;
 /** A disk that hangs must not hide the suspects from the next leader. */
 const reportMsMax = scaledDeadline(100);
 const cutsMax = 10_000;
-const expiryMs = 10_000;
 
 interface CutStatement {
   readonly digest: string;
@@ -70,13 +70,12 @@ export class StatementWatch {
 
   constructor(options: StatementWatchOptions) {
     this.#options = options;
-    this.#stops = [
-      options.server.onCrash(() => void this.#serverDied()),
-      // Refusals expire without any event.
-      options.clock.every(expiryMs, () => {
+    const expiry = schedule(options, 'refusedStatements', {
+      run: () => {
         if (this.#deadly.all.length > 0 || !this.#writers.isEmpty) this.#merge([]);
-      }),
-    ];
+      },
+    });
+    this.#stops = [options.server.onCrash(() => void this.#serverDied()), () => void expiry.stop()];
   }
 
   /** The statements that are refused now. */

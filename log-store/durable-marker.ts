@@ -4,6 +4,7 @@ import { ByteWriter } from '../base/bytes.ts';
 import type { Clock } from '../base/clock.ts';
 import { replaceFile } from '../base/durable-files.ts';
 import { codeOf } from '../base/errors.ts';
+import { type ScheduledTask, schedule } from '../base/scheduler.ts';
 import type { Done } from './accepted-log.ts';
 import { logStoreCorrupt } from './errors.ts';
 import {
@@ -19,7 +20,6 @@ import {
  */
 const slotDistance = 4096;
 const slotCount = 2;
-const syncIntervalMs = 1000;
 
 /**
  * Records, outside LevelDB and the segments, which batch was last reported durable. Recovery takes
@@ -29,14 +29,13 @@ const syncIntervalMs = 1000;
  *
  * This high-water mark is written after the batch is synced and before it is acknowledged, but is
  * itself synced only in the background. After `kill -9` it is exact, and after a power loss it is
- * at most `syncIntervalMs` old. It is never ahead of the durable log.
+ * at most a second old. It is never ahead of the durable log.
  */
 export class DurableMarker {
   readonly #file: FileHandle;
   readonly #encoded = new Uint8Array(new ArrayBuffer(durableMarkLength));
   #isDirty = false;
-  #syncing: Promise<void> | null = null;
-  #stopTimer: (() => void) | null = null;
+  #task: ScheduledTask | null = null;
 
   private constructor(file: FileHandle) {
     this.#file = file;
@@ -84,23 +83,17 @@ export class DurableMarker {
    * Syncs in the background while marks change. A failed sync is reported once and not tried again.
    */
   keepSynced(clock: Clock, onFailure: (cause: unknown) => void): void {
-    this.#stopTimer = clock.every(syncIntervalMs, () => {
-      if (!this.#isDirty || this.#syncing !== null) return;
-      this.#syncing = this.#sync().then(
-        () => {
-          this.#syncing = null;
-        },
-        (cause: unknown) => {
-          this.#stopTimer?.();
-          onFailure(cause);
-        },
-      );
-    });
+    const sync = (): Promise<void> =>
+      this.#sync().catch((cause: unknown) => {
+        void this.#task?.stop();
+        onFailure(cause);
+      });
+    const run = (): Promise<void> | undefined => (this.#isDirty ? sync() : undefined);
+    this.#task = schedule({ clock }, 'durableMark', { run });
   }
 
   async close(): Promise<void> {
-    this.#stopTimer?.();
-    await this.#syncing;
+    await this.#task?.stop();
     try {
       if (this.#isDirty) await this.#sync();
     } finally {

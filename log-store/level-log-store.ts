@@ -1,8 +1,10 @@
+import { once } from 'node:events';
+import type { TaskName } from '../base/background-tasks.ts';
 import { type Clock, SystemClock } from '../base/clock.ts';
 import { messageOf, type OperationalError } from '../base/errors.ts';
 import { FatalError } from '../base/fatal.ts';
 import type { Logger } from '../base/logger.ts';
-import { poll, pollUntilAborted } from '../base/poll.ts';
+import { schedule, type TaskWork } from '../base/scheduler.ts';
 import type { Disk } from '../raft/core/disk.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { LogIndex, NodeId } from '../raft/core/types.ts';
@@ -27,10 +29,6 @@ import { restoreRecord } from './restore-record.ts';
 import { keepScrubbing, type Pace, scrubRecords, scrubTables } from './scrub.ts';
 import { LogReserve } from './segments/log-reserve.ts';
 import { defaultSegmentSizes, type SegmentSizes } from './segments/segment-log.ts';
-
-const reservePollMs = 10_000;
-/** Damage after the checkpoint can keep the log from opening, so no batch stays there for long. */
-const checkpointMs = 5000;
 
 export interface LevelLogStoreOptions extends Partial<EngineOptions> {
   readonly segmentSizes?: SegmentSizes;
@@ -239,14 +237,14 @@ export class LevelLogStore implements LogStore {
     files.marker.keepSynced(clock, onFailure);
     this.#durable.start(onFailure);
     this.#background.push(this.#scrub(hasDamage));
-    if (keepsReserve) this.#background.push(this.#keepReserve());
+    if (keepsReserve) this.#keepReserve();
     if (this.repairer === undefined) return;
-    const stop = poll(clock, { everyMs: checkpointMs }, async () => {
+    const run = async (): Promise<void> => {
       // A disk that hangs must not block one more thread of the pool.
       await this.#log.written();
       if (this.#log.refusal === null) this.#durable.checkpoint();
-    });
-    this.#closing.signal.addEventListener('abort', stop);
+    };
+    void this.#repeat('logCheckpoint', { run });
   }
 
   async #scrub(hasRecentDamage: boolean): Promise<void> {
@@ -285,17 +283,23 @@ export class LevelLogStore implements LogStore {
     });
   }
 
-  #keepReserve(): Promise<void> {
-    const { clock, directory, logger } = this.#parts;
-    const { signal } = this.#closing;
+  #keepReserve(): void {
+    const { directory, logger } = this.#parts;
     const reserve = new LogReserve(directory);
-    return pollUntilAborted(clock, { pauseMs: reservePollMs, signal }, () =>
+    const run = (): Promise<void> =>
       reserve
-        .fill(signal)
+        .fill(this.#closing.signal)
         .catch((thrown: unknown) =>
           logger.warn('log-reserve-not-filled', { reason: messageOf(thrown) }),
-        ),
-    );
+        );
+    this.#background.push(this.#repeat('logReserve', { run, startsNow: true }));
+  }
+
+  /** Settles when the store closes, and a run in progress has ended. */
+  async #repeat(name: TaskName, work: TaskWork): Promise<void> {
+    const task = schedule(this.#parts, name, work);
+    await once(this.#closing.signal, 'abort');
+    await task.stop();
   }
 
   #takeWasWritten(): boolean {

@@ -1,12 +1,12 @@
 import type { PeerAccess } from '../admin/client/peer-request.ts';
 import { type AccessReport, requestAccess } from '../admin/consumer-routes.ts';
 import { assert } from '../base/assert.ts';
+import { backgroundTasks } from '../base/background-tasks.ts';
 import type { Clock } from '../base/clock.ts';
 import { type CheckReporting, RepeatedCheck } from '../base/failing-checks.ts';
 import { endOnAssertion } from '../base/fatal.ts';
-import { IdleBackoff } from '../base/idle-backoff.ts';
 import type { Logger } from '../base/logger.ts';
-import { poll } from '../base/poll.ts';
+import { schedule } from '../base/scheduler.ts';
 import type { ClusterWatch } from '../cluster/cluster-watch.ts';
 import { type ClusterStatus, reachedOf } from '../cluster/status/node-status.ts';
 import type {
@@ -28,8 +28,8 @@ export interface AccessWatchOptions extends CheckReporting {
   readonly logger: Logger;
 }
 
-const everyMs = 1000;
-const idlePolls = 10;
+/** The primary shows a change only some time after Raft has committed it. */
+const settleMs = 5000;
 
 /**
  * Keeps asking the primary whether the administrator and this node's consumers still have access.
@@ -42,11 +42,15 @@ export class AccessWatch {
   readonly #listeners: (() => void)[] = [];
   #access: PeerAccess | null = null;
   #leaderId: string | null = null;
+  #newestStatement: (() => number) | null = null;
+  #seenIndex: number | null = null;
+  #changedMs = 0;
   #isLocked: boolean;
   #isMarked: boolean;
 
   constructor(options: AccessWatchOptions) {
     this.#options = options;
+    const { everyMs } = backgroundTasks.access;
     this.#check = new RepeatedCheck('the check of the access of consumers', everyMs, options);
     this.consumers = new ConsumerList(options.clock, options.logger);
     this.#isMarked = options.mark?.wasSetAtStart ?? false;
@@ -89,26 +93,38 @@ export class AccessWatch {
     watch.onLeaderChange(() => {
       this.#leaderId = raft?.status.leaderId ?? this.#leaderId;
     });
-    const stopSweeps = clock.every(everyMs, () => this.#sweep());
-    const backoff = new IdleBackoff(idlePolls);
-    const stopPolls = poll(clock, { everyMs }, async () => {
-      // Accounts change through the log. Consumers need their confirmation in any case.
-      const { commitIndex = null, leaderId = null, role } = raft?.status ?? {};
-      const mayRest = leaderId !== null && this.consumers.listed.length === 0;
-      if (!backoff.isDue(mayRest ? commitIndex : null)) return;
-      await this.#check
-        .run(() => this.#review(mark))
-        .catch((thrown: unknown) => {
-          endOnAssertion(thrown);
-          // The status explains why no primary answers, and the next poll asks again.
-          if (role !== 'leader' || !watch.writes.arePossible) this.#check.forget();
-          backoff.reset();
-        });
-    });
+    const tasks = [
+      schedule({ clock }, 'consumers', { run: () => this.#sweep() }),
+      schedule({ clock }, 'access', {
+        run: () =>
+          this.#check
+            .run(() => this.#review(mark))
+            .catch((thrown: unknown) => {
+              endOnAssertion(thrown);
+              // The status explains why no primary answers, and the next poll asks again.
+              if (raft?.status.role !== 'leader' || !watch.writes.arePossible) this.#check.forget();
+              this.#seenIndex = null;
+            }),
+        isUrgent: () => this.#mayHaveChanged(raft) || this.consumers.listed.length > 0,
+      }),
+    ];
     return () => {
-      stopSweeps();
-      stopPolls();
+      for (const task of tasks) void task.stop();
     };
+  }
+
+  /** Without this, any committed entry counts as a possible change of an account. */
+  followStatements(newestIndex: () => number): void {
+    this.#newestStatement = newestIndex;
+  }
+
+  #mayHaveChanged(raft: Pick<Raft, 'status'> | null): boolean {
+    if (raft === null || raft.status.leaderId === null) return true;
+    const index = this.#newestStatement?.() ?? raft.status.commitIndex;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (index !== this.#seenIndex) this.#changedMs = nowMs;
+    this.#seenIndex = index;
+    return nowMs - this.#changedMs < settleMs;
   }
 
   /** Throws if no leader is known. */

@@ -154,6 +154,7 @@ export class NodeParts {
     this.#move = this.#buildMoveWatch();
     this.#buildSnapshots();
     this.verification = this.#buildVerification();
+    shell.accessWatch.followStatements(() => this.verification.newestStatement);
   }
 
   #buildProxy(keys: Pick<ProxyBackend, 'addressKey' | 'serverTrust'>): NodeProxy {
@@ -392,6 +393,7 @@ export class NodeParts {
         ...this.#repairFiles,
         firstUnverified: () => this.verification.firstUnverified,
       },
+      newestStatement: () => this.verification.newestStatement,
       onRefusal: () => this.verification.askPrimaryToFlush(),
       compareAll: async (reason) => await this.verification.compareAll(reason),
       dumpServerId: deriveServerId(config.clusterId, `${config.node} dump`),

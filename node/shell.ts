@@ -5,7 +5,7 @@ import type { Clock } from '../base/clock.ts';
 import { FailingChecks } from '../base/failing-checks.ts';
 import { addressText } from '../base/host.ts';
 import type { Logger } from '../base/logger.ts';
-import { poll } from '../base/poll.ts';
+import { schedule } from '../base/scheduler.ts';
 import { BackupLeases } from '../cluster/backup-leases.ts';
 import { BackupRecordFile } from '../cluster/backup-records.ts';
 import type { ClusterLink } from '../cluster/cluster-link.ts';
@@ -87,8 +87,6 @@ export interface ControlPlane {
 export type ShellStatus = Omit<NodeStatus, 'mysql' | 'raft'> &
   Required<Pick<NodeStatus, 'problems'>>;
 
-const declarationPollMs = 2000;
-
 /**
  * The parts that every kind of node has: settings, certificates, passwords, the client ports and
  * the admin port. A node in degraded mode is only this; a witness adds Raft; a full node also
@@ -128,7 +126,8 @@ export class NodeShell {
       const { world, configFile } = options;
       const reload = async (): Promise<void> =>
         book.reloadDeclaration(await world.readAhead?.([configFile ?? '']));
-      lifetime.defer(poll(world.clock, { everyMs: declarationPollMs }, reload));
+      const task = schedule(world, 'declaration', { run: reload });
+      lifetime.defer(() => void task.stop());
     }
     const checks = new FailingChecks();
     const certificates = await OwnCertificates.make({ ...options, config: book.config, checks });

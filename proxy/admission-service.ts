@@ -1,13 +1,12 @@
 import { assertNever } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
+import { type ScheduledTask, schedule } from '../base/scheduler.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
 import { AccountLimits } from './account-limits.ts';
 import type { AdmissionEvent, AdmissionRequest } from './admission-messages.ts';
 import type { ProxyOptions } from './options.ts';
 import type { AccountAttribute, AdmissionBackend } from './proxy-api.ts';
 
-/** Sessions that are logged in already get changed settings within this time. */
-const settingsPollMs = 1000;
 const recentUsersMax = 10_000;
 
 export interface AdmissionServiceOptions
@@ -28,7 +27,8 @@ export class AdmissionService {
   #attributes: readonly AccountAttribute[] = [];
   #isReading = false;
   #hasRead = false;
-  #stopPolls: () => void = () => undefined;
+  #isReadOwed = true;
+  #task: ScheduledTask | null = null;
   #isClosed = false;
 
   constructor(options: AdmissionServiceOptions) {
@@ -49,14 +49,19 @@ export class AdmissionService {
 
   /** Call this once the workers run. */
   open(): void {
-    this.#stopPolls = this.#options.clock.every(settingsPollMs, () => {
-      if (!this.#isReading) void this.#read();
+    this.#task = schedule(this.#options, 'accountLimits', {
+      run: () => {
+        // A read in progress may have begun before the change.
+        if (this.#isReading) this.#isReadOwed = true;
+        else void this.#read();
+      },
+      isUrgent: () => this.#isReadOwed,
     });
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#stopPolls();
+    void this.#task?.stop();
     this.limits.close();
   }
 
@@ -131,11 +136,13 @@ export class AdmissionService {
     this.#isReading = true;
     do {
       const served = this.#afterRead.length;
+      this.#isReadOwed = false;
       const attributes = await backend.readAttributes().catch((thrown: unknown) => {
         logger.debug('accounts-not-read', { reason: messageOf(thrown) });
         return null;
       });
       this.#hasRead ||= attributes !== null;
+      this.#isReadOwed ||= attributes === null;
       if (this.#isClosed || !this.#hasRead) break;
       this.#attributes = attributes ?? this.#attributes;
       if (attributes !== null) this.limits.update(attributes);

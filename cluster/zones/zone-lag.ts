@@ -1,9 +1,11 @@
 import { z } from 'zod';
 import { commitTimeOf } from '../../backup/read-entry.ts';
+import { backgroundTasks } from '../../base/background-tasks.ts';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
+import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import type { StateFile } from '../../base/state-file.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex } from '../../raft/core/types.ts';
@@ -30,7 +32,6 @@ export interface ZoneLagOptions extends CheckReporting {
   readonly logger: Logger;
 }
 
-const measureEveryMs = 1000;
 /** Only elections and membership changes append entries that are not transactions. */
 const skippedEntriesMax = 1000;
 
@@ -49,11 +50,12 @@ export class ZoneLag {
   #savedText = '';
   #isSaving = false;
   #isMeasuring = false;
-  #stopTimer: (() => void) | null = null;
+  #task: ScheduledTask | null = null;
 
   constructor(options: ZoneLagOptions) {
     this.#options = options;
-    this.#check = new RepeatedCheck('the measurement of the lag of zones', measureEveryMs, options);
+    const { everyMs } = backgroundTasks.zoneLag;
+    this.#check = new RepeatedCheck('the measurement of the lag of zones', everyMs, options);
   }
 
   /** The zones by name; empty unless this node leads. */
@@ -81,12 +83,12 @@ export class ZoneLag {
     const { clock } = this.#options;
     this.#records = recordsAfter(this.#records, new ClusterView(cluster), clock.wallMs());
     if (this.#records.length === 0) return;
-    this.#stopTimer ??= clock.every(measureEveryMs, () => void this.#measure());
+    this.#task ??= schedule({ clock }, 'zoneLag', { run: () => this.#measure() });
     await Promise.all([this.#measure(), this.#save()]);
   }
 
   close(): void {
-    this.#stopTimer?.();
+    void this.#task?.stop();
   }
 
   #zones(): ReadonlyMap<string, readonly MemberRecord[]> {

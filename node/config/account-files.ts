@@ -1,13 +1,11 @@
 import { messageOf } from '../../base/errors.ts';
 import type { ReadFile } from '../../base/file-reader.ts';
 import type { Logger } from '../../base/logger.ts';
-import { poll } from '../../base/poll.ts';
+import { schedule } from '../../base/scheduler.ts';
 import type { AppAccount } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
 import type { World } from '../world.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { exactPassword } from './secret-files.ts';
-
-const pollMs = 2000;
 
 type Purpose = 'app' | 'administrator' | 'binlog';
 type NamedFile = NodeConfig['accounts']['others'][number];
@@ -60,15 +58,16 @@ export class AccountFiles {
     const { world } = this.#options;
     const files = [...this.#accounts.keys()];
     let isStopped = false;
-    const stop = poll(world.clock, { everyMs: pollMs }, async () => {
+    const run = async (): Promise<void> => {
       const read = await world.readAhead?.(files.map(({ passwordFile }) => passwordFile));
       if (isStopped) return;
       const changed = files.filter((named) => this.#reload(named, read));
       if (changed.length > 0) onChanged(this.current);
-    });
+    };
+    const task = schedule(world, 'passwordFiles', { run });
     return () => {
       isStopped = true;
-      stop();
+      void task.stop();
     };
   }
 

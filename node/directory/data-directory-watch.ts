@@ -2,13 +2,12 @@ import { stat } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
-import { pollUntilAborted } from '../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import { dataPath } from './layout.ts';
 
 // Linux lets a process write to and sync a file that has been deleted. Without this watch, a node
 // would go on voting and acknowledging with a log that disappears when its process ends.
 
-const pollMs = 1000;
 /** Created once and never replaced while a node runs. A witness has no `mysql`. */
 const watchedEntries = ['logDurableMark', 'logLock', 'mysql'] as const;
 
@@ -17,16 +16,16 @@ export class DataDirectoryWatch implements Disposable {
   readonly #directory: string;
   /** Device and inode of each watched path, as first seen. */
   readonly #known = new Map<string, string>();
-  readonly #stop = new AbortController();
+  #task: ScheduledTask | null = null;
 
   constructor(directory: string) {
     this.#directory = directory;
   }
 
-  /** Rejects with FatalError DATA_MISSING; resolves when the watch is disposed of. */
-  async run(clock: Clock): Promise<void> {
-    const { signal } = this.#stop;
-    await pollUntilAborted(clock, { pauseMs: pollMs, signal }, () => this.check());
+  /** Repeats `check` until the watch is disposed of, and passes its failures on. */
+  start(clock: Clock, onMissing: (thrown: unknown) => void): void {
+    const run = (): Promise<void> => this.check().catch(onMissing);
+    this.#task = schedule({ clock }, 'dataDirectory', { run, startsNow: true });
   }
 
   /** Rejects with FatalError DATA_MISSING if a file that an earlier check has seen is gone. */
@@ -50,6 +49,6 @@ export class DataDirectoryWatch implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#stop.abort();
+    void this.#task?.stop();
   }
 }

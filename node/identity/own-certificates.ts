@@ -1,8 +1,9 @@
+import { backgroundTasks } from '../../base/background-tasks.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { ReadFile } from '../../base/file-reader.ts';
 import type { Logger } from '../../base/logger.ts';
-import { poll } from '../../base/poll.ts';
+import { schedule } from '../../base/scheduler.ts';
 import type { Validity } from '../../base/x509.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
@@ -14,8 +15,6 @@ import type { NodeCredentials } from './node-credentials.ts';
 import { mayChange } from './secret-change.ts';
 import { derivePassword } from './secrets.ts';
 import { identityFiles } from './tls-identity.ts';
-
-const pollMs = 5_000;
 
 /** The certificates for clients and for nodes. Null means no TLS on those connections. */
 export interface Certificates {
@@ -62,7 +61,8 @@ export class OwnCertificates implements AdminCredentials {
 
   private constructor(options: OwnCertificatesOptions, first: Made) {
     this.#options = options;
-    this.#check = new RepeatedCheck('the renewal of certificates', pollMs, {
+    const { everyMs } = backgroundTasks.certificates;
+    this.#check = new RepeatedCheck('the renewal of certificates', everyMs, {
       checks: options.checks,
       clock: options.world.clock,
     });
@@ -113,7 +113,9 @@ export class OwnCertificates implements AdminCredentials {
    */
   keepFresh(onRenewed: (certificates: Certificates) => void): () => void {
     if (this.identity === null && this.credentials === null) return () => undefined;
-    return poll(this.#options.world.clock, { everyMs: pollMs }, () => this.#renewIfDue(onRenewed));
+    const run = (): Promise<void> => this.#renewIfDue(onRenewed);
+    const task = schedule(this.#options.world, 'certificates', { run });
+    return () => void task.stop();
   }
 
   async #renewIfDue(onRenewed: (certificates: Certificates) => void): Promise<void> {

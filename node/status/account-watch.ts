@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
+import type { CheckReporting } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
-import { poll } from '../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { AccountRow } from '../../mysql-bridge/replication/server/accounts/account-rows.ts';
 import { isOutOfReach, type SeenAddresses } from '../../proxy/core/login/source-host.ts';
@@ -11,7 +11,6 @@ import type { NodeProxy } from '../../proxy/index.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { internalUser, replicaUser } from '../wiring/proxy-options.ts';
 
-const periodMs = 5000;
 const namedMax = 5;
 /** The most distinct account hosts that the proxy considers at a login. */
 const hostsMax = 100;
@@ -29,16 +28,18 @@ export interface AccountWatchOptions extends CheckReporting {
  * through the proxy.
  */
 export class AccountWatch {
-  readonly #check: RepeatedCheck;
   readonly #options: AccountWatchOptions;
-  readonly #stop: () => void;
+  readonly #task: ScheduledTask;
   #problem: string | null = null;
   #hosts: readonly string[] = [];
 
   constructor(options: AccountWatchOptions) {
     this.#options = options;
-    this.#check = new RepeatedCheck('the check of accounts', periodMs, options);
-    this.#stop = poll(options.clock, { everyMs: periodMs }, () => this.#read());
+    this.#task = schedule(options, 'accountHosts', {
+      run: () => this.#read(),
+      onFailure: (thrown) =>
+        options.logger.debug('accounts-not-read', { reason: messageOf(thrown) }),
+    });
   }
 
   /**
@@ -49,24 +50,18 @@ export class AccountWatch {
   }
 
   close(): void {
-    this.#stop();
+    void this.#task.stop();
   }
 
   async #read(): Promise<void> {
-    try {
-      const { bridge, config } = this.#options;
-      const takesCertificates = config.clientAuthorityFile !== null;
-      const addresses = config.mysql.clientAddresses ? 'any' : ownAddresses();
-      const accounts = await this.#check.run(() =>
-        bridge.readOpenAccounts([internalUser, replicaUser]),
-      );
-      // Only the primary reports this, so that the problem appears once.
-      const isPrimary = bridge.state.kind === 'primary';
-      this.#problem = isPrimary ? lostAccounts(accounts, { addresses, takesCertificates }) : null;
-      this.#tellHosts(accounts);
-    } catch (thrown) {
-      this.#options.logger.debug('accounts-not-read', { reason: messageOf(thrown) });
-    }
+    const { bridge, config } = this.#options;
+    const takesCertificates = config.clientAuthorityFile !== null;
+    const addresses = config.mysql.clientAddresses ? 'any' : ownAddresses();
+    const accounts = await bridge.readOpenAccounts([internalUser, replicaUser]);
+    // Only the primary reports this, so that the problem appears once.
+    const isPrimary = bridge.state.kind === 'primary';
+    this.#problem = isPrimary ? lostAccounts(accounts, { addresses, takesCertificates }) : null;
+    this.#tellHosts(accounts);
   }
 
   #tellHosts(accounts: readonly AccountRow[]): void {

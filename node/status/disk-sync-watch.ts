@@ -1,8 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
-import { poll } from '../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import type { DiskSyncTimes } from '../../cluster/status/node-status.ts';
 
-const periodMs = 1000;
 const windowMs = 10_000;
 /** On a very slow disk the window grows until it has this many samples. */
 const samplesMin = 3;
@@ -36,7 +35,7 @@ export interface SyncProbe {
  */
 export class DiskSyncWatch {
   readonly #probe: SyncProbe | undefined;
-  readonly #stop: () => void;
+  readonly #task: ScheduledTask | undefined;
   #samples: readonly SyncSample[] = [];
   /** The node's processes, with their traffic at the last sync. */
   #processes: ReadonlyMap<number, DiskTraffic | null> = new Map();
@@ -49,7 +48,7 @@ export class DiskSyncWatch {
       const syncMs = (await probe?.measure()) ?? null;
       if (syncMs !== null) this.#add(clock.monotonicMs(), syncMs);
     };
-    this.#stop = probe === undefined ? () => undefined : poll(clock, { everyMs: periodMs }, sample);
+    this.#task = probe && schedule({ clock }, 'diskSpeed', { run: sample });
   }
 
   /** Names the processes whose traffic is the node's own. */
@@ -81,7 +80,7 @@ export class DiskSyncWatch {
   }
 
   close(): void {
-    this.#stop();
+    void this.#task?.stop();
     this.#probe?.close();
   }
 

@@ -2,8 +2,8 @@ import { type Connection, createConnection, type RowDataPacket } from 'mysql2/pr
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
-import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
-import { poll } from '../../base/poll.ts';
+import type { CheckReporting } from '../../base/failing-checks.ts';
+import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import {
   type DatabaseMove,
   isMovePhase,
@@ -30,7 +30,6 @@ export interface MoveWatchOptions extends CheckReporting {
   readonly clock: Clock;
 }
 
-const periodMs = 2000;
 const timeoutMs = scaledDeadline(3000);
 const moveSql = `SELECT source, phase, lag_seconds, UNIX_TIMESTAMP() - reported_at AS silent,
     (SELECT ${wayBackSql} FROM mysql.user WHERE User = '${wayBackUser}' AND Host = '%') AS way_back
@@ -38,20 +37,18 @@ const moveSql = `SELECT source, phase, lag_seconds, UNIX_TIMESTAMP() - reported_
 
 /** On the primary, polls the state of a move, and after the cutover also the old server. */
 export class MoveWatch {
-  readonly #check: RepeatedCheck;
   readonly #options: MoveWatchOptions;
-  readonly #stop: () => void;
+  readonly #task: ScheduledTask;
+  #mayHaveMove = true;
   #lag = new WayBackLag();
   #status: DatabaseMove | null = null;
 
   constructor(options: MoveWatchOptions) {
     this.#options = options;
-    this.#check = new RepeatedCheck('the check of a database move', periodMs, options);
-    this.#stop = poll(options.clock, { everyMs: periodMs }, async () => {
-      this.#status = options.isPrimary()
-        ? await this.#check.run(() => this.#read()).catch(() => null)
-        : null;
-      if (!this.#status?.wayBack) this.#lag = new WayBackLag();
+    this.#task = schedule(options, 'move', {
+      run: async () => this.#take(options.isPrimary() ? await this.#read() : null),
+      isUrgent: () => this.#status !== null || (this.#mayHaveMove && options.isPrimary()),
+      onFailure: () => this.#take(null),
     });
   }
 
@@ -60,8 +57,14 @@ export class MoveWatch {
   }
 
   close(): void {
-    this.#stop();
+    void this.#task.stop();
     this.#options.connection.close();
+  }
+
+  #take(status: DatabaseMove | null): void {
+    this.#status = status;
+    this.#mayHaveMove ||= !this.#options.isPrimary();
+    if (!status?.wayBack) this.#lag = new WayBackLag();
   }
 
   async #read(): Promise<DatabaseMove | null> {
@@ -70,7 +73,8 @@ export class MoveWatch {
       `SELECT 1 FROM information_schema.tables WHERE table_schema = '${moveSchema}' AND table_name = 'state' AND table_type = 'BASE TABLE'`,
       { timeoutMs },
     );
-    const [row] = tables.length === 0 ? [] : await connection.query(moveSql, { timeoutMs });
+    this.#mayHaveMove = tables.length > 0;
+    const [row] = this.#mayHaveMove ? await connection.query(moveSql, { timeoutMs }) : [];
     const phase = String(row?.['phase']);
     if (row === undefined || !isMovePhase(phase)) return null;
     const wayBack = phase === 'switched' ? parseWayBack(row['way_back']) : undefined;

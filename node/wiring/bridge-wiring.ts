@@ -60,6 +60,7 @@ export interface BridgeWiring extends CheckReporting {
   readonly dataDirectory: string;
   readonly otherServers: BridgeParts['otherServers'];
   readonly records?: RepairRecords | null;
+  readonly newestStatement?: () => number;
   readonly onRefusal?: () => void;
   readonly compareAll?: BridgeParts['compareAll'];
   readonly copies?: BridgeParts['copies'];
@@ -129,6 +130,7 @@ export function bridgeParts(wiring: BridgeWiring): BridgeParts {
     }),
     checks,
     otherServers: wiring.otherServers,
+    ...(wiring.newestStatement && { newestStatement: wiring.newestStatement }),
     onRefusal: () => wiring.onRefusal?.(),
     ...(wiring.compareAll && { compareAll: wiring.compareAll }),
     ...(examiner && { examiner }),

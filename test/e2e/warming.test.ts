@@ -133,6 +133,7 @@ test('a switchover first warms a cold target, from the samples that the primary 
   // A node of priority 0 passes the role on at once, so the report may name a third node.
   expect(await binraft('transfer', id)).toContain('handed over to');
 
-  expect(cluster.logOf(id).slice(earlierLog.length)).toContain('"role":"leader"');
+  const elected = expect.objectContaining({ event: 'role-changed', role: 'leader' });
+  expect(cluster.logOf(id).slice(earlierLog.length)).toContainEqual(elected);
   expect(await pagesInMemory(id)).toBeGreaterThan(0.9 * hotPages);
 });

@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { type Clock, SystemClock } from '../../base/clock.ts';
+import { bellLock } from '../../mysql-bridge/formats/protocol/node-requests.ts';
 import { classifyApplierError } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
 import { isApplierError } from '../../mysql-bridge/replication/server/control/replica-status.ts';
@@ -212,6 +213,28 @@ test('semisync that has no bridge attached, or is turned off, is detected (HAZAR
     'Rpl_semi_sync_source_status is OFF, allowed: ON',
   );
 });
+
+test.each([true, false])(
+  'one pulse has what the single queries say, with semisync: %s',
+  async (withSemisync) => {
+    await using mysql = await startTestMySql();
+    await using admin = await adminOf(mysql);
+    await withoutSemisync(mysql);
+    await admin.setWritable(true, soon);
+    const session = await mysql.connect();
+    await session.query('CREATE DATABASE d');
+    const before = await admin.pulse({ withSemisync });
+    await session.query(`DO GET_LOCK('${bellLock}', 0)`);
+
+    expect(before).toEqual({
+      executed: await admin.executedGtids(),
+      hasRequest: false,
+      bypasses: withSemisync ? await admin.bypasses() : null,
+    });
+    expect(before.executed).not.toBe('');
+    expect(await admin.pulse({ withSemisync })).toEqual({ ...before, hasRequest: true });
+  },
+);
 
 test('queries and commands do not hang while a commit waits for its ack (HAZARDS H17, H18)', async () => {
   await using mysql = await startTestMySql();

@@ -321,7 +321,7 @@ async function runClaimed(
     const fingerprint = clusterFingerprint(options.config);
     logger.info('node-starting', { cluster: options.config.clusterId, fingerprint });
     await Promise.race([start(nodeOptions, lifetime), fatal.promise]);
-    directory.run(options.clock).catch(fatal.reject);
+    directory.start(nodeOptions.world.clock, fatal.reject);
     await using _backup = superviseBackup({ ...options, logger });
     logger.info('node-open');
     parent.send({ kind: 'open' });

@@ -35,21 +35,21 @@ export class OwnDifferences {
 
   /** Call this when differences are gone. The node is electable again after the last one. */
   reconsider(): void {
-    if (!this.#isKnownToDiffer) this.#setOutranked(false);
+    if (!this.isKnownToDiffer) this.#setOutranked(false);
   }
 
   /** Called several times a second. It asks other nodes only while this one differs. */
   async poll(): Promise<void> {
     const { clock, otherServers } = this.#parts;
-    if (!this.#isKnownToDiffer) return this.#setOutranked(false);
+    if (!this.isKnownToDiffer) return this.#setOutranked(false);
     if (clock.monotonicMs() - this.#polledMs < pollMs) return;
     this.#polledMs = clock.monotonicMs();
     const others = await otherServers();
-    this.#setOutranked(this.#isKnownToDiffer && hasBetterNode(others));
+    this.#setOutranked(this.isKnownToDiffer && hasBetterNode(others));
   }
 
   /** Once a reseed is ordered, the repair decides whether this node may lead. */
-  get #isKnownToDiffer(): boolean {
+  get isKnownToDiffer(): boolean {
     const { bridge, saved } = this.#parts;
     if (saved.record.reseed !== null) return false;
     return saved.record.differsIn.length > 0 || bridge.repairs.current.status.cause === 'outvoted';

@@ -41,6 +41,7 @@ export class StatementLog {
   readonly #clock: Clock;
   #after: number;
   #index: number;
+  #newest: number;
   #runs: StatementRun[] = [];
 
   constructor(parts: { readonly log: ReadableLog; readonly clock: Clock }, after: number) {
@@ -48,11 +49,17 @@ export class StatementLog {
     this.#clock = parts.clock;
     this.#after = after;
     this.#index = after;
+    this.#newest = after;
   }
 
   /** The newest entry that was read. */
   get index(): number {
     return this.#index;
+  }
+
+  /** No later entry up to `index` is a statement. Entries that were skipped count as statements. */
+  get newest(): number {
+    return this.#newest;
   }
 
   /** Oldest first. */
@@ -63,6 +70,7 @@ export class StatementLog {
   /** Forgets the statements up to this index. An earlier index than before is read again. */
   beginAfter(index: number): void {
     const isEarlier = index < this.#after;
+    if (index > this.#index) this.#newest = Math.max(this.#newest, index);
     this.#runs = isEarlier ? [] : this.#runs.filter(({ last }) => last > index);
     this.#index = isEarlier ? index : Math.max(this.#index, index);
     this.#after = index;
@@ -101,6 +109,7 @@ export class StatementLog {
 
   #add(last: number, meaning: Meaning): void {
     const seenMs = this.#clock.monotonicMs();
+    this.#newest = Math.max(this.#newest, last);
     this.#runs.push({ first: this.#index + 1, last, count: 1, ...meaning, seenMs });
     if (this.#runs.length <= runsMax) return;
     const merged = mergeRuns(this.#runs.splice(0, runsMax / 2));

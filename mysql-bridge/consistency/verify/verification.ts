@@ -2,6 +2,7 @@ import { after } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { TableName } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../../replication/repair/compare-error.ts';
 import { mayReseed } from '../../replication/repair/core/verdict.ts';
@@ -18,7 +19,6 @@ import type { VerificationState } from './verification-state.ts';
 import type { VerificationFinding, VerificationStatus } from './verification-status.ts';
 import { Verifier } from './verifier.ts';
 
-const pollMs = 200;
 /** Progress that a crash loses is only verified again. */
 const saveMs = 10_000;
 /** In these states the server still has the data of a primary, and may become writable again. */
@@ -47,7 +47,7 @@ export class Verification {
   /** The log index of the snapshot that the data began from. */
   #originIndex = 0;
   #savedMs = Number.NEGATIVE_INFINITY;
-  #running: Promise<void> = Promise.resolve();
+  #task: ScheduledTask | null = null;
   #isOpen = false;
 
   constructor(parts: VerificationParts) {
@@ -95,6 +95,12 @@ export class Verification {
     return this.#statements.runs[0]?.first ?? null;
   }
 
+  /** No later entry of the ledger is a statement. */
+  get newestStatement(): number {
+    const { ledgerIndex } = this.#parts.ledger;
+    return this.#statements.index < ledgerIndex ? ledgerIndex : this.#statements.newest;
+  }
+
   /** Must be called before the bridge is opened. */
   async open(): Promise<void> {
     const { bridge, ledger, raft } = this.#parts;
@@ -109,14 +115,18 @@ export class Verification {
     this.#isOpen = true;
     this.guesses.open(raft.status.lastIndex);
     await this.#save();
-    this.#running = this.#pollLoop();
+    if (this.#closing.signal.aborted) return;
+    this.#task = schedule(this.#parts, 'verification', {
+      run: () => this.#attempt(),
+      isUrgent: () => this.#hasWork() || this.differences.isKnownToDiffer,
+    });
   }
 
   async close(): Promise<void> {
     this.#closing.abort(new Error('this node is stopping'));
     this.#primary?.stop.abort(this.#closing.signal.reason);
     this.#flusher.disconnect();
-    await this.#running;
+    await this.#task?.stop();
     await this.guesses.closed();
     if (this.#isOpen) await this.#save();
   }
@@ -251,20 +261,22 @@ export class Verification {
     }
   }
 
-  async #pollLoop(): Promise<void> {
+  #hasWork(): boolean {
+    const isBehind = this.#statements.index < this.#parts.ledger.ledgerIndex;
+    return isBehind || this.#statements.runs.length > 0 || this.#urgent.size > 0;
+  }
+
+  async #attempt(): Promise<void> {
     const { clock, logger } = this.#parts;
     const { signal } = this.#closing;
-    while (!signal.aborted) {
-      const primary = this.#primary;
-      try {
-        await clock.delay(pollMs, { signal });
-        await this.#check.run(() => this.#poll());
-      } catch (thrown) {
-        endOnAssertion(thrown);
-        if (signal.aborted || primary !== this.#primary) continue;
-        logger.warn('verification-failed', { reason: messageOf(thrown) });
-        await clock.delay(saveMs / 2, { signal }).catch(() => undefined);
-      }
+    const primary = this.#primary;
+    try {
+      await this.#check.run(() => this.#poll());
+    } catch (thrown) {
+      endOnAssertion(thrown);
+      if (signal.aborted || primary !== this.#primary) return;
+      logger.warn('verification-failed', { reason: messageOf(thrown) });
+      await clock.delay(saveMs / 2, { signal }).catch(() => undefined);
     }
   }
 

@@ -1,10 +1,11 @@
+import { backgroundTasks } from '../../../base/background-tasks.ts';
 import { fromUtf8 } from '../../../base/bytes.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
-import { pollUntilAborted } from '../../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { readQueryStatus } from '../../formats/binlog/query-status.ts';
@@ -29,7 +30,6 @@ export interface EventManagerParts extends CheckReporting {
   readonly logger: Logger;
 }
 
-const pollMs = 1000;
 /**
  * Clients wait at most this long for the events to be resumed. The rest continues in the
  * background.
@@ -46,17 +46,21 @@ export class EventManager {
   readonly #check: RepeatedCheck;
   readonly #parts: EventManagerParts;
   readonly #catalog: EventCatalog;
-  readonly #stopped = new AbortController();
   /** The log's end before this primary wrote anything. */
   #lastIndex: LogIndex = logIndex(0);
   /** The status of events that the server refused to alter, by `keyOf`, for the next primary. */
   readonly #owed = new Map<string, EventStatus>();
   #isResumed = false;
+  #isStopped = false;
+  /** The last attempt has found no event, and left no record. */
+  #isKnownEmpty = false;
+  #task: ScheduledTask | null = null;
   #lastFailure = '';
 
   constructor(parts: EventManagerParts) {
     this.#parts = parts;
-    this.#check = new RepeatedCheck('the check of scheduled events', pollMs, parts);
+    const { everyMs } = backgroundTasks.events;
+    this.#check = new RepeatedCheck('the check of scheduled events', everyMs, parts);
     this.#catalog = new EventCatalog(parts.connect());
   }
 
@@ -72,20 +76,23 @@ export class EventManager {
   async start(): Promise<void> {
     this.#lastIndex = this.#parts.log.status.commitIndex;
     const resumed = this.#attempt(() => this.#resume());
-    void resumed.then(() => this.#poll());
+    void resumed.then(() => this.#keepRecording());
     await withinDeadline(resumed, resumeDeadlineMs, this.#parts.clock);
   }
 
   stop(): void {
-    this.#stopped.abort();
+    this.#isStopped = true;
+    void this.#task?.stop();
     this.#catalog.close();
   }
 
-  async #poll(): Promise<void> {
-    const { signal } = this.#stopped;
-    await pollUntilAborted(this.#parts.clock, { pauseMs: pollMs, signal }, async () => {
+  #keepRecording(): void {
+    if (this.#isStopped) return;
+    this.#task = schedule(this.#parts, 'events', {
       // Recording first would replace the former primary's records with the replica's status.
-      await this.#attempt(() => (this.#isResumed ? this.#record() : this.#resume()));
+      run: () => this.#attempt(() => (this.#isResumed ? this.#record() : this.#resume())),
+      isUrgent: () => !this.#isKnownEmpty,
+      startsNow: true,
     });
   }
 
@@ -163,6 +170,7 @@ export class EventManager {
 
   /** Writes nothing while the records match the dictionary, as in a cluster without events. */
   async #record(): Promise<void> {
+    this.#isKnownEmpty = false;
     const wanted = (await this.#catalog.events()).map((event) => ({
       ...event,
       status: this.#owed.get(keyOf(event)) ?? event.status,
@@ -171,6 +179,7 @@ export class EventManager {
     const removed = without(recorded, wanted);
     const added = without(wanted, recorded);
     if (removed.length + added.length > 0) await this.#catalog.changeRecords({ removed, added });
+    this.#isKnownEmpty = wanted.length === 0;
   }
 }
 

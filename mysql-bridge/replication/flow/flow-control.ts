@@ -1,5 +1,6 @@
 import { after, type Clock } from '../../../base/clock.ts';
 import type { Logger } from '../../../base/logger.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { EntryPayload } from '../../formats/binlog/entry-payload.ts';
 import type { IntakeFlow } from '../intake/binlog-intake.ts';
@@ -22,7 +23,6 @@ export interface FlowControlOptions {
   readonly logger: Logger;
 }
 
-const pollMs = 100;
 /** No transaction waits longer, however many wait before it. */
 const waitMsMax = 5000;
 /** A switchover waits for all commits in progress. */
@@ -40,7 +40,7 @@ export class CommitFlowControl implements IntakeFlow {
   /** Makes the intake ask again. Null while nothing waits. */
   #wake: (() => void) | null = null;
   #stopTimer: () => void = () => undefined;
-  #stopPolls: () => void = () => undefined;
+  #task: ScheduledTask | null = null;
   #slowedFor: string | null = null;
   /** The oldest transaction was refused, and has not been admitted since. */
   #isDelaying = false;
@@ -68,13 +68,17 @@ export class CommitFlowControl implements IntakeFlow {
   }
 
   open(): void {
-    const { clock, limitMs } = this.#options;
-    if (limitMs > 0) this.#stopPolls = clock.every(pollMs, () => this.#poll());
+    const { limitMs, role } = this.#options;
+    if (limitMs === 0) return;
+    this.#task = schedule(this.#options, 'flowControl', {
+      run: () => this.#poll(),
+      isUrgent: () => role() !== 'other' || this.#throttle !== null,
+    });
   }
 
   /** Releases all that waits, so that the node can stop without commits in progress. */
   close(): void {
-    this.#stopPolls();
+    void this.#task?.stop();
     this.#throttle = null;
     this.#wakeIntake();
   }

@@ -1,7 +1,6 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
-import { RepeatedCheck } from '../../../base/failing-checks.ts';
-import { pollUntilAborted } from '../../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import { readQueryStatus } from '../../formats/binlog/query-status.ts';
@@ -15,7 +14,7 @@ import {
   readHistogramStatement,
 } from './histogram-statement.ts';
 
-const pollMs = 1000;
+const killTimeoutMs = scaledDeadline(1000);
 /** Clients wait at most this long for the histograms. The rest is loaded beside them. */
 const loadDeadlineMs = scaledDeadline(100);
 /** A primary may not have recorded what it did this long before its last commit. */
@@ -26,7 +25,6 @@ const attemptsMax = 2;
 /** Gives a new primary the histograms of the former one, and records them for the next. */
 export class HistogramManager {
   readonly #parts: EventManagerParts;
-  readonly #check: RepeatedCheck;
   readonly #connection: SqlConnection;
   readonly #catalog: HistogramCatalog;
   readonly #stopped = new AbortController();
@@ -36,10 +34,11 @@ export class HistogramManager {
   /** The histograms that this server had before it served clients. */
   #former: readonly Histogram[] | null = null;
   #isRestored = false;
+  #hasHistograms = false;
+  #task: ScheduledTask | null = null;
 
   constructor(parts: EventManagerParts) {
     this.#parts = parts;
-    this.#check = new RepeatedCheck('the check of histograms', pollMs, parts);
     this.#connection = parts.connect();
     this.#catalog = new HistogramCatalog(this.#connection);
   }
@@ -53,9 +52,11 @@ export class HistogramManager {
   async start(): Promise<void> {
     const { clock, log } = this.#parts;
     this.#lastIndex = log.status.commitIndex;
-    void pollUntilAborted(clock, { pauseMs: pollMs, signal: this.#stopped.signal }, async () => {
-      await this.#check.run(() => this.#poll()).catch(() => undefined);
-      this.#loaded.resolve();
+    if (this.#stopped.signal.aborted) return;
+    this.#task = schedule(this.#parts, 'histograms', {
+      run: () => this.#poll().finally(this.#loaded.resolve),
+      isUrgent: () => this.#hasHistograms,
+      startsNow: true,
     });
     await withinDeadline(this.#loaded.promise, loadDeadlineMs, clock);
   }
@@ -63,6 +64,7 @@ export class HistogramManager {
   stop(): void {
     const { threadId } = this.#connection;
     this.#stopped.abort();
+    void this.#task?.stop();
     this.#connection.close();
     if (this.#catalog.isAnalyzing && threadId !== null) void this.#kill(threadId);
   }
@@ -70,7 +72,7 @@ export class HistogramManager {
   /** A server that samples a table cannot become read-only, and ignores a closed connection. */
   async #kill(threadId: number): Promise<void> {
     const other = this.#parts.connect();
-    await other.query(`KILL ${threadId}`, { timeoutMs: pollMs }).catch(() => undefined);
+    await other.query(`KILL ${threadId}`, { timeoutMs: killTimeoutMs }).catch(() => undefined);
     other.close();
   }
 
@@ -79,6 +81,7 @@ export class HistogramManager {
     if (!this.#isRestored) await this.#restore();
     this.#isRestored = true;
     const present = await this.#catalog.histograms();
+    this.#hasHistograms = present.length > 0;
     const records = (await this.#catalog.records()) ?? [];
     for (const record of without(records, present, nameOf)) await this.#catalog.forget(record);
     for (const changed of without(present, records, versionOf)) await this.#catalog.record(changed);

@@ -1,7 +1,8 @@
+import { backgroundTasks } from '../../../base/background-tasks.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
-import { poll } from '../../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import { isServerUp } from '../role/core/role-servers.ts';
 import type { RoleState } from '../role/core/role-types.ts';
 import type { MySqlExit } from '../server/mysql-server.ts';
@@ -18,8 +19,6 @@ import type {
 import { DamageFile, emptyMemory } from './damage-file.ts';
 import type { RepairParts } from './repair-parts.ts';
 import type { ServerExaminer, TableReader } from './server-examiner.ts';
-
-const pollMs = 2000;
 
 type Parts = Pick<RepairParts, 'checks' | 'clock' | 'compareAll' | 'examiner' | 'logger'>;
 
@@ -40,7 +39,7 @@ export class DamageWatch {
   /** See `ServerExaminer.lostLog`. */
   #lostLog: string | null = null;
   /** Null unless the watch is open. */
-  #stopPolls: (() => void) | null = null;
+  #task: ScheduledTask | null = null;
   #running: { readonly kind: Examination['kind']; readonly stop: AbortController } | null = null;
 
   constructor(parts: Parts, repairs: RepairLink) {
@@ -58,18 +57,20 @@ export class DamageWatch {
     if (examiner === undefined) return;
     this.#file = new DamageFile(examiner.file);
     this.#machine = new DamageMachine(examiner.setup, await this.#file.load());
-    const check = new RepeatedCheck("the check of MySQL's error log", pollMs, this.#parts);
-    this.#stopPolls = poll(clock, { everyMs: pollMs }, async () => {
+    const { everyMs } = backgroundTasks.damage;
+    const check = new RepeatedCheck("the check of MySQL's error log", everyMs, this.#parts);
+    const run = async (): Promise<void> => {
       const hasComplained = await check.run(() => examiner.hasComplained()).catch(() => false);
       if (hasComplained) this.#step({ kind: 'complained' });
       this.#step({ kind: 'tick', isReplaying: this.#repairs.isReplaying() });
       await this.#advance();
-    });
+    };
+    this.#task = schedule({ clock }, 'damage', { run });
   }
 
   close(): void {
-    this.#stopPolls?.();
-    this.#stopPolls = null;
+    void this.#task?.stop();
+    this.#task = null;
     this.#running?.stop.abort();
   }
 
@@ -117,7 +118,7 @@ export class DamageWatch {
   /** Begins what is due, and saves the memory. The next poll repeats a save that fails. */
   async #advance(): Promise<void> {
     const { examiner } = this.#parts;
-    if (examiner === undefined || this.#stopPolls === null) return;
+    if (examiner === undefined || this.#task === null) return;
     const { due } = this.#machine;
     if (due !== null && this.#running === null) void this.#examine(due, examiner);
     this.#saving = this.#saving

@@ -59,6 +59,8 @@ export interface BridgeParts extends RepairParts {
   createEventManager?(): ScheduledEvents;
   /** A new leader waits for this before its server becomes writable. It may hand over instead. */
   readonly beforeServing?: (signal: AbortSignal) => Promise<void>;
+  /** No later entry of the ledger is a statement. Absent: any entry may be one. */
+  readonly newestStatement?: () => number;
   /** Called once for each transaction that the applier refuses. */
   readonly onRefusal?: () => void;
   /** Absent: a refused transaction is only retried as it is. */

@@ -1,8 +1,10 @@
 import { assertNever } from '../../../base/assert.ts';
+import { backgroundTasks } from '../../../base/background-tasks.ts';
 import { after } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
 import { type LogIndex, nodeId } from '../../../raft/core/types.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
@@ -35,7 +37,6 @@ import { ServerWatch } from './server-watch.ts';
 
 export type { BridgeStatus, ServerFailure, TransferOutcome } from './bridge-status.ts';
 
-const tickMs = 100;
 /** A server that is shutting down is killed after this long without progress. */
 const stopStallMs = scaledDeadline(60_000);
 /** When all nodes stop together, the followers get this long to withdraw before the leader does. */
@@ -64,9 +65,8 @@ export class Bridge {
   #isFirstPrimary = false;
   #isClosed = false;
   readonly #candidacy: Candidacy;
-  #stopTicks: () => void = () => undefined;
+  #ticks: ScheduledTask | null = null;
   #unsubscribe: () => void = () => undefined;
-  #watching: Promise<void> = Promise.resolve();
   #transfer: PromiseWithResolvers<TransferOutcome> | null = null;
   #reason = 'just started';
   #sinceMs: number;
@@ -203,11 +203,13 @@ export class Bridge {
     if (mark !== null) this.#tasks.feedMarkWritten(mark);
     this.#unsubscribe = raft.onChange((status) => this.#onRaft(status));
     this.#onRaft(raft.status);
-    this.#stopTicks = clock.every(tickMs, () => {
-      this.#feed({ kind: 'tick' });
-      this.#reactions.tick(tickMs);
+    this.#ticks = schedule({ clock }, 'role', {
+      run: () => {
+        this.#feed({ kind: 'tick' });
+        this.#reactions.tick(backgroundTasks.role.everyMs);
+      },
     });
-    this.#watching = this.#watch.run();
+    this.#watch.start();
     this.#parts.formats.whenOn(() => this.#stopSyncing());
   }
 
@@ -284,9 +286,9 @@ export class Bridge {
     this.#isClosed = true;
     this.#reason = 'this node is stopping';
     this.#sinceMs = this.#parts.clock.wallMs();
-    this.#stopTicks();
+    void this.#ticks?.stop();
     this.#unsubscribe();
-    this.#watch.stop();
+    const watchEnded = this.#watch.stop();
     this.repairs.close();
     this.#parts.gate.closeGate('this node is stopping');
     this.#server.stopAcks();
@@ -295,7 +297,7 @@ export class Bridge {
     this.#tasks.disconnect();
     if (canStopGracefully) await this.#shutDownServer();
     await this.#tasks.run({ kind: 'kill-server' }, AbortSignal.abort());
-    await this.#watching;
+    await watchEnded;
     this.#transfer?.resolve({ outcome: 'aborted', reason: 'this node is stopping' });
     await this.#marks.close();
   }

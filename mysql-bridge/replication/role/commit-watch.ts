@@ -1,13 +1,10 @@
 import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
-import { pollUntilAborted } from '../../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { ConnectedServer } from './connected-server.ts';
 import { CommitProgress } from './core/commit-progress.ts';
 import type { ServerFinding } from './core/reaction-policy.ts';
-
-const idlePollMs = 1000;
-const waitingPollMs = 250;
 
 interface CommitWatchContext {
   readonly clock: Clock;
@@ -31,9 +28,11 @@ export class CommitWatch {
     this.#context = context;
   }
 
-  run(signal: AbortSignal): Promise<void> {
-    const pauseMs = (): number => (this.progress.isAnyWaiting ? waitingPollMs : idlePollMs);
-    return pollUntilAborted(this.#context.clock, { pauseMs, signal }, () => this.#poll());
+  start(): ScheduledTask {
+    return schedule(this.#context, 'commits', {
+      run: () => this.#poll(),
+      isUrgent: () => this.progress.isAnyWaiting,
+    });
   }
 
   async #poll(): Promise<void> {

@@ -140,11 +140,12 @@ export class ConnectedServer {
   /**
    * Finds errant GTIDs, which the server has and the log lacks. It reads the server before the log,
    * so that a recent commit cannot appear errant. Also finds vanished GTIDs, which the server had
-   * earlier: after such a reset it would apply transactions a second time.
+   * earlier: after such a reset it would apply transactions a second time. A caller may pass the
+   * GTIDs if it has read them in this turn of the event loop.
    */
-  async findErrant(): Promise<ServerGtids> {
+  async findErrant(read: string | null = null): Promise<ServerGtids> {
     const admin = this.running;
-    const executed = GtidSet.parse(await admin.executedGtids());
+    const executed = GtidSet.parse(read ?? (await admin.executedGtids()));
     const seen = this.#seen;
     const isSame = seen.admin === admin;
     const isCurrent = admin === this.#admin;

@@ -1,19 +1,16 @@
 import type { Clock } from '../../../base/clock.ts';
-import { pollUntilAborted } from '../../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { ServerDiskFault } from '../server/mysql-server.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 
-const pollMs = 1000;
-
 /**
- * Polls whether the server's disk accepts writes. It has its own loop, because the monitor must
+ * Polls whether the server's disk accepts writes. It is a task of its own, because the monitor must
  * keep running while the disk hangs.
  */
 export class DiskWatch {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #onFault: (fault: ServerDiskFault | null) => void;
-  readonly #stop = new AbortController();
   #askedMs: number | null = null;
 
   /** `onFault` receives the result of each poll, which is null if the disk is healthy. */
@@ -32,28 +29,24 @@ export class DiskWatch {
     return this.#askedMs === null ? 0 : this.#clock.monotonicMs() - this.#askedMs;
   }
 
-  /** Runs until stopped, and skips polls while `isWanted` returns false. */
-  async run(options: {
+  /** Skips polls while `isWanted` returns false. */
+  start(options: {
     readonly isWanted: () => boolean;
     readonly ask: (timeoutMs: number) => Promise<ServerDiskFault | null>;
-  }): Promise<void> {
-    const { signal } = this.#stop;
-    await pollUntilAborted(this.#clock, { pauseMs: pollMs, signal }, async () => {
-      if (options.isWanted()) {
-        this.#askedMs = this.#clock.monotonicMs();
-        const fault = await askUnpaused({
-          clock: this.#clock,
-          timeoutMs: this.#timeoutMs,
-          ask: options.ask,
-          isGood: (answer) => answer === null,
-        });
-        this.#askedMs = null;
-        if (!signal.aborted && options.isWanted()) this.#onFault(fault);
-      }
-    });
-  }
-
-  stop(): void {
-    this.#stop.abort();
+  }): ScheduledTask {
+    const clock = this.#clock;
+    const run = async (): Promise<void> => {
+      if (!options.isWanted()) return;
+      this.#askedMs = clock.monotonicMs();
+      const fault = await askUnpaused({
+        clock,
+        timeoutMs: this.#timeoutMs,
+        ask: options.ask,
+        isGood: (answer) => answer === null,
+      });
+      this.#askedMs = null;
+      if (options.isWanted()) this.#onFault(fault);
+    };
+    return schedule({ clock }, 'diskProbe', { run, startsNow: true });
   }
 }

@@ -1,5 +1,7 @@
+import { backgroundTasks } from '../../../base/background-tasks.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { Ledger } from '../ledger/ledger.ts';
@@ -8,7 +10,7 @@ import { isServerUp } from './core/role-servers.ts';
 import type { RoleState } from './core/role-types.ts';
 
 /** A replica asks the leader for its commit index at least this often. */
-const probeMs = 500;
+const probeMs = backgroundTasks.freshness.everyMs;
 /**
  * One wait inside the server. Between two of them, the progress of a lagging server is recorded.
  */
@@ -50,7 +52,7 @@ interface Mark {
  */
 export class Freshness {
   readonly #options: FreshnessOptions;
-  readonly #stopProbes: () => void;
+  readonly #task: ScheduledTask;
   /** The marks that the server has not reached yet, oldest first. */
   #marks: Mark[] = [];
   #provenIndex = 0;
@@ -70,10 +72,12 @@ export class Freshness {
 
   constructor(options: FreshnessOptions) {
     this.#options = options;
-    this.#stopProbes = options.clock.every(probeMs, () => {
-      this.#advance();
-      this.#onChange();
-      void this.#probe();
+    this.#task = schedule(options, 'freshness', {
+      run: () => {
+        this.#advance();
+        this.#onChange();
+        void this.#probe();
+      },
     });
   }
 
@@ -131,7 +135,7 @@ export class Freshness {
 
   close(): void {
     this.#isClosed = true;
-    this.#stopProbes();
+    void this.#task.stop();
   }
 
   get #replica(): RunningReplica | null {

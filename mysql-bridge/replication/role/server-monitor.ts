@@ -1,7 +1,8 @@
+import type { TaskName } from '../../../base/background-tasks.ts';
 import { after, type Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
-import { pollUntilAborted } from '../../../base/poll.ts';
+import { announce, type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { ServerAdmin } from '../server/control/server-admin.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 import type { ServerFinding } from './core/reaction-policy.ts';
@@ -18,10 +19,9 @@ export interface MonitorEvents {
   onUnresponsive(reason: string): void;
   /** The server needs a restart or a rebuild. This ends the poll. */
   onUntrusted(trust: Trust): Promise<void>;
-  /** Asks the server one cheap question. True ends the poll, because nothing has happened. */
-  isAtRest(): Promise<boolean>;
-  /** Called in every other case, to check for errant transactions and to measure progress. */
-  onPoll(): Promise<void>;
+  /** Checks for errant transactions and measures progress. Null: it reads the GTIDs itself. */
+  onPoll(executed: string | null): Promise<void>;
+  isReplica(): boolean;
   onReplicaFaults(faults: readonly string[]): void;
   /** The server releases no commit without an ack before this time, unless `root` interferes. */
   onTrustedUntil(untilMs: number): void;
@@ -35,9 +35,8 @@ interface PolledServer {
   isCurrent(): boolean;
 }
 
-const pollMs = 200;
-const inspectMs = 2000;
-const renewMs = 1000;
+/** On a replica, semisync only holds up errant writes, whose GTIDs every poll would find. */
+const replicaSemisyncPolls = 10;
 /**
  * A shutdown of MySQL refuses all statements at once, but releases the commits that wait for an ack
  * only eight seconds later. That delay is MySQL's, so this time is not a scaled deadline.
@@ -47,16 +46,17 @@ export const trustedMs = 6000;
 const silenceMs = 100;
 
 /**
- * Watches a running server in three loops. The fast one checks that the server responds, and
- * commits nothing that the log lacks. The slow one checks settings and replication, and may wait
- * for a user's lock without delaying the others. The third renews the permission to answer clients.
- * It waits for no lock and no disk, because all clients would wait with it.
+ * Watches a running server. The pulse checks in one round trip that the server responds, and
+ * commits nothing that the log lacks. The slower checks may wait for a user's lock without delaying
+ * it. The renewal of the permission to answer clients waits for no lock and no disk, because all
+ * clients would wait with it.
  */
 export class ServerMonitor {
   readonly #clock: Clock;
   readonly #events: MonitorEvents;
   readonly #probeTimeoutMs: number;
-  readonly #stop = new AbortController();
+  #polls = 0;
+  #renewed: ServerAdmin | null = null;
   #silence: { readonly admin: ServerAdmin; readonly sinceMs: number } | null = null;
 
   constructor(options: {
@@ -69,26 +69,31 @@ export class ServerMonitor {
     this.#probeTimeoutMs = options.probeTimeoutMs;
   }
 
-  /** Runs until stopped, and skips polls while `admin` returns null. */
-  async run(admin: () => ServerAdmin | null): Promise<void> {
-    await Promise.all([
-      this.#repeat(
-        () => pollMs,
-        admin,
-        (server) => this.#poll(server),
-      ),
-      this.#repeat(
-        () => inspectMs,
-        admin,
-        (server) => this.#inspect(server),
-      ),
+  /** Skips polls while `admin` returns null. */
+  start(admin: () => ServerAdmin | null): readonly ScheduledTask[] {
+    const repeat = (
+      name: TaskName,
+      work: (server: PolledServer) => Promise<void>,
+      isUrgent: () => boolean = () => false,
+    ): ScheduledTask => {
+      const run = (): Promise<void> | undefined => {
+        const polled = admin();
+        if (polled !== null) return work({ admin: polled, isCurrent: () => admin() === polled });
+        return undefined;
+      };
+      return schedule({ clock: this.#clock }, name, { run, isUrgent, startsNow: true });
+    };
+    return [
+      repeat('pulse', (server) => this.#poll(server)),
       // The first clients of a server that has just started wait for the first renewal.
-      this.#repeat(
-        () => (admin() === null ? pollMs : renewMs),
-        admin,
+      repeat(
+        'permission',
         (server) => this.#renew(server),
+        () => admin() !== this.#renewed,
       ),
-    ]);
+      repeat('inspection', (server) => this.#inspect(server)),
+      repeat('instruments', (server) => this.#checkInstruments(server)),
+    ];
   }
 
   /** For how long this server has answered no probe; 0 if it answers. */
@@ -96,25 +101,9 @@ export class ServerMonitor {
     return this.#silence?.admin === admin ? this.#clock.monotonicMs() - this.#silence.sinceMs : 0;
   }
 
-  stop(): void {
-    this.#stop.abort();
-  }
-
-  async #repeat(
-    pauseMs: () => number,
-    current: () => ServerAdmin | null,
-    work: (server: PolledServer) => Promise<void>,
-  ): Promise<void> {
-    const { signal } = this.#stop;
-    await pollUntilAborted(this.#clock, { pauseMs, signal }, async () => {
-      const admin = current();
-      if (admin !== null)
-        await work({ admin, isCurrent: () => current() === admin && !signal.aborted });
-    });
-  }
-
   async #renew(server: PolledServer): Promise<void> {
     const askedMs = this.#clock.monotonicMs();
+    this.#renewed = server.admin;
     if (await this.#check('semisync', server, () => server.admin.waitsForAcks()))
       this.#events.onTrustedUntil(askedMs + trustedMs);
   }
@@ -122,21 +111,24 @@ export class ServerMonitor {
   async #poll(server: PolledServer): Promise<void> {
     const askedMs = this.#clock.monotonicMs();
     const { admin } = server;
-    const asked = this.#ask(admin);
+    this.#polls += 1;
+    const withSemisync = !this.#events.isReplica() || this.#polls % replicaSemisyncPolls === 0;
+    const asked = admin.pulse({ withSemisync });
     if (this.#silence?.admin !== admin) this.#silence = { admin, sinceMs: askedMs };
-    if (!(await this.#isAnsweredSoon(asked)) && !(await this.#answers(admin))) {
+    const isPrompt = await this.#isAnsweredSoon(asked);
+    if (!isPrompt && !(await this.#answers(admin))) {
       if (server.isCurrent()) this.#events.onUnresponsive(this.#silenceText(askedMs));
       return;
     }
     this.#silence = null;
-    const found = await this.#check('semisync', server, () => asked);
-    if (found === 'at-rest') return;
-    if (found !== null && (await this.#isSemisyncBroken(server, found))) return;
-    await this.#check('GTIDs', server, () => this.#events.onPoll());
-  }
-
-  async #ask(admin: ServerAdmin): Promise<Bypasses | 'at-rest'> {
-    return (await this.#events.isAtRest()) ? 'at-rest' : await admin.bypasses();
+    const pulse = await this.#check('semisync', server, () => asked);
+    if (pulse?.hasRequest !== false) announce(this.#clock, 'request');
+    const bypasses = pulse?.bypasses ?? null;
+    const isSound = bypasses === null || bypasses.semisync.length === 0;
+    if (!isSound && (await this.#isSemisyncBroken(server, bypasses))) return;
+    // After any wait, somebody may have seen newer GTIDs, and these would seem to have lost some.
+    const executed = isPrompt && isSound ? (pulse?.executed ?? null) : null;
+    await this.#check('GTIDs', server, () => this.#events.onPoll(executed));
   }
 
   /** Returns true if the server was reported as untrusted. */
@@ -168,8 +160,11 @@ export class ServerMonitor {
 
     const replicaFaults = await this.#check('replication', server, () => admin.replicaFaults());
     if (replicaFaults !== null) events.onReplicaFaults(replicaFaults);
+  }
+
+  async #checkInstruments(server: PolledServer): Promise<void> {
     const instruments = await this.#check('performance_schema', server, () =>
-      admin.restoreInstruments(),
+      server.admin.restoreInstruments(),
     );
     this.#reportSetBack(instruments ?? []);
   }

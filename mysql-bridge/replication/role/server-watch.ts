@@ -1,5 +1,6 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { IdleBackoff } from '../../../base/idle-backoff.ts';
+import { announce, type ScheduledTask } from '../../../base/scheduler.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { Repairs } from '../repair/repairs.ts';
@@ -47,7 +48,6 @@ export class ServerWatch {
   readonly #monitor: ServerMonitor;
   readonly #diskWatch: DiskWatch;
   readonly #commits: CommitWatch;
-  readonly #stop = new AbortController();
   readonly #applier: ApplierManager;
   readonly #missing = new MissingPolls();
   readonly #stopPolls = new ReplicationStopPolls();
@@ -60,6 +60,10 @@ export class ServerWatch {
   /** Set when a probe has gone unanswered. See `#silence`. */
   #unanswered: string | null = null;
   #trustedPolls = 0;
+  /** The applied index of the last poll; -1 after a change of role. */
+  #announcedIndex = -1;
+  #tasks: readonly ScheduledTask[] = [];
+  #isStopped = false;
 
   constructor(server: ConnectedServer, context: WatchContext) {
     const { parts, options, repairs, report, feedTrust, onChange } = context;
@@ -82,8 +86,8 @@ export class ServerWatch {
         onUntrusted: (trust) => this.#onUntrusted(trust),
         onReplicaFaults: (faults) => this.#onReplicaFaults(faults),
         onTrustedUntil: (untilMs) => parts.gate.renewPermissions(untilMs),
-        isAtRest: () => this.#isAtRest(),
-        onPoll: () => this.#onPoll(),
+        onPoll: (executed) => this.#onPoll(executed),
+        isReplica: () => context.state().kind === 'replica',
         report,
       },
     });
@@ -145,27 +149,27 @@ export class ServerWatch {
     return this.#applier.replicationStop;
   }
 
-  /** Runs until `stop` is called. */
-  async run(): Promise<void> {
-    await Promise.all([
-      this.#monitor.run(() => (this.#isServerUp() ? this.#server.admin : null)),
-      this.#commits.run(this.#stop.signal),
-      this.#diskWatch.run({
-        isWanted: () => this.#isServerUp(),
+  start(): void {
+    this.#tasks = [
+      ...this.#monitor.start(() => (this.#isWatched() ? this.#server.admin : null)),
+      this.#commits.start(),
+      this.#diskWatch.start({
+        isWanted: () => this.#isWatched(),
         ask: (timeoutMs) => this.#context.parts.server.diskFault(timeoutMs),
       }),
-    ]);
+    ];
   }
 
-  stop(): void {
-    this.#stop.abort();
-    this.#monitor.stop();
-    this.#diskWatch.stop();
+  /** Settles when the polls in progress have ended. Their results are ignored. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#tasks.map((task) => task.stop()));
   }
 
   /** Forgets the replication errors of the previous role. */
   roleChanged(): void {
     this.#backoff.reset();
+    this.#announcedIndex = -1;
     this.#replicaFaults = [];
     this.#stopPolls.forget();
     if (!this.#isWritable()) this.#commits.progress.forget();
@@ -178,6 +182,10 @@ export class ServerWatch {
 
   #isServerUp(): boolean {
     return isServerUp(this.#context.state().kind);
+  }
+
+  #isWatched(): boolean {
+    return !this.#isStopped && this.#isServerUp();
   }
 
   #isWritable(): boolean {
@@ -238,31 +246,32 @@ export class ServerWatch {
     onChange();
   }
 
-  /**
-   * Whether the server has the whole log, and its most urgent check finds nothing new: that of
-   * semisync on a primary, whose commits show in the log, and that of the GTIDs on a replica.
-   */
-  async #isAtRest(): Promise<boolean> {
-    const { currentAppliedIndex: index, applier, running } = this.#server;
-    const checked = this.#checkedGtids;
-    this.#checkedGtids = null;
-    const isComplete = checked !== null && index === this.#context.parts.raft.status.lastIndex;
-    if (this.#backoff.isDue(isComplete && this.#unanswered === null ? index : null)) return false;
-    const isPrimary = this.#isWritable();
-    const isUnchanged = isPrimary
-      ? (await running.bypasses()).semisync.length === 0
-      : (await running.executedGtids()) === checked;
-    if (!isUnchanged) return false;
-    this.#checkedGtids = checked;
-    applier.recordApplied(index);
-    // Only a poll that has read the GTIDs can validate a snapshot.
-    if (!isPrimary) this.#trustedPolls += 1;
-    return true;
+  /** Whether the server has the whole log, and nothing has happened since it was last checked. */
+  #isAtRest(executed: string | null): boolean {
+    const index = this.#server.currentAppliedIndex;
+    const isUnchanged = executed !== null && executed === this.#checkedGtids;
+    const isComplete = isUnchanged && index === this.#context.parts.raft.status.lastIndex;
+    return !this.#backoff.isDue(isComplete && this.#unanswered === null ? index : null);
   }
 
-  async #onPoll(): Promise<void> {
+  /** Wakes the tasks that read what statements change, once the server has applied one. */
+  #announceChanges(appliedIndex: number): void {
+    const { clock, newestStatement } = this.#context.parts;
+    const before = this.#announcedIndex;
+    this.#announcedIndex = appliedIndex;
+    if (appliedIndex !== before && before < (newestStatement?.() ?? appliedIndex))
+      announce(clock, 'change');
+  }
+
+  async #onPoll(read: string | null): Promise<void> {
+    if (this.#isAtRest(read)) {
+      this.#server.applier.recordApplied(this.#server.currentAppliedIndex);
+      this.#trustedPolls += 1;
+      return;
+    }
+    this.#checkedGtids = null;
     this.#setUnanswered(null);
-    const { executed, errant, vanished } = await this.#server.findErrant();
+    const { executed, errant, vanished } = await this.#server.findErrant(read);
     if (!this.#isServerUp()) return;
     const unacked = this.#server.passedWithoutAck(executed);
     const trust = classifyExecuted({
@@ -281,6 +290,7 @@ export class ServerWatch {
     await this.#server.reportApplied(executed);
     const { appliedIndex } = this.#server;
     const isBehind = appliedIndex < this.#context.parts.raft.status.commitIndex;
+    this.#announceChanges(appliedIndex);
     if (isBehind && appliedIndex === appliedBefore) await this.#applier.stalled();
     await this.#checkMissing(executed);
     this.#checkedGtids = executed.toString().replaceAll('\n', '');

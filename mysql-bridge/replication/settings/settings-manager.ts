@@ -3,16 +3,15 @@ import { z } from 'zod';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
-import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
+import type { CheckReporting } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
-import { poll } from '../../../base/poll.ts';
+import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import { clusterSettings, settingsRole } from '../../formats/protocol/cluster-settings.ts';
 import { bellLock, receiptLock, ticketForm } from '../../formats/protocol/node-requests.ts';
 import { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { InternalAccount, MySqlServer } from '../server/mysql-server.ts';
 import { NodeRequestHandler } from './node-request-handler.ts';
 
-const periodMs = 500;
 const timeoutMs = scaledDeadline(5000);
 
 /** An administrator can write any attribute, so nothing in it is trusted. */
@@ -44,41 +43,36 @@ interface Applied {
  * requests of its sessions.
  */
 export class SettingsManager {
-  readonly #check: RepeatedCheck;
   readonly #options: SettingsManagerOptions;
   readonly #connection: SqlConnection;
-  readonly #stop: () => void;
+  readonly #task: ScheduledTask;
   readonly #applied = new Map<string, Applied>();
   readonly #desk = new NodeRequestHandler((sql) => this.#connection.query(sql, { timeoutMs }));
   #pid: number | null = null;
+  #isRung = false;
 
   constructor(options: SettingsManagerOptions) {
-    const { account, server, clock } = options;
+    const { account, server, clock, logger } = options;
     const endpoint = { kind: 'socket', path: server.socketPath } as const;
     this.#options = options;
-    this.#check = new RepeatedCheck('the check of cluster-wide settings', periodMs, options);
     this.#connection = new SqlConnection({ ...account, endpoint }, clock);
-    this.#stop = poll(clock, { everyMs: periodMs }, () => this.#pollOnce());
+    this.#task = schedule(options, 'clusterSettings', {
+      run: () => this.#poll(),
+      isUrgent: () => this.#isRung || server.pid !== this.#pid,
+      onFailure: (thrown) => logger.debug('settings-not-read', { reason: messageOf(thrown) }),
+    });
   }
 
   close(): void {
-    this.#stop();
+    void this.#task.stop();
     this.#connection.close();
   }
 
-  async #pollOnce(): Promise<void> {
-    const { server, isServerUp, logger } = this.#options;
+  async #poll(): Promise<void> {
+    const { server, isServerUp } = this.#options;
     if (!isServerUp()) return;
     if (server.pid !== this.#pid) this.#applied.clear();
     this.#pid = server.pid;
-    try {
-      await this.#check.run(() => this.#poll());
-    } catch (thrown) {
-      logger.debug('settings-not-read', { reason: messageOf(thrown) });
-    }
-  }
-
-  async #poll(): Promise<void> {
     const [row] = await this.#connection.query(
       `SELECT IS_USED_LOCK(?) IS NOT NULL AS is_rung, @receipts AS receipts,
          (SELECT User_attributes->>'$.metadata' FROM mysql.user WHERE User = ? AND Host = '%')
@@ -86,8 +80,8 @@ export class SettingsManager {
       { values: [bellLock, settingsRole], timeoutMs },
     );
     const applied = await this.#applyAll(JSON.parse(String(row?.['attribute'] ?? null)));
-    const receipts =
-      Number(row?.['is_rung']) === 1 ? [...applied, ...(await this.#desk.serve())] : [];
+    this.#isRung = Number(row?.['is_rung']) === 1;
+    const receipts = this.#isRung ? [...applied, ...(await this.#desk.serve())] : [];
     if (String(row?.['receipts'] ?? '') === receipts.join()) return;
     // The variable lists the locks that this connection holds, and is lost together with them.
     const locks = receipts.map((name) => `, GET_LOCK(${quote(name)}, 0)`).join('');

@@ -1,10 +1,11 @@
 import { stat, statfs } from 'node:fs/promises';
+import { backgroundTasks } from '../../../base/background-tasks.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../../../base/failing-checks.ts';
 import type { Logger } from '../../../base/logger.ts';
-import { pollUntilAborted } from '../../../base/poll.ts';
+import { beatMs, type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { MySqlServer } from '../server/mysql-server.ts';
 import { DiskAccount, type SpaceVictim, type WatchedDisk } from './core/disk-account.ts';
@@ -39,26 +40,38 @@ export class SpaceGuard {
   readonly #check: RepeatedCheck;
   readonly #options: SpaceGuardOptions;
   readonly #stop = new AbortController();
+  readonly #task: ScheduledTask;
   readonly #owners = new FileOwners();
   #accounts: ReadonlyMap<number, DiskAccount> = new Map();
   #level: SpaceLevel = 'ample';
   #fullSinceMs: number | null = null;
   #inspectedAtMs = 0;
   #hasFailed = false;
+  /** When a disk with little space must be measured again. */
+  #dueMs = 0;
   /** When each victim of the last inspection was last told to end. */
   readonly #endedAtMs = new Map<number, number>();
 
   constructor(options: SpaceGuardOptions) {
     this.#options = options;
     this.#check = new RepeatedCheck('the check of temporary files', unsettledEveryMs, options);
-    const pauseMs = (): number => pollPauseMs(this.#marginBytes);
-    void pollUntilAborted(options.clock, { pauseMs, signal: this.#stop.signal }, () =>
-      this.#poll(),
-    );
+    const { clock } = options;
+    const { restMs = 0 } = backgroundTasks.freeSpace;
+    this.#task = schedule(options, 'freeSpace', {
+      run: async () => {
+        await this.#poll();
+        const pauseMs = pollPauseMs(this.#marginBytes);
+        // The last beat of the pause is taken, and not the first one after it.
+        this.#dueMs = pauseMs < restMs ? clock.monotonicMs() + pauseMs - beatMs : Infinity;
+      },
+      isUrgent: () => clock.monotonicMs() >= this.#dueMs,
+      startsNow: true,
+    });
   }
 
   close(): void {
     this.#stop.abort();
+    void this.#task.stop();
     this.#options.connection.close();
   }
 

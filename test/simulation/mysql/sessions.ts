@@ -309,8 +309,10 @@ function* executeOnServer(server: ServerStatements, statement: ServerStatement):
       return { kind: 'value', value: server.executedText() };
     case 'wait-for-executed':
       return yield* server.waitForExecuted(statement.gtids, statement.timeoutMs);
-    case 'semisync-status':
-      return { kind: 'rows', rows: server.semisyncRows() };
+    case 'semisync-status': {
+      const gtids = statement.withGtids ? [['executed', server.executedText()] as const] : [];
+      return { kind: 'rows', rows: [...server.semisyncRows(), ...gtids] };
+    }
     case 'global-settings':
       return { kind: 'rows', rows: server.settingsRows() };
     case 'binlog-status':

@@ -138,9 +138,10 @@ export type ServerStatement =
   | { readonly kind: 'wait-for-executed'; readonly gtids: GtidSet; readonly timeoutMs: number }
   /**
    * Rows of name and value: `status`, `clients`, `no_tx`, `yes_tx`, `wait_sessions`, `wait_point`;
-   * `log_bin_set_at` once a session of this life of the server has set `sql_log_bin`.
+   * `log_bin_set_at` once a session of this life of the server has set `sql_log_bin`. With
+   * `withGtids`, also `executed`.
    */
-  | { readonly kind: 'semisync-status' }
+  | { readonly kind: 'semisync-status'; readonly withGtids?: true }
   /** Rows of name and value, names as in `GlobalSettings`. */
   | { readonly kind: 'global-settings' }
   /** File and position where the next event goes: rows [`file`, …], [`position`, …]. */

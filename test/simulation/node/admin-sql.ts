@@ -44,7 +44,7 @@ const forms: readonly Form[] = [
   ],
   [/^DO 1$/, () => done({ kind: 'ping' })],
   [
-    /^SELECT @@GLOBAL\.gtid_executed AS executed$/,
+    /^SELECT @@GLOBAL\.gtid_executed AS executed(?:$|, IS_USED_LOCK)/,
     () => value({ kind: 'gtid-executed' }, 'executed'),
   ],
   [
@@ -101,7 +101,7 @@ const forms: readonly Form[] = [
   ],
   [
     /FROM performance_schema\.global_status/,
-    () => facts({ kind: 'semisync-status' }, semisyncCounters),
+    () => facts({ kind: 'semisync-status', withGtids: true }, semisyncCounters),
   ],
   [/FROM performance_schema\.variables_info/, () => facts({ kind: 'semisync-status' }, logBinRows)],
   // The simulated server does not report what sessions hold, so none of them moves.
@@ -230,6 +230,7 @@ function semisyncCounters(status: Facts): readonly SqlRow[] {
   return [...status].map(([name, count]) => ({
     ...variable(`Rpl_semi_sync_source_${name}`, count),
     wait_point: status.get('wait_point'),
+    executed: status.get('executed'),
   }));
 }
 

@@ -26,7 +26,6 @@ import { readPasswordKey } from '../accounts/password-key.ts';
 import type { CheckedRole } from '../config/required-settings.ts';
 import { roleStatement, schedulerStatement } from '../config/role-settings.ts';
 import {
-  checkBypass,
   checkSemisync,
   formatFaults,
   type SemisyncStatus,
@@ -51,8 +50,14 @@ import {
   readReplicaStatus,
   replicaFaultsOf,
 } from './replica-status.ts';
-import type { ServerAdmin, SourceAddress } from './server-admin.ts';
-import { readSemisyncCounters, readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
+import type { ServerAdmin, ServerPulse, SourceAddress } from './server-admin.ts';
+import {
+  readBypasses,
+  readPulse,
+  readSemisyncStatus,
+  readVariables,
+  textOf,
+} from './server-facts.ts';
 import { stopReplica } from './stop-replica.ts';
 import { waitForGtids } from './wait-for-gtids.ts';
 
@@ -373,13 +378,14 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     return formatEach(checkSemisync(await this.semisyncStatus()));
   }
 
-  async bypasses(): Promise<Bypasses> {
-    const status = await readSemisyncCounters(this.#facts, { timeoutMs: statementTimeoutMs });
-    return {
-      semisync: formatEach(checkBypass(status, status.waitPoint)),
-      isSettingOnly: status.unacknowledged === 0 && status.clients <= 1,
-      isReplica: this.#role === 'replica',
-    };
+  bypasses(): Promise<Bypasses> {
+    const isReplica = (): boolean => this.#role === 'replica';
+    return readBypasses(this.#facts, { timeoutMs: statementTimeoutMs, isReplica });
+  }
+
+  pulse({ withSemisync }: { readonly withSemisync: boolean }): Promise<ServerPulse> {
+    const isReplica = (): boolean => this.#role === 'replica';
+    return readPulse(this.#facts, { timeoutMs: statementTimeoutMs, withSemisync, isReplica });
   }
 
   async waitsForAcks(): Promise<boolean> {

@@ -15,6 +15,15 @@ export interface SourceAddress {
   readonly password: string;
 }
 
+export interface ServerPulse {
+  /** See `executedGtids`. Null if the server has no counters of semisync, and so sends no row. */
+  readonly executed: string | null;
+  /** A session waits for its node; see `formats/protocol/node-requests.ts`. */
+  readonly hasRequest: boolean;
+  /** Null unless the caller asked for it. */
+  readonly bypasses: Bypasses | null;
+}
+
 /**
  * The node's administrative connections to its own server. Every statement has a timeout and is
  * idempotent.
@@ -55,8 +64,10 @@ export interface ServerAdmin {
    * bypassed.
    */
   semisyncFaults(): Promise<readonly string[]>;
-  /** Returns evidence of writes that bypassed the log. Cheap enough to call in every poll. */
+  /** Returns evidence of writes that bypassed the log. */
   bypasses(): Promise<Bypasses>;
+  /** Reads in one round trip what the node needs several times a second. */
+  pulse(options: { readonly withSemisync: boolean }): Promise<ServerPulse>;
   /**
    * Whether semisync is switched on. No lock or disk can delay the answer. Rejects from the moment
    * at which a shutdown of the server begins.

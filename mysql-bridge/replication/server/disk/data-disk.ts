@@ -56,26 +56,22 @@ export class DataDisk {
   async fault(timeoutMs: number): Promise<ServerDiskFault | null> {
     const write = this.#write ?? this.#probe();
     this.#write = write;
-    const stop = new AbortController();
-    const late = this.#awaitTimeout(timeoutMs, stop.signal).then(
-      (waitedMs) => this.#fault('failing', `the disk did not take a write for ${waitedMs} ms`),
-      () => null,
-    );
-    try {
-      return await Promise.race([write, late]);
-    } finally {
-      stop.abort();
-    }
-  }
-
-  /** Returns how long it has waited. */
-  async #awaitTimeout(timeoutMs: number, signal: AbortSignal): Promise<number> {
+    const late = Promise.withResolvers<ServerDiskFault>();
+    const giveUp = (waitedMs: number): void =>
+      late.resolve(this.#fault('failing', `the disk did not take a write for ${waitedMs} ms`));
     const meterFromMs = Math.max(timeoutMs / 2, timeoutMs - lastReadsMs);
-    const stopMeter = after(this.#clock, meterFromMs, () => this.#reads.wasBusy());
-    await this.#clock.delay(timeoutMs, { signal }).finally(stopMeter);
-    if (!this.#reads.wasBusy()) return timeoutMs;
-    await this.#clock.delay(timeoutMs, { signal });
-    return 2 * timeoutMs;
+    const timers = [
+      after(this.#clock, meterFromMs, () => this.#reads.wasBusy()),
+      after(this.#clock, timeoutMs, () => {
+        if (!this.#reads.wasBusy()) giveUp(timeoutMs);
+        else timers.push(after(this.#clock, timeoutMs, () => giveUp(2 * timeoutMs)));
+      }),
+    ];
+    try {
+      return await Promise.race([write, late.promise]);
+    } finally {
+      for (const stop of timers) stop();
+    }
   }
 
   async #probe(): Promise<ServerDiskFault | null> {

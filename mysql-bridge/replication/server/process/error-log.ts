@@ -1,7 +1,7 @@
 import { copyFile, open, rename, rm, stat, truncate } from 'node:fs/promises';
 import type { Clock } from '../../../../base/clock.ts';
 import type { Logger } from '../../../../base/logger.ts';
-import { poll } from '../../../../base/poll.ts';
+import { schedule } from '../../../../base/scheduler.ts';
 import { messageWithoutValues } from '../../../formats/sql/without-values.ts';
 
 const earlierLogsMax = 5;
@@ -10,7 +10,6 @@ const linesMax = 20;
 const lineCharactersMax = 500;
 /** The error log of a running server is rotated at this size. */
 const logBytesMax = 16 * 1024 * 1024;
-const copyEveryMs = 500;
 
 /** Matches the lines that can explain an exit of mysqld, as opposed to notes and warnings. */
 const explaining =
@@ -97,9 +96,9 @@ export function copyErrorLog(
     copying = copying.then(copyNewLines).catch(() => undefined);
     return copying;
   };
-  const stop = poll(clock, { everyMs: copyEveryMs }, copy);
+  const task = schedule({ clock }, 'errorLogCopy', { run: copy });
   return () => {
-    stop();
+    void task.stop();
     return copy();
   };
 }

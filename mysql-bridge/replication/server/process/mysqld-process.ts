@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { assert } from '../../../../base/assert.ts';
 import { messageOf } from '../../../../base/errors.ts';
 import { ProgressDeadline, whileProgressing } from '../../../../base/progress-deadline.ts';
+import { type ScheduledTask, schedule } from '../../../../base/scheduler.ts';
 import { classifyAccount, writeAccountMark } from '../accounts/account-mark.ts';
 import { repairAccounts } from '../accounts/account-repair.ts';
 import { serverConfig } from '../config/server-config.ts';
@@ -64,8 +65,6 @@ import { makeSocketDirectory, removeSocketFiles, socketPathFor } from './socket-
 import { AccountsLostError, StartProbe } from './start-probe.ts';
 
 const readyPollMs = 20;
-const crashPollMs = 25;
-const trimEveryMs = 60_000;
 const repairStopMs = 60_000;
 
 /** The one mysqld of a node, as a child process. See `MySqlServer` for what each call promises. */
@@ -287,11 +286,13 @@ export class MysqldProcess implements MySqlServer {
   watchForCrash(isOn: boolean): void {
     const run = this.#run;
     if (run === null || run.isOver) return;
-    run.stopCrashPolls?.();
+    void run.crashPolls?.stop();
     const { pid } = run.child;
     if (!isOn || pid === undefined) return;
-    run.stopCrashPolls = this.#options.clock.every(crashPollMs, () => {
-      if (!run.isEndWanted && isCrashing(pid)) this.#reportCrash(run);
+    run.crashPolls = schedule(this.#options, 'crash', {
+      run: () => {
+        if (!run.isEndWanted && isCrashing(pid)) this.#reportCrash(run);
+      },
     });
   }
 
@@ -374,16 +375,15 @@ export class MysqldProcess implements MySqlServer {
         detached: true,
         env: this.#environment,
       });
-      const stopTrimming = clock.every(
-        trimEveryMs,
-        () => void trimErrorLog(this.errorLogPath).catch(() => undefined),
-      );
+      const trimming = schedule({ clock }, 'errorLogSize', {
+        run: () => trimErrorLog(this.errorLogPath).catch(() => undefined),
+      });
       const exited = Promise.withResolvers<MySqlExit>();
       const run: Run = {
         child,
-        stopTrimming,
+        trimming,
         finishLogCopy: this.#options.isLogCopied ? copyErrorLog(logEnd, this.#options) : null,
-        stopCrashPolls: null,
+        crashPolls: null,
         phase: null,
         exited,
         isEndWanted: false,
@@ -405,8 +405,8 @@ export class MysqldProcess implements MySqlServer {
     // A failed spawn may emit both `error` and `exit`.
     if (run.isOver) return;
     run.isOver = true;
-    run.stopTrimming();
-    run.stopCrashPolls?.();
+    void run.trimming.stop();
+    void run.crashPolls?.stop();
     const { exitCode: status, signalCode: signal } = run.child;
     const isSudden = run.isSudden || !run.isEndWanted;
     if (isSudden && status !== 0) this.#reportCrash(run);
@@ -472,10 +472,10 @@ export class MysqldProcess implements MySqlServer {
 /** The state of one mysqld process. */
 interface Run {
   readonly child: ChildProcess;
-  readonly stopTrimming: () => void;
+  readonly trimming: ScheduledTask;
   readonly finishLogCopy: (() => Promise<void>) | null;
   readonly exited: PromiseWithResolvers<MySqlExit>;
-  stopCrashPolls: (() => void) | null;
+  crashPolls: ScheduledTask | null;
   /** Null once the process was killed. */
   phase: { readonly name: ServerActivity['phase']; readonly meter: ActivityMeter } | null;
   isEndWanted: boolean;

@@ -22,7 +22,10 @@ import type {
   Bypasses,
   RestoredSettings,
 } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
-import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/control/server-admin.ts';
+import type {
+  ServerAdmin,
+  ServerPulse,
+} from '../../../../mysql-bridge/replication/server/control/server-admin.ts';
 import type {
   MySqlExit,
   MySqlServer,
@@ -92,6 +95,10 @@ export class FakeAdmin implements ServerAdmin {
 
   executedGtids(): Promise<string> {
     return this.isClosed ? Promise.reject(new Error('closed')) : Promise.resolve(this.executed);
+  }
+  async pulse({ withSemisync }: { readonly withSemisync: boolean }): Promise<ServerPulse> {
+    const bypasses = withSemisync ? await this.bypasses() : null;
+    return { executed: await this.executedGtids(), hasRequest: false, bypasses };
   }
   serverUuid(): Promise<string> {
     return Promise.resolve('');
@@ -438,6 +445,7 @@ export class FakeWorld {
   readonly server: FakeServer = new FakeServer(this.calls);
   readonly ledger: FakeLedger = new FakeLedger();
   readonly gate: FakeGate = new FakeGate(this.calls);
+  newestStatement = 0;
   admin: FakeAdmin = new FakeAdmin(this.calls);
   intake: FakeIntake = new FakeIntake(this.calls);
   others: readonly RepairPeer[] = [];
@@ -458,6 +466,7 @@ export class FakeWorld {
           this.switchFormatsOn = listener;
         },
       },
+      newestStatement: () => this.newestStatement,
       compareAll: () => this.calls.make('compare-all'),
       connectAdmin: async () => {
         const { executed } = this.admin;

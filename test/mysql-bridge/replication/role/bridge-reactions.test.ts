@@ -20,8 +20,8 @@ function holdCommits({ world }: TestNode, thread: Partial<CommitThread> = {}): v
 /** The server answers nothing until the returned function is called. */
 function hang({ world: { admin, clock } }: TestNode): () => void {
   const resumed = Promise.withResolvers<boolean>();
-  const bypasses = admin.bypasses.bind(admin);
-  admin.bypasses = () => resumed.promise.then(bypasses);
+  const pulse = admin.pulse.bind(admin);
+  admin.pulse = (options) => resumed.promise.then(() => pulse(options));
   admin.probe = () => Promise.race([resumed.promise, clock.delay(3000).then(() => false)]);
   return () => resumed.resolve(true);
 }

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AssertionFailure } from '../../../../base/assert.ts';
+import { schedule } from '../../../../base/scheduler.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { firstCommitMsMax } from '../../../../mysql-bridge/replication/role/first-commit.ts';
 import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
@@ -459,6 +460,29 @@ test.for(['primary', 'replica'] as const)(
     expect(node.world.calls.list).toEqual(expect.arrayContaining(['kill', 'rebuild']));
   },
 );
+
+test('what statements change is read once the server has applied one, and not after rows', async () => {
+  await using node = await replica();
+  const { clock, ledger } = node.world;
+  let applied = 0;
+  let reads = 0;
+  node.world.newestStatement = 3;
+  ledger.errantOf = () => new GtidSet();
+  ledger.indexOfApplied = () => Promise.resolve(logIndex(applied));
+  const run = (): void => {
+    reads += 1;
+  };
+  schedule({ clock }, 'accountLimits', { run });
+  await node.pass(1200);
+  const readsAfter = async (index: number): Promise<number> => {
+    [applied, reads] = [index, 0];
+    node.world.admin.executed = `${uuid}:1-${index}`;
+    await node.pass(1200);
+    return reads;
+  };
+
+  expect([await readsAfter(3), await readsAfter(4), await readsAfter(9)]).toEqual([1, 0, 0]);
+});
 
 test('a replica that was only stopped is started again, and never rebuilt', async () => {
   await using node = await replica();

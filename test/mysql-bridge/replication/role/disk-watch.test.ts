@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { ScheduledTask } from '../../../../base/scheduler.ts';
 import { DiskWatch } from '../../../../mysql-bridge/replication/role/disk-watch.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { settle } from './bridge-fakes.ts';
@@ -54,7 +55,7 @@ class Watch implements AsyncDisposable {
   isWanted = true;
   onAsk: () => void = () => undefined;
   readonly #watch: DiskWatch;
-  #running: Promise<void> | null = null;
+  #task: ScheduledTask | null = null;
 
   constructor() {
     this.#watch = new DiskWatch({
@@ -66,13 +67,13 @@ class Watch implements AsyncDisposable {
 
   async polls(count: number): Promise<void> {
     for (let poll = 0; poll < count; poll += 1) {
-      if (this.#running === null) this.#running = this.#watch.run(this.#questions());
+      if (this.#task === null) this.#task = this.#watch.start(this.#questions());
       else this.clock.advance(1000);
       await settle();
     }
   }
 
-  #questions(): Parameters<DiskWatch['run']>[0] {
+  #questions(): Parameters<DiskWatch['start']>[0] {
     return {
       isWanted: () => this.isWanted,
       ask: () => {
@@ -85,7 +86,6 @@ class Watch implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#watch.stop();
-    await this.#running;
+    await this.#task?.stop();
   }
 }

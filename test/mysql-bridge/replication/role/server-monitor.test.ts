@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { type ScheduledTask, schedule } from '../../../../base/scheduler.ts';
 import type { Bypasses } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
 import {
   ServerMonitor,
@@ -15,7 +16,7 @@ test('a server that answers neither the poll nor the probe is reported', async (
   const probe = Promise.withResolvers<boolean>();
   watch.admin.probe = () => probe.promise;
 
-  await watch.polls(30);
+  await watch.polls(45);
   probe.resolve(false);
   await settle();
 
@@ -107,7 +108,7 @@ test('settings are checked every two seconds, and a doubt is reported before the
   watch.admin.doubts.push('root set sql_log_bin');
   const findings = (): readonly string[] => watch.said.filter((word) => word !== 'poll');
 
-  await watch.polls(6);
+  await watch.polls(9);
   expect(findings()).toEqual([]);
   await watch.polls(1);
 
@@ -197,6 +198,50 @@ test.for([
   expect(watch.trustedUntilMs).toBe(0);
 });
 
+test('GTIDs that have waited are not passed on, because newer ones may have been seen', async () => {
+  await using watch = new Watch();
+  watch.admin.executed = 'prompt';
+  await watch.polls(1);
+  const late = Promise.withResolvers<Bypasses>();
+  watch.admin.bypasses = () => late.promise;
+
+  await watch.polls(1);
+  late.resolve(noBypass);
+  await settle();
+
+  expect(watch.passed).toEqual(['prompt', null]);
+});
+
+test('the GTIDs of a replica are checked in every poll, and its semisync every two seconds', async () => {
+  await using watch = new Watch();
+  watch.isReplica = true;
+  watch.admin.semisyncBypasses = ['status is OFF'];
+
+  await watch.polls(10);
+
+  expect(watch.said).toEqual([
+    ...Array(9).fill('poll'),
+    'rebuild: semisync was bypassed: status is OFF',
+  ]);
+});
+
+test("a session's request wakes the task that serves it", async () => {
+  await using watch = new Watch();
+  let runs = 0;
+  schedule(watch, 'clusterSettings', {
+    run: () => {
+      runs += 1;
+    },
+  });
+  await watch.polls(5);
+  const before = runs;
+  watch.admin.pulse = () => Promise.resolve({ executed: '', hasRequest: true, bypasses: noBypass });
+
+  await watch.polls(1);
+
+  expect([before, runs]).toEqual([1, 2]);
+});
+
 function never(): Promise<never> {
   return Promise.withResolvers<never>().promise;
 }
@@ -206,9 +251,12 @@ class Watch implements AsyncDisposable {
   readonly clock: FakeClock = new FakeClock();
   readonly said: string[] = [];
   trustedUntilMs = 0;
+  isReplica = false;
+  /** The GTIDs that each poll has passed on. */
+  readonly passed: (string | null)[] = [];
   admin: FakeAdmin = new FakeAdmin(new Calls());
   readonly #monitor: ServerMonitor;
-  #running: Promise<void> | null = null;
+  #tasks: readonly ScheduledTask[] | null = null;
 
   constructor() {
     const say = (word: string): void => void this.said.push(word);
@@ -222,8 +270,11 @@ class Watch implements AsyncDisposable {
         onTrustedUntil: (untilMs) => {
           this.trustedUntilMs = untilMs;
         },
-        isAtRest: () => Promise.resolve(false),
-        onPoll: () => Promise.resolve(say('poll')),
+        isReplica: () => this.isReplica,
+        onPoll: (executed) => {
+          this.passed.push(executed);
+          return Promise.resolve(say('poll'));
+        },
         report: ({ kind, reason }) => say(`${kind}: ${reason}`),
         onReplicaFaults: (faults) => {
           if (faults.length > 0) say(`replica: ${faults.join('; ')}`);
@@ -234,8 +285,8 @@ class Watch implements AsyncDisposable {
 
   async polls(count: number): Promise<void> {
     for (let poll = 0; poll < count; poll += 1) {
-      if (this.#running === null) this.#running = this.#monitor.run(() => this.admin);
-      else this.clock.advance(200);
+      if (this.#tasks === null) this.#tasks = this.#monitor.start(() => this.admin);
+      else this.clock.advance(100);
       await settle();
       // A query may take this long before the server is probed.
       this.clock.advance(100);
@@ -244,7 +295,6 @@ class Watch implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#monitor.stop();
-    await this.#running;
+    await Promise.all(this.#tasks?.map((task) => task.stop()) ?? []);
   }
 }
