@@ -46,6 +46,7 @@ export const metricNames = [
   'memoryRiseMiB',
   'cpuMicroseconds',
   'leaderCpuMicroseconds',
+  'mainMicroseconds',
   'cpuPercent',
   'diskKiB',
   'writtenKiB',
@@ -96,6 +97,8 @@ export const metricFormats: Readonly<Record<Metric, MetricFormat>> = {
   cpuMicroseconds: { title: 'CPU of members', unit: 'µs each', digits: 0 },
   /** The part of that time which the primary's host would bear. */
   leaderCpuMicroseconds: { title: 'CPU of leader', unit: 'µs each', digits: 0 },
+  /** The part of that time which the main threads of all binraft nodes take. */
+  mainMicroseconds: { title: 'main threads', unit: 'µs each', digits: 0 },
   cpuPercent: { title: 'CPU of members', unit: '% of a core', digits: 1 },
   /** Sent to the disk by all members, in whole pages. */
   diskKiB: { title: 'disk', unit: 'KiB each', digits: 1 },

@@ -11,6 +11,8 @@ export interface Slice {
   readonly serverMicroseconds: number;
   readonly hostMicroseconds: number;
   readonly allMicroseconds: number;
+  /** That of the main threads of all nodes; absent for other systems than binraft. */
+  readonly mainMicroseconds?: number;
   /** How long the followers then took to catch up; null if there was nothing to wait for. */
   readonly catchUpMs: number | null;
 }
@@ -21,6 +23,7 @@ export function sampleOfSlices(slices: readonly Slice[]): Omit<Sample, 'measure'
     slices.reduce((total, slice) => total + (slice[name] ?? 0), 0);
   const distribution = pooled(slices.map(({ latenciesMs }) => latenciesMs));
   const transactions = countOf(distribution);
+  const hasNodes = sum('mainMicroseconds') > 0;
   const rounded = (value: number): number => Number(value.toPrecision(4));
   return {
     metrics: {
@@ -28,6 +31,7 @@ export function sampleOfSlices(slices: readonly Slice[]): Omit<Sample, 'measure'
       overhead: sum('hostMicroseconds') / sum('serverMicroseconds'),
       cpuMicroseconds: sum('allMicroseconds') / transactions,
       leaderCpuMicroseconds: sum('hostMicroseconds') / transactions,
+      ...(hasNodes && { mainMicroseconds: sum('mainMicroseconds') / transactions }),
       ignoredErrors: sum('retries'),
       ...(slices.some(({ catchUpMs }) => catchUpMs !== null) && {
         catchUpMs: sum('catchUpMs'),
@@ -41,6 +45,11 @@ export function sampleOfSlices(slices: readonly Slice[]): Omit<Sample, 'measure'
       sustained: rounded(
         countOf(slice.latenciesMs) / (slice.seconds + (slice.catchUpMs ?? 0) / 1000),
       ),
+      ...(hasNodes && {
+        mainMicroseconds: rounded(
+          (slice.mainMicroseconds ?? 0) / (countOf(slice.latenciesMs) || 1),
+        ),
+      }),
       medianMs: rounded(nearestRank(slice.latenciesMs, 0.5) ?? 0),
     })),
   };

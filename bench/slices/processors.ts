@@ -42,6 +42,13 @@ export function countProcessorTime(pids: readonly number[]): (some: readonly num
       .reduce((sum, [thread, time]) => sum + Math.max(0, time - (before.get(thread) ?? 0)), 0);
 }
 
+/** The same for the main threads of these processes, whose ids are those of the processes. */
+export function countMainThreadTime(pids: readonly number[]): () => number {
+  const read = (): number => pids.reduce((sum, pid) => sum + threadTime(pid, String(pid)), 0);
+  const before = read();
+  return () => read() - before;
+}
+
 /** The result gives the share of all processor time that a hypervisor has taken since this call. */
 export function countStolenTime(): () => number {
   const read = (): readonly [stolen: number, all: number] => {
@@ -56,10 +63,11 @@ export function countStolenTime(): () => number {
 }
 
 function threadTimes(pid: number): readonly (readonly [thread: string, microseconds: number])[] {
-  return threadsOf(pid).map((thread) => [
-    thread,
-    Number(readProc(`${pid}/task/${thread}/schedstat`).split(' ')[0]) / 1000,
-  ]);
+  return threadsOf(pid).map((thread) => [thread, threadTime(pid, thread)]);
+}
+
+function threadTime(pid: number, thread: string): number {
+  return Number(readProc(`${pid}/task/${thread}/schedstat`).split(' ')[0]) / 1000;
 }
 
 function threadsOf(pid: number): readonly string[] {

@@ -15,7 +15,7 @@ import {
 } from '../systems/system.ts';
 import type { Load, LoadPlan } from './loads.ts';
 import { OpenLoad } from './open-load.ts';
-import { countProcessorTime, pin, processorsOf } from './processors.ts';
+import { countMainThreadTime, countProcessorTime, pin, processorsOf } from './processors.ts';
 
 const database = 'sbtest';
 /** If the followers need longer than this, that is reported and the next slice starts anyway. */
@@ -80,13 +80,16 @@ export class WarmSystem {
       slice: async (ms) => {
         pin(route.hostPids, 'measured');
         const timeOf = countProcessorTime(this.pids);
+        const mainTime = countMainThreadTime(this.running.nodePids ?? []);
         const report = await sessions.run(ms);
         const serverMicroseconds = timeOf(route.serverPids);
         const hostMicroseconds = timeOf(route.hostPids);
+        const mainMicroseconds = mainTime();
         const catchUpMs = load.test === 'oltp_point_select' ? null : await this.#catchUpMs();
         const allMicroseconds = timeOf(this.pids);
         pin(route.hostPids, 'others');
-        return { ...report, serverMicroseconds, hostMicroseconds, allMicroseconds, catchUpMs };
+        const times = { serverMicroseconds, hostMicroseconds, allMicroseconds, mainMicroseconds };
+        return { ...report, ...times, catchUpMs };
       },
       [Symbol.asyncDispose]: () => sessions[Symbol.asyncDispose](),
     };
