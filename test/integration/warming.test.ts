@@ -223,7 +223,7 @@ test('a restarted server reloads its whole pool, and a cold read is measured as 
   const before = await scalarOf(root, pages);
   await replica.server.stop({ deadlineMs: 60_000 });
   await restartReplica();
-  await eventually(async () => (await scalarOf(root, pages)) === before || null, 'it is reloaded');
+  await expect.poll(() => scalarOf(root, pages), { timeout: 60_000 }).toBe(before);
   expect(before).toBeGreaterThan(300);
 
   // An empty list of pages makes the next start cold.
