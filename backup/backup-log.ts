@@ -56,7 +56,7 @@ export class BackupLog implements ReadableLog {
   }
 
   /** The log never changes, so there is nothing to subscribe to. */
-  onChange(): () => void {
+  onProgress(): () => void {
     return () => undefined;
   }
 

@@ -49,7 +49,7 @@ export class PutQueue {
 
   constructor(raft: Raft) {
     this.#raft = raft;
-    raft.onChange((status) => this.#follow(status));
+    raft.onProgress(() => this.#follow(raft.status));
   }
 
   /**

@@ -85,7 +85,7 @@ export class ClusterWatch {
   }
 
   /** Polls when a new leader has begun to commit, and soon if there is no leader any more. */
-  observeLeader(raft: Pick<Raft, 'onChange' | 'status'>): void {
+  observeLeader(raft: Pick<Raft, 'onProgress' | 'status'>): void {
     const { leaderId } = raft.status;
     if (leaderId === this.#leaderId) return;
     this.#leaderId = leaderId;

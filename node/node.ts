@@ -7,7 +7,6 @@ import type { NodeOptions } from './node-options.ts';
 import { type NodeFoundation, NodeParts } from './parts.ts';
 import { NodeShell } from './shell.ts';
 import { PortRoutes } from './status/port-routes.ts';
-import { isOnlyProgress } from './status/proxy-view.ts';
 import { stageText } from './status/stage-text.ts';
 import { buildDeclared } from './wiring/declared-wiring.ts';
 import { openGrpcPort } from './wiring/grpc-wiring.ts';
@@ -127,12 +126,8 @@ function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): ()
     clock,
     logger,
   });
-  // The status changes several times in each commit.
-  let before = raft.status;
-  raft.onChange((now) => {
-    if (!isOnlyProgress(before, now)) publishView();
-    before = now;
-  });
+  raft.onChange(publishView);
+  raft.onProgress(() => proxy.followCommits(raft.progress.commitIndex));
   bridge.onState(publishView);
   control.watch.subscribe((cluster) => ranks.update(cluster));
   control.watch.subscribe((cluster) => parts.flow.observePoll(cluster));

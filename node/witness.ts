@@ -90,6 +90,7 @@ class Witness {
       this.#proxy.followRaft(status);
       this.#publishView();
     });
+    raft.onProgress(() => this.#proxy.followCommits(raft.progress.commitIndex));
     await raft.open();
     this.#shell.startPolling(this.#control, raft);
   }

@@ -225,12 +225,16 @@ export class NodeProxy implements ProxyContract {
 
   /**
    * Call this in the turn in which Raft's status changes: a vote of a new term must not leave while
-   * the workers still report the old one. A recent commit index shortens the search of the log for
-   * the outcome of a command.
+   * the workers still report the old one.
    */
   followRaft(status: RaftPosition & { readonly commitIndex: number }): void {
     this.#gate.setRaftPosition(status);
-    this.#gate.setCommitIndex(status.commitIndex);
+    this.followCommits(status.commitIndex);
+  }
+
+  /** A recent commit index shortens the search of the log for the outcome of a command. */
+  followCommits(commitIndex: number): void {
+    this.#gate.setCommitIndex(commitIndex);
   }
 
   openGate(term: number): void {

@@ -6,6 +6,7 @@ import type { RaftStatus } from './raft-api.ts';
 export interface LeaderWatchOptions {
   readonly config: RaftConfig;
   readonly tickMs: number;
+  readonly isLeader: () => boolean;
   readonly status: () => RaftStatus;
   /** When the write to the log that is in flight began; null when there is none. */
   readonly writeInFlightSinceMs: () => number | null;
@@ -43,8 +44,7 @@ export class LeaderWatch {
   tick(): void {
     const { config, tickMs, abdicate, onInput } = this.#options;
     const sinceMs = this.#options.writeInFlightSinceMs();
-    const { role, isTransferring, lastIndex, commitIndex } = this.#options.status();
-    if (sinceMs === null || role !== 'leader') {
+    if (sinceMs === null || !this.#options.isLeader()) {
       this.#write = null;
       return;
     }
@@ -54,6 +54,7 @@ export class LeaderWatch {
     write.ticks += 1;
     if (write.ticks === config.electionTicksMax) onInput({ kind: 'probe-disks' });
     if (write.ticks <= config.electionTicksMax) return;
+    const { isTransferring, lastIndex, commitIndex } = this.#options.status();
     write.probeIndex ??= lastIndex;
     // Behind this node's own reads, the next leader's writes would wait as long.
     if (!this.#options.wasDiskBusy() && commitIndex >= write.probeIndex) write.ticksSinceProof += 1;

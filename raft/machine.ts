@@ -1,7 +1,7 @@
 import type { Effect } from './core/effects.ts';
 import type { Input } from './core/inputs.ts';
 import type { SnapshotMeta } from './core/snapshot.ts';
-import type { MachineStatus } from './core/status.ts';
+import type { LogProgress, MachineStatus, MemberView } from './core/status.ts';
 import type { LogIndex, Term } from './core/types.ts';
 
 /** The state machine as `RaftNode` uses it. `RaftMachine` implements it. */
@@ -12,6 +12,11 @@ export interface Machine {
   readonly status: MachineStatus;
   /** The term in which this node leads, or null. Unlike `status`, it builds nothing. */
   readonly leadingTerm: Term | null;
+  /** As in `status`. It builds nothing either, and the next step changes its fields. */
+  readonly progress: LogProgress;
+  readonly quorumRound: number;
+  /** Whether only indexes have moved since this earlier status; see `isOnlyProgress`. */
+  isOnlyProgressSince(shown: MemberView): boolean;
   /** The metadata for a snapshot at `index`; null unless that entry is applied. */
   describeSnapshot(index: LogIndex): SnapshotMeta | null;
 }

@@ -7,7 +7,7 @@ import type { MemberChange } from './core/member-changes.ts';
 import { allMembers, isJoint, type Membership } from './core/membership.ts';
 import type { MembershipRecord } from './core/membership-history.ts';
 import type { SnapshotMeta } from './core/snapshot.ts';
-import { isCutOffLeader } from './core/status.ts';
+import type { LogProgress } from './core/status.ts';
 import type { LogIndex, NodeId, Term } from './core/types.ts';
 import { EffectRunner, type Notice } from './effect-runner.ts';
 import { ElectionCauses } from './election-causes.ts';
@@ -15,13 +15,14 @@ import { compacted, NotLeaderError, proposalError, ShuttingDownError } from './e
 import { HandOver } from './hand-over.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { LeaderLease, leaseDurationMs } from './lease.ts';
+import { ListenerList } from './listener-list.ts';
 import type { Machine } from './machine.ts';
 import { MembershipCallers } from './membership-callers.ts';
 import type { RaftNodeOptions } from './node-options.ts';
 import type { EntryRange } from './peer-outbox.ts';
 import type { CommitListener, ProposalReceipt, Raft, RaftStatus } from './raft-api.ts';
-import { isSameStatus, isStatusOf, raftStatusOf } from './raft-status.ts';
 import { SnapshotExchange } from './snapshot-exchange.ts';
+import { StatusFeed } from './status-feed.ts';
 import { Ticker } from './ticker.ts';
 import { TurnLoop } from './turn-loop.ts';
 import { isRead, type ReadKind, WaitingReads } from './waiting-reads.ts';
@@ -59,21 +60,17 @@ export class RaftNode implements Raft {
   readonly #reads = new WaitingReads();
   readonly #memberships = new MembershipCallers();
   readonly #snapshots: SnapshotExchange;
-  readonly #connected = new Set<NodeId>();
-  // These two are replaced and never changed, so a listener may subscribe while it is called.
-  #listeners: readonly ((status: RaftStatus) => void)[] = [];
-  #commitListeners: readonly CommitListener[] = [];
+  readonly #feed: StatusFeed;
+  readonly #commitListeners = new ListenerList<CommitListener>();
   readonly #closing = new AbortController();
   #lifecycle: Lifecycle = 'new';
-  #status: RaftStatus;
-  #isStatusOld = false;
-  #notified: RaftStatus;
   /** The term this node leads in, as the lease knows it. */
   #leaseTerm: Term | null = null;
 
   constructor(options: RaftNodeOptions) {
     this.#options = options;
     this.#machine = options.machine;
+    this.#feed = new StatusFeed(options.machine, options.logger);
     this.#tickMs = options.tickMs ?? defaultTickMs;
     this.#lease = new LeaderLease({
       durationMs: leaseDurationMs({
@@ -102,14 +99,12 @@ export class RaftNode implements Raft {
       logger: options.logger,
       send: (to, message) => options.transport.send(to, message),
       onInput: (input) => this.#loop.enqueue(input),
-      commitIndex: () => this.#machine.status.commitIndex,
+      commitIndex: () => this.#machine.progress.commitIndex,
       tickMs: this.#tickMs,
       onFatal: (error) => this.#fail(error),
       signal: this.#closing.signal,
     });
     this.#ticker = this.#buildTicker(options);
-    this.#status = raftStatusOf(this.#machine.status, this.#connected);
-    this.#notified = this.#status;
   }
 
   /** Begins to listen, to connect and to count time. Rejects as `Transport.open` does. */
@@ -141,14 +136,11 @@ export class RaftNode implements Raft {
   }
 
   get status(): RaftStatus {
-    if (this.#isStatusOld) {
-      const { status } = this.#machine;
-      if (!isStatusOf(this.#status, status, this.#connected)) {
-        this.#status = raftStatusOf(status, this.#connected);
-      }
-      this.#isStatusOld = false;
-    }
-    return this.#status;
+    return this.#feed.status;
+  }
+
+  get progress(): LogProgress {
+    return this.#machine.progress;
   }
 
   propose(payloads: readonly Uint8Array[], { hasMore = false } = {}): ProposalReceipt {
@@ -237,17 +229,15 @@ export class RaftNode implements Raft {
   }
 
   onChange(listener: (status: RaftStatus) => void): () => void {
-    this.#listeners = [...this.#listeners, listener];
-    return () => {
-      this.#listeners = this.#listeners.filter((other) => other !== listener);
-    };
+    return this.#feed.changeListeners.add(listener);
+  }
+
+  onProgress(listener: () => void): () => void {
+    return this.#feed.progressListeners.add(listener);
   }
 
   onCommit(listener: CommitListener): () => void {
-    this.#commitListeners = [...this.#commitListeners, listener];
-    return () => {
-      this.#commitListeners = this.#commitListeners.filter((other) => other !== listener);
-    };
+    return this.#commitListeners.add(listener);
   }
 
   #read(kind: ReadKind): Promise<LogIndex> {
@@ -268,13 +258,11 @@ export class RaftNode implements Raft {
         if (isRead(input)) this.#reads.seal(input.readId);
         this.#causes.observe(input);
       },
-      afterStep: () => {
-        this.#isStatusOld = true;
-      },
+      afterStep: () => this.#feed.stepped(),
       afterInputs: () => this.#followLease(),
       onEffects: (effects) => {
         this.#runner.run(effects);
-        this.#notify();
+        this.#feed.notify();
       },
       onFailure: (error) => this.#fail(error),
     });
@@ -303,6 +291,7 @@ export class RaftNode implements Raft {
     const watch = new LeaderWatch({
       config,
       tickMs: this.#tickMs,
+      isLeader: () => this.#machine.leadingTerm !== null,
       status: () => this.status,
       writeInFlightSinceMs: () => this.#runner.writeInFlightSinceMs,
       wasDiskBusy: () => this.#options.wasDiskBusy?.() ?? false,
@@ -337,27 +326,10 @@ export class RaftNode implements Raft {
   /** Round numbers restart in each term, so the lease must forget the rounds of earlier terms. */
   #followLease(): void {
     if (!this.#options.config.isLeaseOn) return;
-    const { term, role, quorumRound } = this.#machine.status;
-    if (role !== 'leader' || term !== this.#leaseTerm) this.#lease.reset();
-    else this.#lease.confirmed(quorumRound);
-    this.#leaseTerm = role === 'leader' ? term : null;
-  }
-
-  #notify(): void {
-    const { status } = this;
-    if (isSameStatus(status, this.#notified)) return;
-    this.#logMajority(this.#notified, status);
-    this.#notified = status;
-    for (const listener of this.#listeners) {
-      if (this.#isOver()) return;
-      listener(status);
-    }
-  }
-
-  #logMajority(before: RaftStatus, now: RaftStatus): void {
-    if (now.role !== 'leader' || isCutOffLeader(before) === isCutOffLeader(now)) return;
-    if (isCutOffLeader(now)) this.#options.logger.warn('majority-lost', { term: now.term });
-    else this.#options.logger.info('majority-regained', { term: now.term });
+    const term = this.#machine.leadingTerm;
+    if (term === null || term !== this.#leaseTerm) this.#lease.reset();
+    else this.#lease.confirmed(this.#machine.quorumRound);
+    this.#leaseTerm = term;
   }
 
   #onNotice(notice: Notice): void {
@@ -384,7 +356,7 @@ export class RaftNode implements Raft {
           term: notice.term,
           leader: notice.leaderId,
         });
-        this.#causes.roleChanged(notice, this.#notified);
+        this.#causes.roleChanged(notice, this.#feed.notified);
         return;
       case 'membership-changed':
         this.#onMembership(notice);
@@ -406,7 +378,8 @@ export class RaftNode implements Raft {
 
   #onCommitted(commitIndex: LogIndex): void {
     const term = this.#machine.leadingTerm;
-    if (term !== null) for (const listener of this.#commitListeners) listener(commitIndex, term);
+    if (term === null) return;
+    for (const listener of this.#commitListeners.all) listener(commitIndex, term);
   }
 
   #onMembership({ index, membership }: MembershipRecord): void {
@@ -426,14 +399,8 @@ export class RaftNode implements Raft {
 
   #onPeer(peer: NodeId, state: 'up' | 'down'): void {
     if (this.#isOver()) return;
-    this.#isStatusOld = true;
-    if (state === 'up') {
-      this.#connected.add(peer);
-      this.#loop.enqueue({ kind: 'peer-connected', peer });
-      return;
-    }
-    this.#connected.delete(peer);
-    this.#loop.enqueue({ kind: 'peer-unreachable', peer });
+    this.#feed.setConnected(peer, state === 'up');
+    this.#loop.enqueue({ kind: state === 'up' ? 'peer-connected' : 'peer-unreachable', peer });
   }
 
   #fail(error: unknown): void {
@@ -447,6 +414,7 @@ export class RaftNode implements Raft {
     if (this.#isOver()) return;
     this.#lifecycle = 'closed';
     this.#loop.stop();
+    this.#feed.stop();
     this.#ticker.stop();
     this.#runner.stop();
     const error = new ShuttingDownError();

@@ -3,7 +3,7 @@ import type { MemberChange } from './core/member-changes.ts';
 import type { OverloadStatus } from './core/overload.ts';
 import type { Proposal } from './core/proposals.ts';
 import type { SnapshotMeta } from './core/snapshot.ts';
-import type { MemberView, PeerProgress } from './core/status.ts';
+import type { LogProgress, MemberView, PeerProgress } from './core/status.ts';
 import type { LogIndex, NodeId, Term } from './core/types.ts';
 
 /** One peer as this node sees it. */
@@ -31,7 +31,10 @@ export interface ProposalReceipt {
  * `OperationalError`s with the codes named.
  */
 export interface Raft {
+  /** It is built when it is read. The path of a commit reads `progress` instead. */
   readonly status: RaftStatus;
+  /** The indexes as of now. Its fields change, so copy what you want to keep. */
+  readonly progress: LogProgress;
   /**
    * Appends all payloads or none, and returns at once. Proposals commit in order. An entry is
    * committed when `status.commitIndex` reaches it while `status.term` is still the receipt's term.
@@ -103,10 +106,17 @@ export interface Raft {
     readonly bytesMax: number;
   }): Promise<readonly Entry[]>;
   /**
-   * Calls back, synchronously and in order, after each step that changed the status. Returns the
-   * unsubscribe.
+   * Calls back, synchronously and in order, after each turn that changed the status, unless only
+   * indexes have moved. A new `firstIndex` and the commit of a configuration count as changes.
+   * Returns the unsubscribe.
    */
   onChange(listener: (status: RaftStatus) => void): () => void;
+  /**
+   * Calls back after each turn that moved an index of `progress`, and after each `onChange`. That
+   * is several times for each commit, so a listener that does not wait must return without reading
+   * `status`. Returns the unsubscribe.
+   */
+  onProgress(listener: () => void): () => void;
   /**
    * Calls back when the commit index advances while this node leads, ahead of every `onChange`. It
    * is for what a client waits for, and must not call Raft. Returns the unsubscribe.

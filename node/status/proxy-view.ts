@@ -113,22 +113,3 @@ function isBlocked(replica: string, { forwardingFaults = [] }: Facts): boolean {
     ({ peer, sessions }) => peer === replica && sessions === 'read-only',
   );
 }
-
-/** Whether the status differs only in the progress of the log, which no view depends on. */
-export function isOnlyProgress(before: RaftStatus, now: RaftStatus): boolean {
-  return (
-    before.role === now.role &&
-    before.leaderId === now.leaderId &&
-    before.isRemoved === now.isRemoved &&
-    before.term === now.term &&
-    before.membership === now.membership &&
-    before.membershipIndex === now.membershipIndex &&
-    before.commitIndex >= before.membershipIndex &&
-    before.peers.length === now.peers.length &&
-    before.peers.every(
-      ({ isConnected, trustedIncarnation }, at) =>
-        isConnected === now.peers[at]?.isConnected &&
-        trustedIncarnation === now.peers[at].trustedIncarnation,
-    )
-  );
-}

@@ -49,7 +49,13 @@ import type { LeaderState } from './role-state.ts';
 import { becomeFollower } from './roles.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 import { RaftState } from './state.ts';
-import { type MachineStatus, statusOf } from './status.ts';
+import {
+  isOnlyProgress,
+  type LogProgress,
+  type MachineStatus,
+  type MemberView,
+  statusOf,
+} from './status.ts';
 import type { LogIndex, NodeId, Term } from './types.ts';
 
 /**
@@ -81,6 +87,18 @@ export class RaftMachine {
 
   get leadingTerm(): Term | null {
     return this.#state.leader === null ? null : this.#state.term;
+  }
+
+  get progress(): LogProgress {
+    return this.#state.log;
+  }
+
+  get quorumRound(): number {
+    return this.#state.leader?.reads.confirmed ?? 0;
+  }
+
+  isOnlyProgressSince(shown: MemberView): boolean {
+    return isOnlyProgress(this.#state, shown);
   }
 
   /** The metadata for a snapshot at `index`; null unless that is an applied entry of this log. */

@@ -23,6 +23,9 @@ export interface PeerProgress {
   readonly trustedIncarnation?: number | undefined;
 }
 
+/** The indexes of a member that move with every commit. */
+export type LogProgress = Pick<MemberView, 'lastIndex' | 'commitIndex' | 'appliedIndex'>;
+
 /** The public state of a member, consistent as of its latest step. */
 export interface MemberView {
   readonly id: NodeId;
@@ -100,7 +103,7 @@ export function isCutOffLeader({ role, leaderId }: Pick<MemberView, 'leaderId' |
 }
 
 export function statusOf(state: RaftState): MachineStatus {
-  const { leader, log, leaderId, term } = state;
+  const { leader, log, term } = state;
   const { commitIndex } = log;
   const { index: membershipIndex, membership } = state.memberships.current;
   return {
@@ -108,14 +111,14 @@ export function statusOf(state: RaftState): MachineStatus {
     role: state.role.kind,
     term,
     incarnation: state.announcedIncarnation,
-    leaderId: leader?.isCutOff === true ? null : leaderId,
+    leaderId: shownLeader(state),
     firstIndex: log.firstIndex,
     lastIndex: log.lastIndex,
     persistedIndex: state.writes.persistedIndex,
     commitIndex,
     appliedIndex: log.appliedIndex,
     leaderReadyIndex: leader === null ? null : readyIndex(state, leader),
-    isTailDecided: leaderId !== null && commitIndex >= 1 && log.termAt(commitIndex) === term,
+    isTailDecided: isTailDecided(state),
     isTransferring: leader !== null && leader.transfer !== null,
     installingIndex: state.fetching?.last.index ?? null,
     peers: state.peers.map((id) => {
@@ -123,10 +126,10 @@ export function statusOf(state: RaftState): MachineStatus {
       return {
         id,
         kind: memberOf(membership, id)?.kind ?? 'learner',
-        isCaughtUp: leader?.catchUps.has(id) === true ? isCaughtUp(state, leader, id) : null,
+        isCaughtUp: mayBePromoted(state, id),
         matchIndex: progress?.matchIndex ?? null,
         appliedIndex: progress?.appliedIndex ?? null,
-        trustedIncarnation: leader === null ? undefined : trustedIncarnation(state, id),
+        trustedIncarnation: trustedIncarnation(state, id),
       };
     }),
     membership,
@@ -142,6 +145,55 @@ export function statusOf(state: RaftState): MachineStatus {
   };
 }
 
+/**
+ * Whether the status would differ from `shown` only in how far logs reach: the indexes of
+ * `LogProgress`, `persistedIndex`, and the indexes of peers. The commit of a configuration is more
+ * than that. It runs after every turn, so it builds nothing.
+ */
+export function isOnlyProgress(state: RaftState, shown: MemberView): boolean {
+  const { leader, log } = state;
+  const { index, membership } = state.memberships.current;
+  const isSame =
+    shown.role === state.role.kind &&
+    shown.term === state.term &&
+    shown.incarnation === state.announcedIncarnation &&
+    shown.leaderId === shownLeader(state) &&
+    shown.firstIndex === log.firstIndex &&
+    shown.leaderReadyIndex === (leader === null ? null : readyIndex(state, leader)) &&
+    shown.isTailDecided === isTailDecided(state) &&
+    shown.isTransferring === (leader !== null && leader.transfer !== null) &&
+    shown.installingIndex === (state.fetching?.last.index ?? null) &&
+    shown.membership === membership &&
+    shown.membershipIndex === index &&
+    shown.commitIndex >= index === log.commitIndex >= index &&
+    isSameList(shown.waitsFor, waitsFor(state)) &&
+    shown.isRemoved === isRemoved(state);
+  if (!isSame || leader === null) return isSame;
+  for (const peer of shown.peers) {
+    if (peer.isCaughtUp !== mayBePromoted(state, peer.id)) return false;
+    if (peer.trustedIncarnation !== trustedIncarnation(state, peer.id)) return false;
+  }
+  return true;
+}
+
+function shownLeader({ leader, leaderId }: RaftState): NodeId | null {
+  return leader?.isCutOff === true ? null : leaderId;
+}
+
+function isTailDecided({ leaderId, log, term }: RaftState): boolean {
+  return leaderId !== null && log.commitIndex >= 1 && log.termAt(log.commitIndex) === term;
+}
+
+function mayBePromoted(state: RaftState, id: NodeId): boolean | null {
+  const { leader } = state;
+  return leader?.catchUps.has(id) === true ? isCaughtUp(state, leader, id) : null;
+}
+
 function trustedIncarnation(state: RaftState, id: NodeId): number | undefined {
-  return state.hasForgotten(id) ? undefined : state.disks.get(id)?.incarnation;
+  if (state.leader === null || state.hasForgotten(id)) return undefined;
+  return state.disks.get(id)?.incarnation;
+}
+
+function isSameList(left: readonly NodeId[] | null, right: readonly NodeId[] | null): boolean {
+  return left === right || String(left) === String(right);
 }

@@ -220,6 +220,10 @@ class CommittingRaft implements Pick<Raft, 'propose' | 'onChange' | 'status'> {
     return this.#status;
   }
 
+  get progress(): RaftStatus {
+    return this.#status;
+  }
+
   change(fields: Partial<RaftStatus>): void {
     this.#status = { ...this.#status, ...fields };
     for (const listener of this.#listeners) listener(this.#status);
@@ -246,6 +250,10 @@ class CommittingRaft implements Pick<Raft, 'propose' | 'onChange' | 'status'> {
   onChange(listener: (status: RaftStatus) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  onProgress(listener: () => void): () => void {
+    return this.onChange(listener);
   }
 
   onCommit(listener: Parameters<Raft['onCommit']>[0]): () => void {

@@ -39,7 +39,8 @@ function proposeWhileLeading(node: RaftNode, name: string): void {
   let underWay: [number, string][] = [];
   let leadingTerm = 0;
   let count = 0;
-  node.onChange((status) => {
+  node.onProgress(() => {
+    const { status } = node;
     if (status.term !== leadingTerm || status.role !== 'leader') underWay = [];
     if (status.leaderReadyIndex === null) return;
     if (status.term !== leadingTerm) {

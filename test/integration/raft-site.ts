@@ -42,7 +42,7 @@ export class TextState {
       await next();
     };
     // A read fails if the node is stopped, or if a snapshot has replaced the entries.
-    node.onChange(() => void next().catch(() => undefined));
+    node.onProgress(() => void next().catch(() => undefined));
     void next().catch(() => undefined);
   }
 

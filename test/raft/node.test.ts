@@ -91,7 +91,7 @@ test('a proposal is answered at once, after everything that arrived before it', 
 test('a commit is reported ahead of the status, and not once the same turn has deposed the leader', async () => {
   const { node, machine } = await open();
   const calls: string[] = [];
-  node.onChange(({ commitIndex }) => calls.push(`status ${commitIndex}`));
+  node.onProgress(() => calls.push(`status ${node.progress.commitIndex}`));
   node.onCommit((index, inTerm) => calls.push(`commit ${index} in ${inTerm}`));
   machine.onStep = (input) => {
     if (input.kind !== 'applied') {
@@ -208,8 +208,8 @@ test('listeners are called once per turn, and may propose', async () => {
     machine.become({ commitIndex: logIndex(machine.status.commitIndex + 1) });
     return [];
   };
-  node.onChange((status) => {
-    received.push(status.commitIndex);
+  node.onProgress(() => {
+    received.push(node.status.commitIndex);
     if (received.length === 1) node.propose([new Uint8Array(1)]);
   });
 
@@ -221,13 +221,28 @@ test('listeners are called once per turn, and may propose', async () => {
   expect(kindsOf(machine.inputs)).toEqual(['message', 'message', 'propose']);
 });
 
+test('mere progress calls only its own listeners, and a turn without any calls nobody', async () => {
+  const { node, machine } = await open();
+  const calls: string[] = [];
+  node.onChange(({ role }) => calls.push(role));
+  node.onProgress(() => calls.push(`progress ${node.progress.lastIndex}`));
+
+  for (const change of [{ lastIndex: logIndex(2) }, {}, { role: 'follower' }] as const) {
+    machine.become(change);
+    node.setElectable(true);
+    await settled();
+  }
+
+  expect(calls).toEqual(['progress 2', 'follower', 'progress 2']);
+});
+
 test('a listener that throws ends the node', async () => {
   const { node, transport, machine, fatal } = await open();
   machine.onStep = () => {
     machine.become({ commitIndex: logIndex(9) });
     return [];
   };
-  node.onChange(() => {
+  node.onProgress(() => {
     throw new Error('listener');
   });
 

@@ -5,11 +5,12 @@ import type { Input } from '../../raft/core/inputs.ts';
 import { membershipOfVoters } from '../../raft/core/membership.ts';
 import type { Message } from '../../raft/core/messages.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
-import type { MachineStatus } from '../../raft/core/status.ts';
+import type { MachineStatus, MemberView } from '../../raft/core/status.ts';
 import { logIndex, type NodeId, nodeId, term } from '../../raft/core/types.ts';
 import type { LogBatch, LogStore, LogStoreState } from '../../raft/log-store.ts';
 import type { Machine } from '../../raft/machine.ts';
 import type { Transport, TransportEvents, TransportMember } from '../../raft/transport.ts';
+import { differsOnlyInProgress } from '../support/only-progress.ts';
 
 export const n1: NodeId = nodeId('n1');
 export const n2: NodeId = nodeId('n2');
@@ -193,6 +194,18 @@ export class ScriptedMachine implements Machine {
 
   get leadingTerm(): Machine['leadingTerm'] {
     return this.status.role === 'leader' ? this.status.term : null;
+  }
+
+  get progress(): Machine['progress'] {
+    return this.status;
+  }
+
+  get quorumRound(): number {
+    return this.status.quorumRound;
+  }
+
+  isOnlyProgressSince(shown: MemberView): boolean {
+    return differsOnlyInProgress(shown, this.status);
   }
 
   describeSnapshot(): SnapshotMeta | null {

@@ -5,11 +5,13 @@ import { emptyMembership } from '../../raft/core/membership.ts';
 import type { SnapshotMeta } from '../../raft/core/snapshot.ts';
 import { type LogIndex, logIndex, nodeId, type Term, term } from '../../raft/core/types.ts';
 import type { CommitListener, ProposalReceipt, Raft, RaftStatus } from '../../raft/raft-api.ts';
+import { differsOnlyInProgress } from './only-progress.ts';
 
 /** A Raft member without consensus: an array of entries and a commit index that a test moves. */
 export class ArrayRaft implements Raft {
   readonly #entries: Entry[] = [];
   readonly #listeners = new Set<(status: RaftStatus) => void>();
+  readonly #progressListeners = new Set<() => void>();
   readonly #commitListeners = new Set<CommitListener>();
   #status: RaftStatus;
   /** The number of entries that `read` has returned. */
@@ -46,8 +48,12 @@ export class ArrayRaft implements Raft {
     return this.#status;
   }
 
+  get progress(): RaftStatus {
+    return this.#status;
+  }
+
   get listenerCount(): number {
-    return this.#listeners.size + this.#commitListeners.size;
+    return this.#listeners.size + this.#progressListeners.size + this.#commitListeners.size;
   }
 
   /** Appends a data entry, or a no-op without a payload; not committed yet. */
@@ -68,10 +74,13 @@ export class ArrayRaft implements Raft {
   }
 
   change(fields: Partial<RaftStatus>): void {
-    this.#status = { ...this.#status, ...fields };
+    const before = this.#status;
+    this.#status = { ...before, ...fields };
     if (fields.commitIndex !== undefined && this.#status.role === 'leader')
       for (const listener of this.#commitListeners) listener(fields.commitIndex, this.#status.term);
-    for (const listener of this.#listeners) listener(this.#status);
+    if (!differsOnlyInProgress(before, this.#status))
+      for (const listener of this.#listeners) listener(this.#status);
+    for (const listener of this.#progressListeners) listener();
   }
 
   async read(range: {
@@ -100,6 +109,11 @@ export class ArrayRaft implements Raft {
   onChange(listener: (status: RaftStatus) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  onProgress(listener: () => void): () => void {
+    this.#progressListeners.add(listener);
+    return () => this.#progressListeners.delete(listener);
   }
 
   onCommit(listener: CommitListener): () => void {

@@ -42,7 +42,7 @@ export class RestoreProgress implements Disposable {
       get status(): ReadableLog['status'] {
         return log.status;
       },
-      onChange: (listener) => log.onChange(listener),
+      onProgress: (listener) => log.onProgress(listener),
       read: (range) => log.read(range).finally(() => this.advance()),
     };
   }

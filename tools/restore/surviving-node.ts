@@ -83,7 +83,7 @@ export function logOf({ store, last }: SurvivingNode, first: number): ReadableLo
       isTailDecided: true,
     },
     read: (range) => store.read(range),
-    onChange: () => () => undefined,
+    onProgress: () => () => undefined,
   };
 }
 

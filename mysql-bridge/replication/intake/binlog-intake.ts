@@ -32,7 +32,10 @@ export interface BinlogIntakeOptions {
   /** These two must differ from the id and the UUID of every server. */
   readonly serverId: number;
   readonly replicaUuid: string;
-  readonly raft: Pick<Raft, 'propose' | 'onChange' | 'onCommit' | 'status'>;
+  readonly raft: Pick<
+    Raft,
+    'propose' | 'onChange' | 'onProgress' | 'onCommit' | 'status' | 'progress'
+  >;
   /** Whether the committed log holds this transaction. */
   readonly isLogged: (gtid: Gtid) => boolean;
   readonly clock: Clock;
@@ -158,7 +161,7 @@ export class BinlogIntake implements Intake {
 
   get isWaitingForLog(): boolean {
     if (this.#mode.kind !== 'propose') return false;
-    const { commitIndex, lastIndex } = this.#options.raft.status;
+    const { commitIndex, lastIndex } = this.#options.raft.progress;
     return commitIndex < lastIndex || this.#mode.outbox.bytes > 0 || this.#heldAck !== null;
   }
 
@@ -219,6 +222,7 @@ export class BinlogIntake implements Intake {
     this.#subscriptions = [
       raft.onCommit((commitIndex, term) => this.#onCommit(commitIndex, term)),
       raft.onChange((status) => this.#onRaft(status)),
+      raft.onProgress(this.#wake),
     ];
     client.start(exclude.encode(), {
       onPieces: (pieces) => this.#receive(pieces),
@@ -242,6 +246,7 @@ export class BinlogIntake implements Intake {
       }),
     };
     this.#onRaft(raft.status);
+    this.#flush();
     this.#onCommit(raft.status.commitIndex, inTerm);
     return true;
   }
@@ -328,7 +333,6 @@ export class BinlogIntake implements Intake {
     const mode = this.#mode;
     if (mode.kind !== 'propose') return;
     if (status.role !== 'leader' || status.term !== mode.term) this.#endLeadership();
-    else this.#flush();
   }
 
   #onCommit(commitIndex: LogIndex, term: Term): void {
@@ -371,7 +375,7 @@ export class BinlogIntake implements Intake {
   #isGathering(outbox: ProposalOutbox): boolean {
     const { raft, clock } = this.#options;
     return (
-      this.#gathering.shouldWait(raft.status, clock.monotonicMs()) &&
+      this.#gathering.shouldWait(raft.progress, clock.monotonicMs()) &&
       outbox.bytes < gatheredBytesMax
     );
   }

@@ -5,12 +5,11 @@ import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import type { Raft, RaftStatus } from '../../../raft/raft-api.ts';
 
 /** The part of Raft that a reader of the log needs. A backup implements it too. */
-export type ReadableLog = Pick<Raft, 'read'> & {
+export type ReadableLog = Pick<Raft, 'read' | 'onProgress'> & {
   readonly status: Pick<
     RaftStatus,
     'firstIndex' | 'lastIndex' | 'commitIndex' | 'leaderReadyIndex' | 'isTailDecided'
   >;
-  onChange(listener: () => void): () => void;
   /** Settles in the next turn of the event loop; Node's own unless a simulation has another. */
   readonly turn?: () => Promise<void>;
 };

@@ -97,7 +97,7 @@ export class TransactionLedger {
     this.#pace = options.pace ?? null;
     this.#state = new LedgerState(record, limits);
     this.#checkpointIndex = record.settled.index;
-    this.#unsubscribe = this.#raft.onChange(() => this.#follow());
+    this.#unsubscribe = this.#raft.onProgress(() => this.#follow());
     this.#follow();
   }
 
@@ -344,8 +344,8 @@ export class TransactionLedger {
 
   #follow(): void {
     if (this.#following !== null || this.#stopped !== null) return;
-    if (this.#raft.status.commitIndex <= this.#state.index) return;
     if (this.#endPause !== null && this.#waiting.size === 0) return;
+    if (this.#raft.status.commitIndex <= this.#state.index) return;
     this.#pause();
     this.#following = this.#catchUp()
       .catch((error: unknown) => {

@@ -7,7 +7,6 @@ import { endOnAssertion } from '../../../base/fatal.ts';
 import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import { withinDeadline } from '../../../base/within-deadline.ts';
 import { type LogIndex, nodeId } from '../../../raft/core/types.ts';
-import type { RaftStatus } from '../../../raft/raft-api.ts';
 import { type DataState, dataStateOf } from '../repair/core/data-states.ts';
 import { Repairs } from '../repair/repairs.ts';
 import type { AccountRow } from '../server/accounts/account-rows.ts';
@@ -18,7 +17,6 @@ import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import type { BridgeStatus, TransferOutcome } from './bridge-status.ts';
 import { Candidacy } from './candidacy.ts';
 import { ConnectedServer } from './connected-server.ts';
-import { leadershipView } from './core/leadership-view.ts';
 import type { ServerCondition, ServerFinding } from './core/reaction-policy.ts';
 import { RoleMachine, writableTerm } from './core/role-machine.ts';
 import type {
@@ -30,6 +28,7 @@ import type {
 } from './core/role-types.ts';
 import { FailureRecord } from './failure-record.ts';
 import type { RunningReplica } from './freshness.ts';
+import { LeadershipFeed } from './leadership-feed.ts';
 import { Reactions } from './reactions.ts';
 import { RebuildMarkWriter } from './rebuild-mark-writer.ts';
 import { RoleTasks } from './role-tasks.ts';
@@ -66,7 +65,7 @@ export class Bridge {
   #isClosed = false;
   readonly #candidacy: Candidacy;
   #ticks: ScheduledTask | null = null;
-  #unsubscribe: () => void = () => undefined;
+  readonly #leadership: LeadershipFeed;
   #transfer: PromiseWithResolvers<TransferOutcome> | null = null;
   #reason = 'just started';
   #sinceMs: number;
@@ -94,6 +93,11 @@ export class Bridge {
       onFailure: (reason) => this.#failures.crashed(reason),
     });
     this.#tasks = new RoleTasks(this.#server, { parts, options, events });
+    this.#leadership = new LeadershipFeed({
+      raft: parts.raft,
+      isPrimary: () => this.state.kind === 'primary',
+      feed: events.feed,
+    });
     this.#marks = new RebuildMarkWriter(parts);
     this.repairs = new Repairs(parts, {
       state: () => this.state,
@@ -186,7 +190,7 @@ export class Bridge {
    * Kills an orphaned mysqld, creates the data directory if needed, and starts the role machine.
    */
   async open(): Promise<void> {
-    const { server, raft, clock } = this.#parts;
+    const { server, clock } = this.#parts;
     server.onExit((exit) => {
       const reason = this.repairs.exited(exit);
       if (!exit.wanted) this.#reactions.report({ kind: 'crashed', reason });
@@ -201,8 +205,7 @@ export class Bridge {
     await this.repairs.open();
     const mark = await server.rebuildMark();
     if (mark !== null) this.#tasks.feedMarkWritten(mark);
-    this.#unsubscribe = raft.onChange((status) => this.#onRaft(status));
-    this.#onRaft(raft.status);
+    this.#leadership.open();
     this.#ticks = schedule({ clock }, 'role', {
       run: () => {
         this.#feed({ kind: 'tick' });
@@ -287,7 +290,7 @@ export class Bridge {
     this.#reason = 'this node is stopping';
     this.#sinceMs = this.#parts.clock.wallMs();
     void this.#ticks?.stop();
-    this.#unsubscribe();
+    this.#leadership.close();
     const watchEnded = this.#watch.stop();
     this.repairs.close();
     this.#parts.gate.closeGate('this node is stopping');
@@ -347,10 +350,6 @@ export class Bridge {
       .catch((thrown) => this.#parts.logger.warn('syncs-left-on', { reason: messageOf(thrown) }));
   }
 
-  #onRaft(status: RaftStatus): void {
-    this.#feed({ kind: 'leadership', view: leadershipView(status) });
-  }
-
   /** Steps never nest: an input that arises while effects run is queued until they have all run. */
   #feed(input: RoleInput): void {
     if (this.#isClosed) {
@@ -358,6 +357,7 @@ export class Bridge {
       if (input.kind === 'errant-found') this.#marks.markForRebuild(input).catch(() => undefined);
       return;
     }
+    this.#leadership.renew();
     this.#inputs.push(input);
     if (this.#isStepping) return;
     this.#isStepping = true;

@@ -11,18 +11,19 @@ export const firstCommitMsMax = 400;
  * this first. It settles early if `isUrgent` holds for a status. Never rejects.
  */
 export async function untilFirstCommit(
-  { raft, clock }: { readonly raft: Pick<Raft, 'onChange' | 'status'>; readonly clock: Clock },
+  { raft, clock }: { readonly raft: Pick<Raft, 'onProgress' | 'status'>; readonly clock: Clock },
   isUrgent: (status: RaftStatus) => boolean = () => false,
 ): Promise<void> {
   const over = Promise.withResolvers<void>();
   /** The first status in which the entry that opens its term was committed. */
   let opened: RaftStatus | null = null;
-  const observe = (status: RaftStatus): void => {
+  const observe = (): void => {
+    const { status } = raft;
     if (opened?.term !== status.term) opened = status.isTailDecided ? status : null;
     if (isUrgent(status) || status.commitIndex > (opened ?? status).commitIndex) over.resolve();
   };
-  const unsubscribe = raft.onChange(observe);
-  observe(raft.status);
+  const unsubscribe = raft.onProgress(observe);
+  observe();
   await withinDeadline(over.promise, firstCommitMsMax, clock);
   unsubscribe();
 }

@@ -136,7 +136,7 @@ export class DumpStream {
     const { log, ledger, clock, signal } = this.#options;
     const wake = (): void => this.#wake?.resolve();
     const unsubscribe = ledger.onAdvance(wake);
-    const unwatch = this.#isConsumer ? log.onChange(() => this.#hurry()) : () => {};
+    const unwatch = this.#isConsumer ? log.onProgress(() => this.#hurry()) : () => {};
     signal.addEventListener('abort', wake, { once: true });
     const stopHeartbeats =
       this.#heartbeatPeriodMs > 0
@@ -188,9 +188,9 @@ export class DumpStream {
    */
   #hurry(): void {
     const { log, ledger, clock, signal } = this.#options;
+    if (this.#wake === null || clock.monotonicMs() - this.#lastWriteMs < consumerGapMs) return;
     const { commitIndex } = log.status;
-    if (this.#wake === null || commitIndex <= ledger.ledgerIndex) return;
-    if (clock.monotonicMs() - this.#lastWriteMs < consumerGapMs) return;
+    if (commitIndex <= ledger.ledgerIndex) return;
     // A ledger that fails ends the node.
     ledger.caughtUpTo(commitIndex, { signal }).catch(() => undefined);
   }

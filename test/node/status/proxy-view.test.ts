@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ForwardingFault } from '../../../cluster/status/node-status.ts';
 import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
-import { isOnlyProgress, proxyView } from '../../../node/status/proxy-view.ts';
+import { proxyView } from '../../../node/status/proxy-view.ts';
 import type { ProxyView } from '../../../proxy/proxy-api.ts';
 import { type MemberKind, voterMember } from '../../../raft/core/membership.ts';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';
@@ -123,31 +123,6 @@ test('read-only leads to a learner only where there is no other', () => {
 
   expect(both.readOnly).toMatchObject({ nodeId: 'n3' });
   expect(alone.readOnly).toMatchObject({ nodeId: 'n1' });
-});
-
-test.each<[string, Partial<RaftStatus>, boolean]>([
-  ['a commit', { commitIndex: logIndex(10) }, true],
-  ['a lost peer', { peers: [peer('n1', false)] }, false],
-  ['a new configuration', { membershipIndex: logIndex(10) }, false],
-  ['the end of leadership', { role: 'follower' }, false],
-])('%s leaves the view of a leader as it is, or may change it', (_, change, isSame) => {
-  const before = raftStatus({
-    role: 'leader',
-    commitIndex: logIndex(9),
-    peers: [peer('n1', true)],
-  });
-
-  expect(isOnlyProgress(before, { ...before, ...change })).toBe(isSame);
-});
-
-test.each<[string, Partial<RaftStatus>, boolean]>([
-  ['a commit', { commitIndex: logIndex(10) }, true],
-  ['a lost leader', { leaderId: null }, false],
-  ['its removal', { isRemoved: true }, false],
-])('%s leaves the view of a follower as it is, or may change it', (_, change, isSame) => {
-  const before = raftStatus({ role: 'follower', leaderId: nodeId('n1'), commitIndex: logIndex(9) });
-
-  expect(isOnlyProgress(before, { ...before, ...change })).toBe(isSame);
 });
 
 function trusted(id: string, kind: MemberKind = 'voter'): RaftStatus['peers'][number] {

@@ -100,7 +100,7 @@ export class CommittedLog {
         },
       );
     };
-    raft.onChange(follow);
+    raft.onProgress(follow);
     follow();
   }
 

@@ -1,9 +1,11 @@
+import { assert } from '../../../base/assert.ts';
 import type { Effect } from '../../../raft/core/effects.ts';
 import type { Input } from '../../../raft/core/inputs.ts';
 import type { SnapshotMeta } from '../../../raft/core/snapshot.ts';
-import type { MachineStatus } from '../../../raft/core/status.ts';
+import type { MachineStatus, MemberView } from '../../../raft/core/status.ts';
 import type { LogIndex, NodeId } from '../../../raft/core/types.ts';
 import type { Machine } from '../../../raft/machine.ts';
+import { differsOnlyInProgress } from '../../support/only-progress.ts';
 import type { RaftChecker, RaftView } from '../checkers/raft-checker.ts';
 import type { SimLogDisk, SimProcess } from '../kernel/index.ts';
 import { ShadowLog } from './shadow-log.ts';
@@ -39,6 +41,21 @@ export class ObservedMachine implements Machine, RaftView {
 
   get leadingTerm(): Machine['leadingTerm'] {
     return this.#machine.leadingTerm;
+  }
+
+  get progress(): Machine['progress'] {
+    return this.#machine.progress;
+  }
+
+  get quorumRound(): number {
+    return this.#machine.quorumRound;
+  }
+
+  isOnlyProgressSince(shown: MemberView): boolean {
+    const isOnlyProgress = this.#machine.isOnlyProgressSince(shown);
+    const isRight = isOnlyProgress === differsOnlyInProgress(shown, this.status);
+    assert(isRight, 'listeners hear of every change of the status, and not of mere progress');
+    return isOnlyProgress;
   }
 
   describeSnapshot(index: LogIndex): SnapshotMeta | null {

@@ -67,7 +67,7 @@ export class RegisterServer {
   constructor(options: RegisterServerOptions) {
     this.#options = options;
     const { raft, process, connections, database } = options;
-    raft.onChange((status) => this.#onChange(status));
+    raft.onProgress(() => this.#onChange(raft.status));
     raft.setApplied(logIndex(database.appliedIndex));
     connections.listen(process, (socket) => this.#serve(socket));
   }
