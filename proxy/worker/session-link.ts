@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
+import { emitDirectly, mayWriteDirectly } from '../../base/direct-socket.ts';
 import { goodbyeFrame, heartbeatMs, LinkHeartbeats } from '../core/wire/link-heartbeats.ts';
 import type { HeartbeatLink, SessionSocket } from './session-socket.ts';
 
@@ -57,8 +58,7 @@ export class SessionLink extends Duplex implements SessionSocket {
 
   /** Bytes pass the stream's buffer only if they must wait. */
   override write(bytes: Uint8Array): boolean {
-    const isIdle = this.writable && this.writableLength === 0 && this.writableCorked === 0;
-    if (!isIdle || this.#heartbeats?.maySend !== true) return super.write(bytes);
+    if (!mayWriteDirectly(this) || this.#heartbeats?.maySend !== true) return super.write(bytes);
     this.#send(Buffer.concat(this.#heartbeats.send(bytes)));
     return true;
   }
@@ -115,8 +115,7 @@ export class SessionLink extends Duplex implements SessionSocket {
   }
 
   #deliver(data: Uint8Array): void {
-    const mayPass = this.readableFlowing === true && this.readableLength === 0 && !this.destroyed;
-    if (mayPass && this.emit('data', data)) this._read();
+    if (emitDirectly(this, data)) this._read();
     else this.push(data);
   }
 

@@ -167,9 +167,10 @@ function originOf({ remoteAddress = '', remotePort = 0 }: Socket): ClientOrigin 
 
 const port = parentPort;
 assert(port !== null, 'this file is run as a worker thread');
-await enableDirectSockets();
+const post = (message: FromWorker): void => port.postMessage(message);
+await enableDirectSockets({ warn: (event, fields = {}) => post({ kind: 'log', event, fields }) });
 // The main thread is the only one that starts this file, with settings of this type.
 // A message wakes it as soon as `Atomics.waitAsync` would, which needs more care.
-const worker = new ProxyWorker(workerData as WorkerStart, (message) => port.postMessage(message));
+const worker = new ProxyWorker(workerData as WorkerStart, post);
 port.on('message', (message: ToWorker) => worker.receive(message));
 await worker.open();

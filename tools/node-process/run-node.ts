@@ -101,7 +101,6 @@ class StopTimeoutError extends OperationalError {
  */
 export async function runNode(options: RunNodeOptions, signal: AbortSignal): Promise<void> {
   boundHeapGrowth();
-  const hasDirectSockets = await enableDirectSockets();
   const { config, clock } = options;
   const self = config.node;
   const timeline = new EventTimeline({ self, run: randomBytes(5).toString('hex'), clock });
@@ -112,7 +111,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     timeline,
     clock,
   });
-  if (!hasDirectSockets) logger.warn('direct-sockets-off', { version: process.version });
+  await enableDirectSockets(logger);
   const parent = new Parent();
   const context = { logger, parent, signal, timeline, timelineFile };
   // Logs a bug before it ends the process. The process must end, because an unforeseen state must
