@@ -35,7 +35,9 @@ export function voteOutcome(sets: VoterSets, votes: ReadonlyMap<NodeId, boolean>
 }
 
 function majorityReached(voters: readonly NodeId[], reachedBy: (voter: NodeId) => number): number {
-  const values = voters.map(reachedBy);
+  // Optimised code and other code make two kinds of arrays in `map`, which slows the loops down.
+  const values: number[] = [];
+  for (const voter of voters) values.push(reachedBy(voter));
   let highest = 0;
   // For a few voters, counting costs less than sorting.
   for (const value of values) {

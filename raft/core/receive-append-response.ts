@@ -34,7 +34,7 @@ export function receiveAppendResponse(
   if (message.result.kind === 'matched') progress.matched(message.result.matchIndex);
   else backUp(state, progress, message.result);
   measureCatchUp(state, leader, from);
-  confirmRounds(state, leader);
+  if (leader.reads.confirmed < leader.reads.opened) confirmRounds(state, leader);
   advanceCommit(state, leader);
   sendAppends(state, leader, from);
   if (leader.transfer?.target === from) continueTransfer(state, leader);

@@ -16,16 +16,21 @@ import type { NodeId } from './types.ts';
  * one was sent.
  */
 export function notifyIfRemoved(state: RaftState, from: NodeId, message: Message): boolean {
-  const isAsking =
-    isPing(message) || ['pre-vote-request', 'vote-request', 'introduction'].includes(message.kind);
+  if (!isAsking(message)) return false;
   const { index, membership } = state.memberships.current;
   // The initial members, at index 0, are no evidence of a removal.
   const isSettled = index > 0 && !isJoint(membership) && index <= state.log.commitIndex;
   const isOut = memberOf(membership, from) === null;
-  if (!isAsking || !isSettled || !isOut) return false;
+  if (!isSettled || !isOut) return false;
   const notice = { kind: 'removed-notice', term: state.term, member: from } as const;
   state.send(from, { ...notice, membershipIndex: index }, 'hard-state');
   return true;
+}
+
+function isAsking(message: Message): boolean {
+  const { kind } = message;
+  if (kind === 'pre-vote-request' || kind === 'vote-request') return true;
+  return kind === 'introduction' || isPing(message);
 }
 
 /** Stops this node's campaigns until a newer configuration lists it again. It still votes. */

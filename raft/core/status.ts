@@ -159,21 +159,35 @@ export function isOnlyProgress(state: RaftState, shown: MemberView): boolean {
     shown.incarnation === state.announcedIncarnation &&
     shown.leaderId === shownLeader(state) &&
     shown.firstIndex === log.firstIndex &&
-    shown.leaderReadyIndex === (leader === null ? null : readyIndex(state, leader)) &&
-    shown.isTailDecided === isTailDecided(state) &&
     shown.isTransferring === (leader !== null && leader.transfer !== null) &&
     shown.installingIndex === (state.fetching?.last.index ?? null) &&
     shown.membership === membership &&
     shown.membershipIndex === index &&
-    shown.commitIndex >= index === log.commitIndex >= index &&
-    isSameList(shown.waitsFor, waitsFor(state)) &&
-    shown.isRemoved === isRemoved(state);
+    (isSettled(state, shown) || awaitsTheSame(state, shown));
   if (!isSame || leader === null) return isSame;
   for (const peer of shown.peers) {
     if (peer.isCaughtUp !== mayBePromoted(state, peer.id)) return false;
     if (peer.trustedIncarnation !== trustedIncarnation(state, peer.id)) return false;
   }
   return true;
+}
+
+/** Whether no commit can change more than indexes, while term, leader and configuration stay. */
+function isSettled(state: RaftState, shown: MemberView): boolean {
+  const isCommitted = shown.isTailDecided && shown.commitIndex >= shown.membershipIndex;
+  return isCommitted && shown.waitsFor === null && state.removedAtIndex === 0;
+}
+
+/** Compares the fields that the first commit of a term, or that of a configuration, changes. */
+function awaitsTheSame(state: RaftState, shown: MemberView): boolean {
+  const { leader, log } = state;
+  return (
+    shown.leaderReadyIndex === (leader === null ? null : readyIndex(state, leader)) &&
+    shown.isTailDecided === isTailDecided(state) &&
+    shown.commitIndex >= shown.membershipIndex === log.commitIndex >= shown.membershipIndex &&
+    String(shown.waitsFor) === String(waitsFor(state)) &&
+    shown.isRemoved === isRemoved(state)
+  );
 }
 
 function shownLeader({ leader, leaderId }: RaftState): NodeId | null {
@@ -192,8 +206,4 @@ function mayBePromoted(state: RaftState, id: NodeId): boolean | null {
 function trustedIncarnation(state: RaftState, id: NodeId): number | undefined {
   if (state.leader === null || state.hasForgotten(id)) return undefined;
   return state.disks.get(id)?.incarnation;
-}
-
-function isSameList(left: readonly NodeId[] | null, right: readonly NodeId[] | null): boolean {
-  return left === right || String(left) === String(right);
 }

@@ -23,6 +23,7 @@ function acknowledge(machine: RaftMachine): void {
   step(machine, { kind: 'message', from: n2, message: { kind: 'append-response', ...response } });
 }
 
+/** Its first entry is not committed yet, so every field can still change. */
 function leading(): RaftMachine {
   const initialMembers = membershipOfVoters([n1, n2]).incoming;
   const machine = new RaftMachine({
@@ -40,18 +41,21 @@ function leading(): RaftMachine {
   while (machine.status.role === 'follower') step(machine, { kind: 'tick' });
   for (const kind of ['pre-vote-response', 'vote-response'] as const)
     step(machine, { kind: 'message', from: n2, message: { kind, term: term(1), granted: true } });
-  acknowledge(machine);
   return machine;
 }
 
 const shown = raftStatusOf(leading().status, new Set());
-const another = { toString: () => 'another value' };
+/** It is equal to no value. */
+const another = Number.NaN;
 /** They change only with `membership`, or never. `StatusFeed` watches the connections. */
 const derived = ['id', 'kind', 'memberKind', 'peers', 'isConnected'];
 const fieldsOf = (view = {}): string[] => Object.keys(view).filter((key) => !derived.includes(key));
 
-test('a commit is mere progress', () => {
+test('a commit is mere progress, except the first one of a term', () => {
   const machine = leading();
+  const elected = machine.status;
+  acknowledge(machine);
+  expect(machine.isOnlyProgressSince(elected)).toBe(false);
   const before = machine.status;
 
   step(machine, { kind: 'propose', payloads: [new Uint8Array(1)] });
