@@ -192,6 +192,8 @@ export const logEvents = {
     'plugin-installed': 'The node installed a MySQL plugin that a replicated transaction needs.',
     'plugin-missing':
       'A replicated transaction needs a MySQL plugin that the node could not install. Install it on this host.',
+    'primary-service-failed':
+      'The node could not read or change the Kubernetes Service that leads to the primary, because of `reason`. It tries again each second.',
     'promotion-deferred':
       'This node was elected, but `target` would be a better primary, for the cause in `why`. It hands over, or first waits up to 10 seconds for that node.',
     'rebuild-not-asked':
@@ -350,6 +352,8 @@ export const logEvents = {
     'peer-up': 'The Raft connection to `peer` is established.',
     'predecessor-watched':
       'After disaster recovery, this node watches the addresses of the old `nodes`, to shut down any that comes back.',
+    'primary-service-changed':
+      'The node pointed the Kubernetes Service for the primary at `pod`, or at all ready pods if that is null.',
     role: "This node's MySQL entered the state in `kind`, such as `primary` or `replica`.",
     'role-changed': "This node's Raft role, term or known leader changed.",
     'role-task-cancelled':

@@ -66,6 +66,7 @@ export class NodeDrain {
   #isStopping = false;
   #isWritingMark = false;
   #running: AbortController | null = null;
+  #isNoticeCertain = false;
   #readyCheckedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: NodeDrainOptions) {
@@ -97,6 +98,11 @@ export class NodeDrain {
   /** Calls back after `state` has changed. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
+  }
+
+  /** For a node that may get all new sessions: it must give notice even while it has none. */
+  alwaysGiveNotice(): void {
+    this.#isNoticeCertain = true;
   }
 
   recordReadyCheck(): void {
@@ -158,7 +164,8 @@ export class NodeDrain {
     this.#running?.abort();
     this.#running = running;
     try {
-      const notice = sessions.count > 0 ? this.#giveNotice(signal) : null;
+      const needsNotice = sessions.count > 0 || this.#isNoticeCertain;
+      const notice = needsNotice ? this.#giveNotice(signal) : null;
       let stillLeads = await parts.handOver(cause);
       await notice;
       const isStop = cause === 'stopping';

@@ -2,6 +2,7 @@ import { RankWatch } from '../cluster/rank-watch.ts';
 import { warmUpMs } from '../cluster/warm-up.ts';
 import { handOver, successorToAwait } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
+import type { PrimaryService } from './kubernetes/primary-service.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type NodeFoundation, NodeParts } from './parts.ts';
@@ -12,6 +13,7 @@ import { buildDeclared } from './wiring/declared-wiring.ts';
 import { openGrpcPort } from './wiring/grpc-wiring.ts';
 import { knownPasswords } from './wiring/proxy-options.ts';
 import { otherNodesView, raftWiring } from './wiring/raft-wiring.ts';
+import { buildPrimaryService } from './wiring/service-wiring.ts';
 import { sourceAccounts } from './wiring/source-wiring.ts';
 import { openStorage } from './wiring/storage-wiring.ts';
 
@@ -41,7 +43,7 @@ export async function startNode(options: NodeOptions, lifetime: Lifetime): Promi
   shell.openDrain(parts.proxy, (cause) => handOver(cause, parts, shell));
   const declared = buildDeclared(options, { shell, raft, control });
   if (declared !== null) lifetime.drainFirst(() => declared.members.awaitSuspension());
-  const publishView = followChanges(foundation, parts);
+  const publishView = followChanges(foundation, parts, buildPrimaryService(options, shell, raft));
   bridge.onState((state) => {
     const text = stageText(state);
     if (text !== null) onProgress(text);
@@ -104,13 +106,18 @@ async function openClientPorts(shell: NodeShell, parts: NodeParts): Promise<void
  * Connects the parts that react to changes in Raft, in MySQL's role and on other nodes. Returns the
  * function that tells the proxy where its two ports lead now.
  */
-function followChanges({ shell, storage }: NodeFoundation, parts: NodeParts): () => void {
+function followChanges(
+  { shell, storage }: NodeFoundation,
+  parts: NodeParts,
+  service: PrimaryService | null,
+): () => void {
   const { clock, config, lifetime, logger } = shell;
   const { raft, transport } = storage;
   const { bridge, control, freshness, proxy } = parts;
   const publishView = (): void => {
     control.watch.observeLeader(raft);
     proxy.setView({ ...otherNodesView(config, raft, transport), ...routes.view(bridge.state) });
+    service?.update();
   };
   const routes: PortRoutes = lifetime.own(
     new PortRoutes({ shell, raft, control, freshness, bridge, onChange: publishView }),

@@ -30,6 +30,7 @@ import { WarmingSessions } from '../mysql-bridge/replication/warming/warming-ses
 import { systemPlatform } from '../proxy/node-proxy.ts';
 import { createRaftNode, TcpTransport } from '../raft/index.ts';
 import { readAppAccount, readDeclaration } from './config/config.ts';
+import { environment } from './config/environment.ts';
 import { checkMembers } from './config/known-members.ts';
 import { readMembersFile, writeMembersFile } from './config/members-file.ts';
 import { readSecrets } from './config/secret-files.ts';
@@ -48,6 +49,8 @@ import {
   isReplaced,
   writeAuthority,
 } from './identity/tls-identity.ts';
+import type { ReadService } from './kubernetes/primary-service.ts';
+import { readService } from './kubernetes/service-api.ts';
 import { FileSyncProbe } from './status/file-sync-probe.ts';
 import { MoveWatch } from './status/move-watch.ts';
 import type { ShellWorld, World } from './world.ts';
@@ -99,6 +102,7 @@ export function systemWorld(clock: Clock): World {
     createMoveWatch: (options) => new MoveWatch(options),
     createExaminer: (options) => new MySqlExaminer(options),
     stateFile,
+    findPrimaryService,
     openZonesFile: (dataDirectory) => stateFile(dataPath(dataDirectory, 'zones')),
     openSnapshotStorage: async (options) => {
       const store = await SnapshotDirectory.open(options);
@@ -112,6 +116,14 @@ export function systemWorld(clock: Clock): World {
     keepServerPassword: ({ dataDirectory }, password) =>
       keepPassword(dataPath(dataDirectory, 'mysql'), password),
   };
+}
+
+function findPrimaryService(configFile: string | null): ReadService | null {
+  const { primaryService: name, kubernetes } = environment;
+  // A scratch cluster in the same pod inherits the variables, and has a leader of its own.
+  if (name === undefined || configFile !== environment.configFile) return null;
+  const address = { ...kubernetes, name, directory: '/etc/binraft/kubernetes' };
+  return (signal) => readService(address, signal);
 }
 
 /** For degraded mode: the ports and secrets of this machine. Nothing in it writes to disk. */

@@ -54,6 +54,7 @@ import type { ClusterSecrets } from './config/secret-files.ts';
 import type { FlagFile } from './directory/flag-file.ts';
 import type { NodeCredentials } from './identity/node-credentials.ts';
 import type { ServerIdentity } from './identity/server-identity.ts';
+import type { ReadService } from './kubernetes/primary-service.ts';
 import type { DiskUse } from './status/disk-space-watch.ts';
 import type { SyncProbe } from './status/disk-sync-watch.ts';
 import type { FindHalfOpenCallers } from './status/half-open-watch.ts';
@@ -137,6 +138,8 @@ export interface World {
   takeInventory?(ages: TablespaceAges): Promise<void>;
   /** Without it the status says nothing about the move of a database into the cluster. */
   readonly createMoveWatch?: (options: MoveWatchOptions) => MoveWatch;
+  /** Null unless the node with this `node.yaml` keeps a Service of Kubernetes at the leader. */
+  findPrimaryService?(configFile: string | null): ReadService | null;
   /** Without it the zones of unreachable members are forgotten at a restart. */
   openZonesFile?(dataDirectory: string): StateFile;
   openSnapshotStorage(options: SnapshotDirectoryOptions): Promise<SnapshotStorage>;

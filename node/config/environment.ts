@@ -5,6 +5,8 @@ export const environment: {
   readonly zone: string | undefined;
   readonly mysqld: string | undefined;
   readonly noColor: boolean;
+  readonly primaryService: string | undefined;
+  readonly kubernetes: { readonly host: string; readonly port: number };
   readonly passwordFile: string | undefined;
   readonly searchPath: string;
   readonly xdgCacheHome: string | undefined;
@@ -14,6 +16,12 @@ export const environment: {
   zone: process.env['BINRAFT_ZONE'] || undefined,
   mysqld: process.env['BINRAFT_MYSQLD'],
   noColor: process.env['NO_COLOR'] !== undefined,
+  // It is no field of node.yaml, which pods of version 0.5.0 share during an upgrade.
+  primaryService: process.env['BINRAFT_PRIMARY_SERVICE'] || undefined,
+  kubernetes: {
+    host: process.env['KUBERNETES_SERVICE_HOST'] || 'kubernetes.default.svc',
+    port: Number(process.env['KUBERNETES_SERVICE_PORT'] || 443),
+  },
   passwordFile: process.env['BINRAFT_PASSWORD_FILE'],
   searchPath: process.env['PATH'] ?? '',
   xdgCacheHome: process.env['XDG_CACHE_HOME'],

@@ -69,6 +69,18 @@ test.each([
   expect(steps).toEqual(['hand over as stopping', 'end sessions']);
 });
 
+test('a node that may get all new sessions gives notice even without sessions', async () => {
+  const { drain, steps, pass } = drainOf({ sessions: 0 });
+  drain.alwaysGiveNotice();
+  drain.recordReadyCheck();
+
+  const stopped = drain.stop();
+  await pass(3999);
+  expect(steps).toEqual(['hand over as stopping']);
+  await pass(1);
+  await stopped;
+});
+
 test('a switchover that sessions were in the way of is tried again without them', async () => {
   const once = drainOf({ sessions: 1, obstacles: ['a transaction'] });
   const always = drainOf({ sessions: 1, obstacles: ['a transaction', 'n2 lags'] });
