@@ -8,7 +8,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 /** The StatefulSet gives each pod this label. */
 const podName = 'statefulset.kubernetes.io/pod-name';
 /** One of several API servers may have died with the primary's host. The next try gets another. */
-const connectMsMax = scaledDeadline(1000);
+const connectMsMax = scaledDeadline(1500);
 const answerMsMax = scaledDeadline(15_000);
 /** A watch at a dead host stays silent, so each one ends after this time. */
 const watchSeconds = 60;
@@ -94,8 +94,9 @@ async function send(
     path: `/api/v1/namespaces/${namespace}/services${path}`,
     headers: { authorization: `Bearer ${token}`, 'content-type': 'application/merge-patch+json' },
   });
-  // This takes effect once the connection is made.
-  call.setTimeout(answerMsMax + (isWatch ? watchSeconds * 1000 : 0));
+  // A load balancer accepts connections for a dead server too, so only a handshake counts.
+  const waitMs = answerMsMax + (isWatch ? watchSeconds * 1000 : 0);
+  call.on('socket', (socket) => socket.once('secureConnect', () => call.setTimeout(waitMs)));
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       call.on('response', resolve).on('error', reject);
