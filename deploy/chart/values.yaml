@@ -50,7 +50,15 @@ config:
   proxy:
     sessionsMax: 500
 
-# The read-write and the read-only Service.
+# The Service NAME-primary, which leads straight to the primary. The nodes keep it pointed there.
+primaryService:
+  # It needs a Role, which lets the nodes change this one Service. Turn it off if you may create none.
+  enabled: true
+  # Lets the nodes change nothing but the selected pod. This needs Kubernetes 1.30, and the right
+  # to create a ValidatingAdmissionPolicy.
+  admissionPolicy: false
+
+# The Services NAME and NAME-read-only. The port is also that of the others.
 service:
   type: ClusterIP
   port: 3306

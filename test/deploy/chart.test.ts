@@ -20,6 +20,7 @@ const allOptions = {
   s3: { existingSecret: 's3', region: 'eu-west-3', endpoint: 'http://127.0.0.1:9000' },
   prometheus: { podMonitor: true, rules: true, labels: { release: 'monitoring' } },
   spread: { requireHosts: true, requireZones: true },
+  primaryService: { admissionPolicy: true },
   terminationGracePeriodSeconds: 7200,
   config: {
     certificateNames: ['db.example.com'],
@@ -168,5 +169,35 @@ describe.skipIf(!hasHelm)('the chart', () => {
     [{ clusterId: 'shop-2026', restore: { from: 's3://b/db' } }, /needs a new cluster/],
   ])('refuses %j', (values, message) => {
     expect(() => render(values)).toThrow(message);
+  });
+});
+
+describe.skipIf(!hasHelm)('the Service of the primary', () => {
+  test('has no selector of its own, is named in the certificates, and is all that nodes may change', () => {
+    const objects = render({ service: { type: 'LoadBalancer' } });
+    const { metadata, spec } = objects['Service/db-primary'];
+    expect(Object.keys(spec)).toEqual(['ports']);
+    expect(JSON.parse(metadata.annotations['binraft/selector'])).toEqual(
+      objects['Service/db'].spec.selector,
+    );
+    expect(nodeConfig(objects).certificateNames).toContain('db-primary.shop.svc');
+    expect(objects['Role/db-primary'].rules).toMatchObject([
+      { resources: ['services'], resourceNames: ['db-primary'], verbs: ['list', 'watch', 'patch'] },
+    ]);
+  });
+
+  test("gives its token to the nodes' own container, and leaves the account of the pods alone", () => {
+    const objects = render({ serviceAccountName: 'mine', extraContainers: [{ name: 'agent' }] });
+    const { spec } = objects['StatefulSet/db'].spec.template;
+    expect(spec).toMatchObject({ serviceAccountName: 'mine', automountServiceAccountToken: false });
+    expect(JSON.stringify(spec.containers[0])).toContain('/etc/binraft/kubernetes');
+    expect(spec.containers[1]).toEqual({ name: 'agent' });
+    expect(JSON.stringify(objects['Job/db-bootstrap-1'])).not.toContain('db-primary');
+    expect(objects['RoleBinding/db-primary'].subjects).toMatchObject([{ name: 'db-primary' }]);
+  });
+
+  test('leaves no object and no token when it is turned off', () => {
+    const { 'ConfigMap/db': _, ...others } = render({ primaryService: { enabled: false } });
+    expect(JSON.stringify(others)).not.toMatch(/db-primary|binraft.kubernetes/);
   });
 });

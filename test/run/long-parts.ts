@@ -44,6 +44,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   alerts: script('test:alerts'),
   'kubernetes-faults': ['node', 'test/deploy/kubernetes/run.ts', 'faults'],
   'kubernetes-changes': ['node', 'test/deploy/kubernetes/run.ts', 'changes'],
+  'kubernetes-primary': ['node', 'test/deploy/kubernetes/run.ts', 'primary'],
   'kubernetes-lifecycle': ['node', 'test/deploy/kubernetes/run.ts', 'lifecycle'],
   'power-cuts': load('power-cuts/run'),
   'log-power-cuts': load('log-power-cuts'),

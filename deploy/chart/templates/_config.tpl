@@ -56,7 +56,7 @@ accounts:
   {{ . }}: { user: {{ . }}, passwordFile: /etc/binraft/secrets/{{ . }}.password }
   {{- end }}
 certificateNames:
-  {{- range list $name (print $name "-read-only") (print $name "-stale-reads") }}
+  {{- range list $name (print $name "-primary") (print $name "-read-only") (print $name "-stale-reads") }}
   - {{ quote . }}
   - {{ . }}.{{ $.Release.Namespace }}
   - {{ . }}.{{ $.Release.Namespace }}.svc

@@ -10,6 +10,11 @@
 {{- .Values.existingSecret | default (include "binraft.name" .) -}}
 {{- end }}
 
+{{/* Empty if it is turned off. `--reuse-values` from version 0.5.0 lacks the default. */}}
+{{- define "binraft.primaryService" -}}
+{{- if .Values.primaryService | default dict | dig "enabled" true }}{{ include "binraft.name" . }}-primary{{ end -}}
+{{- end }}
+
 {{- define "binraft.labels" -}}
 app.kubernetes.io/name: binraft
 app.kubernetes.io/instance: {{ include "binraft.name" . | quote }}

@@ -1,4 +1,5 @@
 {{- $name := include "binraft.name" . -}}
+{{- $domain := printf "%s-peers.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain -}}
 {{- /*
 A Service only rewrites addresses, so it cannot end a connection to a host that has died. A load
 balancer in a pod of its own would be one more such host. So this one runs in the application's pod.
@@ -28,13 +29,22 @@ data:
       srvtcpka-intvl 1s
       retries 3
       option redispatch 1
+      option allbackups
+      default-server port 7105 inter 1s rise 1 resolvers pods init-addr none
+
+    backend ready
       option httpchk GET /ready
-      default-server check port 7105 inter 1s fall 3 rise 1 resolvers pods init-addr none
-    {{- range $section, $ports := dict "read-write" (list 3306 7101) "read-only" (list 3307 7102) }}
+      {{- range until (int .Values.replicas) }}
+      server {{ $name }}-{{ . }} ipv4@{{ $name }}-{{ . }}.{{ $domain }}:7105 check fall 3
+      {{- end }}
+    {{- range $section, $way := dict "read-write" (list 3306 7101 "primary") "read-only" (list 3307 7102 "replica") }}
 
     listen {{ $section }}
-      bind 127.0.0.1:{{ first $ports }}
+      bind 127.0.0.1:{{ first $way }}
+      option httpchk GET /ready?role={{ last $way }}
       {{- range until (int $.Values.replicas) }}
-      server {{ $name }}-{{ . }} ipv4@{{ $name }}-{{ . }}.{{ $name }}-peers.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:{{ last $ports }} tcp-ut 20s
+      {{- $address := printf "ipv4@%s-%d.%s:%d" $name . $domain (index $way 1) }}
+      server {{ $name }}-{{ . }} {{ $address }} check fall 1 tcp-ut 20s
+      server any.{{ . }} {{ $address }} backup track ready/{{ $name }}-{{ . }} tcp-ut 20s
       {{- end }}
     {{- end }}

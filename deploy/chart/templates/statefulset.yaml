@@ -1,4 +1,5 @@
 {{- $name := include "binraft.name" . -}}
+{{- $primary := include "binraft.primaryService" . -}}
 {{- $labels := include "binraft.nodeLabels" . | fromYaml -}}
 {{- $selector := dict "matchLabels" $labels | toJson -}}
 {{- $checksum := dict "binraft/settings-checksum" (include "binraft.settings" . | sha256sum) -}}
@@ -51,6 +52,9 @@ spec:
             # This is empty unless Kubernetes copies the host's zone to the pod.
             - name: BINRAFT_ZONE
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            {{- if $primary }}
+            - { name: BINRAFT_PRIMARY_SERVICE, value: {{ $primary }} }
+            {{- end }}
             {{- with .Values.s3.region }}
             - { name: AWS_REGION, value: {{ quote . }} }
             {{- end }}
@@ -90,6 +94,9 @@ spec:
             - { name: data, mountPath: /var/lib/binraft }
             - { name: tmp, mountPath: /tmp }
             {{- include "binraft.volumeMounts" . | nindent 12 }}
+            {{- if $primary }}
+            - { name: binraft-kubernetes, mountPath: /etc/binraft/kubernetes }
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -99,6 +106,10 @@ spec:
       volumes:
         - { name: tmp, emptyDir: {} }
         {{- include "binraft.volumes" . | nindent 8 }}
+        {{- if $primary }}
+        # A database must start without this token.
+        - { name: binraft-kubernetes, secret: { secretName: {{ $primary }}-token, defaultMode: 0440, optional: true } }
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

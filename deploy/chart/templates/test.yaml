@@ -26,6 +26,9 @@ spec:
             echo "The Service $1 leads to $found."
             [ "$found" = "$2" ]
           }
+          {{- with include "binraft.primaryService" . }}
+          check {{ . }} 'the primary'
+          {{- end }}
           check {{ $name }} 'the primary'
           check {{ $name }}-read-only 'a replica'
       volumeMounts: {{- include "binraft.volumeMounts" . | nindent 8 }}

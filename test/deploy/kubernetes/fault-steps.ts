@@ -76,9 +76,15 @@ async function logged(pod: string, event: string): Promise<void> {
 
 /** Sends a signal to all processes of a node's container. */
 async function signal(pod: string, name: NodeJS.Signals): Promise<void> {
+  await (await signallerOf(pod))(name);
+}
+
+/** The result needs no API server. */
+export async function signallerOf(pod: string): Promise<(name: NodeJS.Signals) => Promise<string>> {
   const url = await fieldOf('.status.containerStatuses[0].containerID', 'pod', pod);
   const id = url.replace('containerd://', '');
-  await run(['ctr', '--namespace=k8s.io', 'tasks', 'kill', '--all', `--signal=${name}`, id]);
+  return (name) =>
+    run(['ctr', '--namespace=k8s.io', 'tasks', 'kill', '--all', `--signal=${name}`, id]);
 }
 
 /** New sessions, which the Service gives to any node, and a switchover work without DNS. */

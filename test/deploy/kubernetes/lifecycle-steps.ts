@@ -27,8 +27,11 @@ export const lifecycleSteps: Readonly<Record<string, Step>> = {
 
 /** `helm test` passes, the certificates hold the Services' names, and MySQL's log is the pod's. */
 async function clients({ db }: Site): Promise<void> {
-  assert.match(await db.helm('test', '--logs'), /leads to the primary[\s\S]*leads to a replica/);
-  for (const host of [db.name, `${db.name}-read-only.default.svc`])
+  assert.match(
+    await db.helm('test', '--logs'),
+    /db-primary leads to the primary.*db leads to the primary.*leads to a replica/s,
+  );
+  for (const host of [db.name, `${db.name}-primary`, `${db.name}-read-only.default.svc`])
     await verifyCertificate(db, host, 'data/ca.pem');
   assert.match(await kubectl('logs', `${db.name}-0`), /ready for connections/);
 }
@@ -170,7 +173,11 @@ async function renderedTwice(): Promise<void> {
   await send('delete --ignore-not-found');
 }
 
-async function verifyCertificate(release: Release, host: string, caFile: string): Promise<void> {
+export async function verifyCertificate(
+  release: Release,
+  host: string,
+  caFile: string,
+): Promise<void> {
   const login = [`--host=${host}`, '--user=app', `--password=${await release.password('app')}`];
   const verify = ['--ssl-mode=VERIFY_IDENTITY', `--ssl-ca=${caFile}`];
   await release.exec('mysql', ...login, ...verify, '--execute=DO 1');

@@ -27,8 +27,12 @@ export class Release {
     return run(['helm', command, this.name, ...args]);
   }
 
+  install(...args: readonly string[]): Promise<void> {
+    return this.installFrom(chart, ...args);
+  }
+
   /** All pods share one small host, which may stall for longer than the default timeouts. */
-  async install(...args: readonly string[]): Promise<void> {
+  async installFrom(directory: string, ...args: readonly string[]): Promise<void> {
     const extraEnv = [
       { name: 'BINRAFT_DEADLINE_SCALE', value: '3' },
       { name: 'AWS_EC2_METADATA_DISABLED', value: 'true' },
@@ -37,7 +41,7 @@ export class Release {
       `--set-json=extraEnv=${JSON.stringify(extraEnv)}`,
       '--set=resources.requests.memory=1Gi',
     ];
-    await this.helm('install', chart, '--timeout=10m', ...small, ...args);
+    await this.helm('install', directory, '--timeout=10m', ...small, ...args);
   }
 
   async upgrade(...args: readonly string[]): Promise<void> {

@@ -13,19 +13,25 @@ import { faultSteps } from './fault-steps.ts';
 import { kubectl } from './kubectl.ts';
 import { lifecycleSteps } from './lifecycle-steps.ts';
 import { keepPodLogs } from './pod-logs.ts';
+import { primarySteps } from './primary-steps.ts';
 import { chart, Release } from './release.ts';
 import { startDns, startKubernetes } from './start-kubernetes.ts';
 import type { Site, Step } from './step.ts';
 
 // Installs the chart on a real kubelet, and takes the cluster through faults and changes.
-// `node test/deploy/kubernetes/run.ts [STEP... | faults | changes | lifecycle] [--hold]`
+// `node test/deploy/kubernetes/run.ts [STEP... | faults | changes | primary | lifecycle] [--hold]`
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { hold: { type: 'boolean' } },
 });
-const groups = { faults: faultSteps, changes: changeSteps, lifecycle: lifecycleSteps };
-const names = Object.keys({ ...groups, ...faultSteps, ...changeSteps, ...lifecycleSteps });
+const groups = {
+  faults: faultSteps,
+  changes: changeSteps,
+  primary: primarySteps,
+  lifecycle: lifecycleSteps,
+};
+const names = [groups, ...Object.values(groups)].flatMap(Object.keys);
 const unknown = positionals.find((name) => !names.includes(name));
 if (unknown !== undefined) {
   process.stderr.write(`There is no step ${unknown}. Choose from: ${names.join(', ')}\n`);
@@ -42,7 +48,8 @@ const finished: string[] = [];
 try {
   await runStep('install', install);
   await runUnderLoad([...selected('faults'), ...selected('changes')]);
-  for (const [name, step] of selected('lifecycle')) await runStep(name, step);
+  for (const [name, step] of [...selected('primary'), ...selected('lifecycle')])
+    await runStep(name, step);
   print('All steps have passed.');
 } catch (thrown) {
   process.exitCode = 1;
@@ -84,7 +91,7 @@ async function runStep(name: string, step: Step): Promise<void> {
 async function runUnderLoad(steps: readonly [string, Step][]): Promise<void> {
   if (steps.length === 0) return;
   const stopLoad = await startLoad(await site.db.password('app'), [
-    `--cluster=${await site.db.address()}:3306`,
+    `--cluster=${await site.db.address('-primary')}:3306,${await site.db.address()}:3306`,
     `--read-only=${await site.db.address('-read-only')}:3306`,
   ]);
   const spans: { readonly name: string; readonly fromMs: number; readonly toMs: number }[] = [];

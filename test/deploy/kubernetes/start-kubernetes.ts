@@ -1,11 +1,14 @@
+import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { eventually } from '../../support/eventually.ts';
 import { boxAddress, boxHostname, boxPaths, run, startDaemon } from '../box.ts';
 import { docker, pauseImage, startDocker } from '../docker.ts';
 import { apply, kubectl } from './kubectl.ts';
+import { buildOldImage } from './old-release.ts';
 
 // A Kubernetes of one host in a box, with a real kubelet. Its namespace `default` enforces the
 // restricted pod security profile.
@@ -15,6 +18,8 @@ const kubeconfig = `--kubeconfig=${directory}/config`;
 const [key, certificate] = [`${directory}/key`, `${directory}/certificate`];
 const podNetwork = '10.244.0.0/24';
 const serviceNetwork = '10.96.0.0/24';
+const apiServiceAddress = '10.96.0.1';
+const daemons: { apiServer?: ChildProcess; kubelet?: ChildProcess } = {};
 /** There is no provisioner, so each volume is claimed only once. */
 const volumeCount = 40;
 
@@ -30,6 +35,26 @@ export async function startKubernetes(image: string): Promise<void> {
   await eventually(() => kubectl('get', 'serviceaccount', 'default'), 'the controllers run');
   const ready = ['wait', '--for=condition=Ready', `node/${boxHostname}`];
   await eventually(() => kubectl(...ready), 'the kubelet is ready');
+}
+
+/** Kills the API server, and starts it again after `work`. */
+export async function withoutApiServer(work: () => Promise<void>): Promise<void> {
+  const { apiServer } = daemons;
+  assert(apiServer);
+  apiServer.ref();
+  apiServer.kill('SIGKILL');
+  await once(apiServer, 'exit');
+  try {
+    await work();
+  } finally {
+    await startApiServer();
+  }
+}
+
+/** The containers keep running, but none is restarted, and nobody reports on them. */
+export async function withoutKubelet(work: () => Promise<void>): Promise<void> {
+  daemons.kubelet?.kill('SIGSTOP');
+  await work().finally(() => daemons.kubelet?.kill('SIGCONT'));
 }
 
 /** CoreDNS keeps its answers for 30 seconds, as in many clusters, and forwards no question. */
@@ -74,8 +99,8 @@ async function startContainerd(image: string): Promise<void> {
   startDaemon(['containerd', '--config', write('containerd.toml', settings)]);
   await eventually(() => run(['ctr', 'version']), 'containerd answers');
   await docker('tag', 'binraft', image);
-  const copy = 'docker save "$0" "$1" | ctr --namespace=k8s.io images import -';
-  await run(['sh', '-c', copy, pauseImage, image]);
+  const copy = 'docker save "$@" | ctr --namespace=k8s.io images import -';
+  await run(['sh', '-c', copy, 'copy', pauseImage, image, await buildOldImage()]);
 }
 
 /** All components share one certificate and one token, because nothing else can connect. */
@@ -90,15 +115,26 @@ async function startControlPlane(): Promise<void> {
     users: [{ name: 'box', user: { token } }],
     contexts: [{ name: 'box', context: { cluster: 'box', user: 'box' } }],
   });
-  await createCertificate(key, certificate, `IP:${boxAddress}`);
+  await createCertificate(key, certificate, `IP:${boxAddress},IP:${apiServiceAddress}`);
   startDaemon(['etcd', '--unsafe-no-fsync']);
+  write('tokens', `${token},admin,admin,system:masters`);
+  await startApiServer();
+  const alone = [kubeconfig, '--leader-elect=false', '--secure-port=0'];
+  startDaemon(['kube-scheduler', ...alone]);
   startDaemon([
+    ...['kube-controller-manager', ...alone, `--flex-volume-plugin-dir=${directory}/plugins`],
+    ...[`--service-account-private-key-file=${key}`, `--root-ca-file=${certificate}`],
+  ]);
+}
+
+async function startApiServer(): Promise<void> {
+  daemons.apiServer = startDaemon([
     'kube-apiserver',
     '--etcd-servers=http://127.0.0.1:2379',
     `--advertise-address=${boxAddress}`,
     `--tls-cert-file=${certificate}`,
     `--tls-private-key-file=${key}`,
-    `--token-auth-file=${write('tokens', `${token},admin,admin,system:masters`)}`,
+    `--token-auth-file=${directory}/tokens`,
     '--authorization-mode=RBAC',
     `--service-account-key-file=${key}`,
     `--service-account-signing-key-file=${key}`,
@@ -106,12 +142,6 @@ async function startControlPlane(): Promise<void> {
     `--service-cluster-ip-range=${serviceNetwork}`,
   ]);
   await eventually(() => kubectl('get', '--raw=/readyz'), 'the API server is ready');
-  const alone = [kubeconfig, '--leader-elect=false', '--secure-port=0'];
-  startDaemon(['kube-scheduler', ...alone]);
-  startDaemon([
-    ...['kube-controller-manager', ...alone, `--flex-volume-plugin-dir=${directory}/plugins`],
-    ...[`--service-account-private-key-file=${key}`, `--root-ca-file=${certificate}`],
-  ]);
 }
 
 async function startHost(): Promise<void> {
@@ -129,7 +159,8 @@ async function startHost(): Promise<void> {
     evictionHard: { 'nodefs.available': '1%' },
     volumePluginDir: `${directory}/plugins`,
   });
-  startDaemon(['kubelet', kubeconfig, `--config=${settings}`, `--node-ip=${boxAddress}`]);
+  const options = [kubeconfig, `--config=${settings}`, `--node-ip=${boxAddress}`];
+  daemons.kubelet = startDaemon(['kubelet', ...options]);
   await run(['ip', 'route', 'add', serviceNetwork, 'dev', 'pods']);
   startDaemon([
     ...['kube-proxy', kubeconfig, '--proxy-mode=nftables', `--cluster-cidr=${podNetwork}`],

@@ -1,0 +1,206 @@
+import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
+import { createConnection, type RowDataPacket } from 'mysql2/promise';
+import { messageOf } from '../../../base/errors.ts';
+import { eventually } from '../../support/eventually.ts';
+import { run } from '../box.ts';
+import { signallerOf } from './fault-steps.ts';
+import { fieldOf, kubectl } from './kubectl.ts';
+import { verifyCertificate } from './lifecycle-steps.ts';
+import { oldChart, oldTag } from './old-release.ts';
+import { chart, Release } from './release.ts';
+import { withoutApiServer, withoutKubelet } from './start-kubernetes.ts';
+import type { Site, Step } from './step.ts';
+
+/** The steps about the Service that selects the primary. They have clients of their own. */
+export const primarySteps: Readonly<Record<string, Step>> = {
+  'follow-switchovers': followSwitchovers,
+  'follow-crash': followCrash,
+  'stop-kubelet': stopKubelet,
+  'stop-api-server': stopApiServer,
+  'least-rights': leastRights,
+  'reset-service': resetService,
+  'from-old-chart': fromOldChart,
+};
+
+/** Opens a session, and returns the pod whose MySQL answers. It needs no API server. */
+type Client = () => Promise<string>;
+
+async function clientOf(db: Release, suffix: string): Promise<Client> {
+  const [host, password] = await Promise.all([db.address(suffix), db.password('app')]);
+  return async () => {
+    const session = await createConnection({ host, user: 'app', password, connectTimeout: 30_000 });
+    try {
+      const [[row]] = await session.query<RowDataPacket[]>('SELECT @@hostname AS pod');
+      return row?.['pod'];
+    } finally {
+      session.destroy();
+    }
+  };
+}
+
+/** Waits until the ready endpoints of the Service are these pods. */
+async function leadsTo(db: Release, ...pods: readonly string[]): Promise<void> {
+  const path = '.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name';
+  const selector = `--selector=kubernetes.io/service-name=${db.name}-primary`;
+  await eventually(async () => {
+    const found = await fieldOf(path, 'endpointslices', selector);
+    if (found.split(' ').sort().join() === pods.join()) return true;
+    throw new Error(`it leads to ${found}`);
+  }, `the Service leads to ${pods}`);
+}
+
+/** The Service leads to the primary, and kube-proxy knows that. */
+async function settled(db: Release): Promise<string> {
+  const primary = await db.healthy();
+  await leadsTo(db, primary);
+  await eventually(await clientOf(db, '-primary'), 'the Service answers');
+  return primary;
+}
+
+/** No new session fails, although the old primary has no lasting session that delays its stop. */
+async function followSwitchovers({ db }: Site): Promise<void> {
+  await settled(db);
+  const client = await clientOf(db, '-primary');
+  const failures: string[] = [];
+  let isDone = false;
+  const connecting = (async () => {
+    for (; !isDone; await delay(100)) await client().catch((error) => failures.push(error.code));
+  })();
+  try {
+    await db.exec('binraft', 'transfer');
+    const drained = await settled(db);
+    await db.exec('binraft', 'drain', drained, '--warm-seconds=0');
+    await db.exec('binraft', 'undrain', drained);
+    await kubectl('delete', 'pod', await settled(db));
+    await settled(db);
+  } finally {
+    isDone = true;
+    await connecting;
+  }
+  assert.deepEqual(failures, []);
+}
+
+/** Prints how long a client that retries is without the primary, for both Services. */
+async function followCrash({ db }: Site): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    const old = await settled(db);
+    const clients = await Promise.all([clientOf(db, '-primary'), clientOf(db, '')]);
+    await (await signallerOf(old))('SIGKILL');
+    const killedMs = performance.now();
+    const [ofPrimary, ofAll] = await Promise.all(
+      clients.map(async (client) => {
+        await eventually(client, 'a new primary answers', undefined, 20);
+        return Math.round(performance.now() - killedMs);
+      }),
+    );
+    process.stdout.write(`  db-primary answers after ${ofPrimary} ms, and db after ${ofAll} ms\n`);
+  }
+  await settled(db);
+}
+
+/** Kubernetes marks the pods of a silent kubelet as not ready, although they may still serve. */
+async function stopKubelet({ db }: Site): Promise<void> {
+  const primary = await settled(db);
+  await withoutKubelet(async () => {
+    const patch = JSON.stringify({ status: { conditions: [{ type: 'Ready', status: 'False' }] } });
+    await kubectl('patch', 'pod', primary, '--subresource=status', `--patch=${patch}`);
+    const path = '.items[*].endpoints[*].conditions.serving';
+    const selector = `--selector=kubernetes.io/service-name=${db.name}-primary`;
+    const isKnown = async () =>
+      (await fieldOf(path, 'endpointslices', selector)) === 'false' || null;
+    await eventually(isKnown, 'the endpoint is not serving');
+    await leadsTo(db, primary);
+    assert.equal(await (await clientOf(db, '-primary'))(), primary);
+  });
+}
+
+/** The Service stays with the old primary: it fails while that is dead, and forwards afterwards. */
+async function stopApiServer({ db }: Site): Promise<void> {
+  const old = await settled(db);
+  const [ofPrimary, ofAll] = await Promise.all([clientOf(db, '-primary'), clientOf(db, '')]);
+  const signal = await signallerOf(old);
+  await withoutApiServer(async () => {
+    assert.equal(await ofPrimary(), old);
+    await withoutKubelet(async () => {
+      await signal('SIGKILL');
+      assert.notEqual(await eventually(ofAll, 'the other Service leads to a new primary'), old);
+      await assert.rejects(ofPrimary(), /ECONNREFUSED/);
+    });
+    assert.notEqual(await eventually(ofPrimary, 'the restarted node forwards'), old);
+  });
+  const startedMs = performance.now();
+  assert.notEqual(await settled(db), old);
+  process.stdout.write(`  settled ${Math.round(performance.now() - startedMs)} ms later\n`);
+}
+
+/** The token is good for one Service, and with the policy for the choice of its pod. */
+async function leastRights({ db }: Site): Promise<void> {
+  const account = `--as=system:serviceaccount:default:${db.name}-primary`;
+  const patch = (name: string, change: object): Promise<string> =>
+    kubectl('patch', name, account, '--dry-run=server', `--patch=${JSON.stringify(change)}`);
+  const label = { metadata: { labels: { a: 'b' } } };
+  for (const name of ['service/db', 'pod/db-0', 'secret/db'])
+    await assert.rejects(patch(name, label), /Forbidden/);
+  await assert.rejects(kubectl('get', 'services', account), /Forbidden/);
+
+  await db.withoutRestart(() => db.upgrade('--set=primaryService.admissionPolicy=true'));
+  const isRefused = async (change: object): Promise<true | null> =>
+    /may only choose the pod/.test(await patch('service/db-primary', change).catch(messageOf)) ||
+    null;
+  await eventually(() => isRefused(label), 'the policy holds');
+  assert(await isRefused({ spec: { type: 'NodePort' } }));
+  assert(await isRefused({ spec: { externalIPs: ['10.244.0.99'] } }));
+  assert(await isRefused({ spec: { selector: { 'app.kubernetes.io/instance': 'other' } } }));
+  await db.exec('binraft', 'transfer');
+  await settled(db);
+}
+
+/** An apply of either kind leaves the selector alone, and the leader repairs other changes. */
+async function resetService({ db }: Site): Promise<void> {
+  const primary = await settled(db);
+  const selector = (): Promise<string> => fieldOf('.spec.selector', 'service/db-primary');
+  const before = await selector();
+  const rendering = `helm template db ${chart} --show-only=templates/primary-service.yaml`;
+  for (const how of ['--server-side', '']) {
+    const apply = `kubectl apply ${how} --dry-run=server --output=json --filename=-`;
+    const { items } = JSON.parse(await run(['sh', '-c', `${rendering} | ${apply}`]));
+    const service = items.find(({ kind }: { kind: string }) => kind === 'Service');
+    assert.deepEqual(service.spec.selector, JSON.parse(before));
+  }
+  await kubectl('patch', 'service/db-primary', '--patch={"spec": {"selector": null}}');
+  await eventually(async () => (await selector()) === before || null, 'the selector is back');
+
+  await kubectl('delete', 'service/db-primary', 'secret/db-primary-token');
+  await db.problem('housekeeping');
+  await db.withoutRestart(() => db.upgrade());
+  await eventually(async () => (await selector()) === before || null, 'the token is back', 300_000);
+  await leadsTo(db, primary);
+}
+
+/** While a node of version 0.5.0 leads, the others select all pods. */
+async function fromOldChart(): Promise<void> {
+  const old = new Release('old');
+  const lead = async (pod: string): Promise<void> => {
+    if ((await old.healthy()) !== pod) await old.exec('binraft', 'transfer', pod);
+  };
+  const replaceFrom = async (partition: number): Promise<void> => {
+    const patch = JSON.stringify({ spec: { updateStrategy: { rollingUpdate: { partition } } } });
+    await kubectl('patch', 'statefulset/old', `--patch=${patch}`);
+    await kubectl('rollout', 'status', 'statefulset/old');
+  };
+  await old.installFrom(oldChart, `--set=image.tag=${oldTag}`, '--wait', '--wait-for-jobs');
+  await replaceFrom(2);
+  await old.helm('upgrade', chart, '--reuse-values', '--set=image.tag=');
+  await replaceFrom(2);
+  await lead('old-0');
+  await leadsTo(old, 'old-0', 'old-1', 'old-2');
+  await lead('old-2');
+  await leadsTo(old, 'old-2');
+  await lead('old-1');
+  await leadsTo(old, 'old-0', 'old-1', 'old-2');
+  await replaceFrom(0);
+  await settled(old);
+  await verifyCertificate(old, 'old-primary', 'data/ca.pem');
+  await old.uninstall();
+}
