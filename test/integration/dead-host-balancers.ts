@@ -12,8 +12,8 @@ import { dropPackets } from '../support/firewall.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // A program for `own-network.ts`: each shipped configuration of HAProxy stands before three fake
-// nodes, of which the first falls silent. A fake passes every check, greets with its address, and
-// answers `query`. It knows no MySQL, and neither does HAProxy.
+// nodes, of which the first falls silent. A fake passes every check without `absent`, greets with
+// its address, and answers `query`. It knows no MySQL, and neither does HAProxy.
 
 const deploy = new URL('../../deploy/', import.meta.url).pathname;
 const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
@@ -40,6 +40,7 @@ function shippedWays(): Readonly<Record<string, Way>> {
   const chart = parse(execFileSync('helm', template, { encoding: 'utf8' }));
   const [sidecar] = parse(codeBlock('operating/kubernetes-install.md', 'haproxy')).initContainers;
   const { runAsUser, runAsGroup } = sidecar.securityContext;
+  const [config, user] = [chart.data['haproxy.cfg'], `${runAsUser}:${runAsGroup}`];
   return {
     manual: { config: manual },
     backups: { config: manual.replaceAll(/^ +server n\d \S+:710[12] .*$/gm, '') },
@@ -47,12 +48,15 @@ function shippedWays(): Readonly<Record<string, Way>> {
       config: readFileSync(`${deploy}haproxy.cfg`, 'utf8'),
       user: compose.services.db.user,
     },
-    chart: { config: chart.data['haproxy.cfg'], user: `${runAsUser}:${runAsGroup}` },
+    chart: { config, user },
+    chartBackups: { config: config.replaceAll('?role=', '?absent='), user },
   };
 }
 
 function startFakeNode(host: string): void {
-  createHttpServer((_, response) => response.end()).listen(7105, host);
+  createHttpServer(({ url }, response) =>
+    response.writeHead(url?.includes('?absent=') ? 503 : 200).end(),
+  ).listen(7105, host);
   for (const port of [7101, 7102]) {
     createServer((socket) => {
       socket.on('error', () => undefined).write(host);

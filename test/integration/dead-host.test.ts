@@ -28,6 +28,7 @@ test.skipIf(!hasFirewall || !hasPrograms || process.getuid?.() !== 0)(
       compose: alsoForClients,
       // Its clients are in the same pod.
       chart: way(port),
+      chartBackups: way(port),
     });
   },
 );

@@ -3,7 +3,8 @@
 {{- /*
 A Service only rewrites addresses, so it cannot end a connection to a host that has died. A load
 balancer in a pod of its own would be one more such host. So this one runs in the application's pod.
-HAProxy ignores `tcp-ut` in `default-server`, and for a name without `ipv4@`.
+HAProxy ignores `tcp-ut` in `default-server`, and for a name without `ipv4@`. Without
+`allow-dup-ip`, it gives a pod's address to only one of the pod's two `server` lines.
 */ -}}
 apiVersion: v1
 kind: ConfigMap
@@ -30,7 +31,7 @@ data:
       retries 3
       option redispatch 1
       option allbackups
-      default-server port 7105 inter 1s rise 1 resolvers pods init-addr none
+      default-server port 7105 inter 1s rise 1 resolvers pods resolve-opts allow-dup-ip init-addr none
 
     backend ready
       option httpchk GET /ready

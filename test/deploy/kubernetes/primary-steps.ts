@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { messageOf } from '../../../base/errors.ts';
 import { eventually } from '../../support/eventually.ts';
 import { run } from '../box.ts';
 import { signallerOf } from './fault-steps.ts';
@@ -136,18 +135,38 @@ async function stopApiServer({ db }: Site): Promise<void> {
 
 /** The token is good for one Service, and with the policy for the choice of its pod. */
 async function leastRights({ db }: Site): Promise<void> {
-  const account = `--as=system:serviceaccount:default:${db.name}-primary`;
+  const token = atob(await fieldOf('.data.token', 'secret/db-primary-token'));
+  const cluster = await kubectl('config', 'view', '--output=jsonpath={.clusters[0].cluster}');
+  const { server, 'certificate-authority': authority } = JSON.parse(cluster);
+  // `kubectl patch` would first read the object, which the Role does not allow.
   const patch = (name: string, change: object): Promise<string> =>
-    kubectl('patch', name, account, '--dry-run=server', `--patch=${JSON.stringify(change)}`);
+    run([
+      ...[
+        'curl',
+        '--silent',
+        '--cacert',
+        authority,
+        '--oauth2-bearer',
+        token,
+        '--request',
+        'PATCH',
+      ],
+      ...[
+        '--header',
+        'content-type: application/merge-patch+json',
+        '--data',
+        JSON.stringify(change),
+      ],
+      `${server}/api/v1/namespaces/default/${name}?dryRun=All`,
+    ]);
   const label = { metadata: { labels: { a: 'b' } } };
-  for (const name of ['service/db', 'pod/db-0', 'secret/db'])
-    await assert.rejects(patch(name, label), /Forbidden/);
-  await assert.rejects(kubectl('get', 'services', account), /Forbidden/);
+  for (const name of ['services/db', 'pods/db-0', 'secrets/db'])
+    assert.match(await patch(name, label), /cannot patch/);
+  await assert.rejects(kubectl('get', 'services', `--token=${token}`), /Forbidden/);
 
   await db.withoutRestart(() => db.upgrade('--set=primaryService.admissionPolicy=true'));
   const isRefused = async (change: object): Promise<true | null> =>
-    /may only choose the pod/.test(await patch('service/db-primary', change).catch(messageOf)) ||
-    null;
+    /may only choose the pod/.test(await patch('services/db-primary', change)) || null;
   await eventually(() => isRefused(label), 'the policy holds');
   assert(await isRefused({ spec: { type: 'NodePort' } }));
   assert(await isRefused({ spec: { externalIPs: ['10.244.0.99'] } }));
@@ -171,11 +190,15 @@ async function resetService({ db }: Site): Promise<void> {
   await kubectl('patch', 'service/db-primary', '--patch={"spec": {"selector": null}}');
   await eventually(async () => (await selector()) === before || null, 'the selector is back');
 
-  await kubectl('delete', 'service/db-primary', 'secret/db-primary-token');
+  // Under the same account, a new Secret would get the same token.
+  const token = (): Promise<string> => fieldOf('.data.token', 'secret/db-primary-token');
+  const oldToken = await token();
+  await kubectl('delete', 'service/db-primary', 'serviceaccount/db-primary');
   await db.problem('housekeeping');
   await db.withoutRestart(() => db.upgrade());
   await eventually(async () => (await selector()) === before || null, 'the token is back', 300_000);
   await leadsTo(db, primary);
+  assert.notEqual(await token(), oldToken);
 }
 
 /** While a node of version 0.5.0 leads, the others select all pods. */
