@@ -14,9 +14,11 @@ import type { NodeId } from './types.ts';
 /** Records the members' disk ids in the configuration, and demotes members that lost data. */
 export function admitDisks(state: RaftState, leader: LeaderState): void {
   if (state.config.disk === undefined || leader.transfer !== null) return;
-  if (!mayChange(state, leader)) return;
   const { membership } = state.memberships.current;
   const { incoming } = membership;
+  // This runs at each tick, and nearly always ends here.
+  if (incoming.every((member) => withDisk(state, leader, member) === member)) return;
+  if (!mayChange(state, leader)) return;
   if (!hasDiskIds(membership) && !mayRecordDiskIds(state, leader, incoming)) return;
   const next = withDisks(state, leader, incoming);
   const changed = next.filter((member, position) => member !== incoming[position]);

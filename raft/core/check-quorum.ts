@@ -24,6 +24,9 @@ export function tickCheckQuorum(state: RaftState, leader: LeaderState): boolean 
   const silenceOf = (voter: NodeId): number =>
     tick - (progressOf(leader, voter).respondedAtTick ?? leader.sinceTick);
 
+  const isHeard = isMajority((voter) => silenceOf(voter) < electionTimeoutTicks);
+  if (isHeard && !leader.isCutOff) return true;
+
   const silenceMax = Math.max(electionTimeoutTicks, patienceTicks(config));
   if (!isMajority((voter) => silenceOf(voter) < silenceMax)) {
     becomeFollower(state, { term: state.term, leaderId: null });

@@ -16,7 +16,8 @@ export function tickElection(state: RaftState): void {
   state.electionElapsedTicks += 1;
   if (!state.mayCampaign) return;
   tickPatience(state);
-  if (state.electionElapsedTicks < state.electionTimeoutTicks + campaignDelayTicks(state)) {
+  const lateTicks = state.electionElapsedTicks - state.electionTimeoutTicks;
+  if (lateTicks < 0 || lateTicks < campaignDelayTicks(state)) {
     if (state.electionElapsedTicks % state.config.heartbeatTicks === 0) askAgain(state);
     return;
   }
