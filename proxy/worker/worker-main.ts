@@ -167,10 +167,10 @@ function originOf({ remoteAddress = '', remotePort = 0 }: Socket): ClientOrigin 
 
 const port = parentPort;
 assert(port !== null, 'this file is run as a worker thread');
-const post = (message: FromWorker): void => port.postMessage(message);
-await enableDirectSockets({ warn: (event, fields = {}) => post({ kind: 'log', event, fields }) });
+const toMain = (message: FromWorker): void => port.postMessage(message);
+await enableDirectSockets({ warn: (event, fields = {}) => toMain({ kind: 'log', event, fields }) });
 // The main thread is the only one that starts this file, with settings of this type.
 // A message wakes it as soon as `Atomics.waitAsync` would, which needs more care.
-const worker = new ProxyWorker(workerData as WorkerStart, post);
+const worker = new ProxyWorker(workerData as WorkerStart, toMain);
 port.on('message', (message: ToWorker) => worker.receive(message));
 await worker.open();
