@@ -17,7 +17,7 @@ export const beatMs = 25;
 export interface TaskWork {
   /** Only a task with a `subject` in the table may fail. It is then repeated without resting. */
   readonly run: () => Promise<void> | void;
-  /** Whether there is a reason not to rest. It is asked once in each period, so it must be cheap. */
+  /** Whether there is a reason not to rest. It is asked in each period, so it must be cheap. */
   readonly isUrgent?: () => boolean;
   /** Otherwise the first run is at the end of the current period. */
   readonly startsNow?: boolean;

@@ -50,14 +50,9 @@ import {
   readReplicaStatus,
   replicaFaultsOf,
 } from './replica-status.ts';
-import type { ServerAdmin, ServerPulse, SourceAddress } from './server-admin.ts';
-import {
-  readBypasses,
-  readPulse,
-  readSemisyncStatus,
-  readVariables,
-  textOf,
-} from './server-facts.ts';
+import type { ServerAdmin, SourceAddress } from './server-admin.ts';
+import { readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
+import { readBypasses, readPulse, type ServerPulse } from './server-pulse.ts';
 import { stopReplica } from './stop-replica.ts';
 import { waitForGtids } from './wait-for-gtids.ts';
 

@@ -6,6 +6,7 @@ import type { Bypasses, RestoredSettings } from '../../role/core/server-trust.ts
 import type { AccountRow, AttributeRow } from '../accounts/account-rows.ts';
 import type { AppAccount } from '../accounts/app-account.ts';
 import type { ServerHoldings } from '../sessions/session-holdings.ts';
+import type { ServerPulse } from './server-pulse.ts';
 
 /** The address and account from which a replica replicates. */
 export interface SourceAddress {
@@ -13,15 +14,6 @@ export interface SourceAddress {
   readonly port: number;
   readonly user: string;
   readonly password: string;
-}
-
-export interface ServerPulse {
-  /** See `executedGtids`. Null if the server has no counters of semisync, and so sends no row. */
-  readonly executed: string | null;
-  /** A session waits for its node; see `formats/protocol/node-requests.ts`. */
-  readonly hasRequest: boolean;
-  /** Null unless the caller asked for it. */
-  readonly bypasses: Bypasses | null;
 }
 
 /**

@@ -1,9 +1,6 @@
-import { bellLock } from '../../../formats/protocol/node-requests.ts';
-import type { Bypasses } from '../../role/core/server-trust.ts';
-import { checkBypass, formatFaults, type SemisyncStatus } from '../config/settings-check.ts';
+import type { SemisyncStatus } from '../config/settings-check.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
-import type { ServerPulse } from './server-admin.ts';
 
 /** A hint for periodic queries: they fail after a second if a user's lock is in the way. */
 export const briefWait = '/*+ SET_VAR(lock_wait_timeout = 1) */';
@@ -24,56 +21,11 @@ export async function readSemisyncStatus(
   options: { readonly timeoutMs: number },
 ): Promise<SemisyncStatus> {
   const sql = "SHOW GLOBAL STATUS LIKE 'Rpl\\_semi\\_sync\\_source\\_%'";
-  return semisyncStatusOf(pairs(await connection.query(sql, options)));
+  return semisyncStatusOf(await connection.query(sql, options));
 }
 
-const pulseColumns = `@@GLOBAL.gtid_executed AS executed, IS_USED_LOCK('${bellLock}') AS bell`;
-const counterNames = ['status', 'clients', 'no_tx'];
-/** Selects only the needed counters, because SHOW GLOBAL STATUS computes hundreds each time. */
-const countersSql = `SELECT ${briefWait} VARIABLE_NAME AS Variable_name, VARIABLE_VALUE AS Value,
-    @@GLOBAL.rpl_semi_sync_source_wait_point AS wait_point, ${pulseColumns}
-  FROM performance_schema.global_status
-  WHERE VARIABLE_NAME IN (${counterNames.map((name) => `'Rpl_semi_sync_source_${name}'`).join(', ')})`;
-
-/** See `ServerAdmin.pulse`. `isReplica` is asked when the answer has arrived. */
-export async function readPulse(
-  connection: SqlConnection,
-  options: {
-    readonly timeoutMs: number;
-    readonly withSemisync: boolean;
-    readonly isReplica: () => boolean;
-  },
-): Promise<ServerPulse> {
-  const { timeoutMs, withSemisync, isReplica } = options;
-  const sql = withSemisync ? countersSql : `SELECT ${pulseColumns}`;
-  const rows = await connection.query(sql, { timeoutMs });
-  const [row] = rows;
-  return {
-    executed: row === undefined ? null : textOf(row, 'executed').replaceAll(/\s/g, ''),
-    hasRequest: textOf(row, 'bell') !== '',
-    bypasses: withSemisync ? bypassesOf(rows, isReplica()) : null,
-  };
-}
-
-/** Reads the counters that can show commits without an ack. */
-export async function readBypasses(
-  connection: SqlConnection,
-  options: { readonly timeoutMs: number; readonly isReplica: () => boolean },
-): Promise<Bypasses> {
-  return bypassesOf(await connection.query(countersSql, options), options.isReplica());
-}
-
-function bypassesOf(rows: readonly SqlRow[], isReplica: boolean): Bypasses {
-  const status = semisyncStatusOf(pairs(rows));
-  const faults = checkBypass(status, textOf(rows[0], 'wait_point'));
-  return {
-    semisync: faults.map((fault) => formatFaults([fault])),
-    isSettingOnly: status.unacknowledged === 0 && status.clients <= 1,
-    isReplica,
-  };
-}
-
-function semisyncStatusOf(status: ReadonlyMap<string, string>): SemisyncStatus {
+export function semisyncStatusOf(rows: readonly SqlRow[]): SemisyncStatus {
+  const status = pairs(rows);
   const count = (name: string): number => Number(status.get(`Rpl_semi_sync_source_${name}`) ?? 0);
   return {
     isWaiting: status.get('Rpl_semi_sync_source_status') === 'ON',

@@ -22,10 +22,8 @@ import type {
   Bypasses,
   RestoredSettings,
 } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
-import type {
-  ServerAdmin,
-  ServerPulse,
-} from '../../../../mysql-bridge/replication/server/control/server-admin.ts';
+import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/control/server-admin.ts';
+import type { ServerPulse } from '../../../../mysql-bridge/replication/server/control/server-pulse.ts';
 import type {
   MySqlExit,
   MySqlServer,
