@@ -21,7 +21,8 @@ export interface MonitorEvents {
   onUntrusted(trust: Trust): Promise<void>;
   /** Checks for errant transactions and measures progress. Null: it reads the GTIDs itself. */
   onPoll(executed: string | null): Promise<void>;
-  isReplica(): boolean;
+  /** True spares the server the counters of semisync, which cost it most. */
+  isIdleReplica(): boolean;
   onReplicaFaults(faults: readonly string[]): void;
   /** The server releases no commit without an ack before this time, unless `root` interferes. */
   onTrustedUntil(untilMs: number): void;
@@ -35,8 +36,6 @@ interface PolledServer {
   isCurrent(): boolean;
 }
 
-/** On a replica, semisync only holds up errant writes, whose GTIDs every poll would find. */
-const replicaSemisyncPolls = 10;
 /**
  * A shutdown of MySQL refuses all statements at once, but releases the commits that wait for an ack
  * only eight seconds later. That delay is MySQL's, so this time is not a scaled deadline.
@@ -55,7 +54,6 @@ export class ServerMonitor {
   readonly #clock: Clock;
   readonly #events: MonitorEvents;
   readonly #probeTimeoutMs: number;
-  #polls = 0;
   #renewed: ServerAdmin | null = null;
   #silence: { readonly admin: ServerAdmin; readonly sinceMs: number } | null = null;
 
@@ -111,9 +109,7 @@ export class ServerMonitor {
   async #poll(server: PolledServer): Promise<void> {
     const askedMs = this.#clock.monotonicMs();
     const { admin } = server;
-    this.#polls += 1;
-    const withSemisync = !this.#events.isReplica() || this.#polls % replicaSemisyncPolls === 0;
-    const asked = admin.pulse({ withSemisync });
+    const asked = admin.pulse({ withSemisync: !this.#events.isIdleReplica() });
     if (this.#silence?.admin !== admin) this.#silence = { admin, sinceMs: askedMs };
     const isPrompt = await this.#isAnsweredSoon(asked);
     if (!isPrompt && !(await this.#answers(admin))) {

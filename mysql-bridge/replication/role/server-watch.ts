@@ -60,6 +60,7 @@ export class ServerWatch {
   /** Set when a probe has gone unanswered. See `#silence`. */
   #unanswered: string | null = null;
   #trustedPolls = 0;
+  #wasAtRest = false;
   /** The applied index of the last poll; -1 after a change of role. */
   #announcedIndex = -1;
   #tasks: readonly ScheduledTask[] = [];
@@ -87,7 +88,7 @@ export class ServerWatch {
         onReplicaFaults: (faults) => this.#onReplicaFaults(faults),
         onTrustedUntil: (untilMs) => parts.gate.renewPermissions(untilMs),
         onPoll: (executed) => this.#onPoll(executed),
-        isReplica: () => context.state().kind === 'replica',
+        isIdleReplica: () => this.#wasAtRest && !this.#isWritable() && this.#hasWholeLog(),
         report,
       },
     });
@@ -169,6 +170,7 @@ export class ServerWatch {
   /** Forgets the replication errors of the previous role. */
   roleChanged(): void {
     this.#backoff.reset();
+    this.#wasAtRest = false;
     this.#announcedIndex = -1;
     this.#replicaFaults = [];
     this.#stopPolls.forget();
@@ -248,10 +250,13 @@ export class ServerWatch {
 
   /** Whether the server has the whole log, and nothing has happened since it was last checked. */
   #isAtRest(executed: string | null): boolean {
-    const index = this.#server.currentAppliedIndex;
     const isUnchanged = executed !== null && executed === this.#checkedGtids;
-    const isComplete = isUnchanged && index === this.#context.parts.raft.status.lastIndex;
-    return !this.#backoff.isDue(isComplete && this.#unanswered === null ? index : null);
+    const isQuiet = isUnchanged && this.#hasWholeLog() && this.#unanswered === null;
+    return !this.#backoff.isDue(isQuiet ? this.#server.currentAppliedIndex : null);
+  }
+
+  #hasWholeLog(): boolean {
+    return this.#server.currentAppliedIndex === this.#context.parts.raft.progress.lastIndex;
   }
 
   /** Wakes the tasks that read what statements change, once the server has applied one. */
@@ -264,7 +269,8 @@ export class ServerWatch {
   }
 
   async #onPoll(read: string | null): Promise<void> {
-    if (this.#isAtRest(read)) {
+    this.#wasAtRest = this.#isAtRest(read);
+    if (this.#wasAtRest) {
       this.#server.applier.recordApplied(this.#server.currentAppliedIndex);
       this.#trustedPolls += 1;
       return;

@@ -212,17 +212,16 @@ test('GTIDs that have waited are not passed on, because newer ones may have been
   expect(watch.passed).toEqual(['prompt', null]);
 });
 
-test('the GTIDs of a replica are checked in every poll, and its semisync every two seconds', async () => {
+test('an idle replica is asked for its GTIDs only, and any other server also for semisync', async () => {
   await using watch = new Watch();
-  watch.isReplica = true;
+  watch.isIdleReplica = true;
   watch.admin.semisyncBypasses = ['status is OFF'];
+  await watch.polls(2);
+  watch.isIdleReplica = false;
 
-  await watch.polls(10);
+  await watch.polls(1);
 
-  expect(watch.said).toEqual([
-    ...Array(9).fill('poll'),
-    'rebuild: semisync was bypassed: status is OFF',
-  ]);
+  expect(watch.said).toEqual(['poll', 'poll', 'rebuild: semisync was bypassed: status is OFF']);
 });
 
 test("a session's request wakes the task that serves it", async () => {
@@ -251,7 +250,7 @@ class Watch implements AsyncDisposable {
   readonly clock: FakeClock = new FakeClock();
   readonly said: string[] = [];
   trustedUntilMs = 0;
-  isReplica = false;
+  isIdleReplica = false;
   /** The GTIDs that each poll has passed on. */
   readonly passed: (string | null)[] = [];
   admin: FakeAdmin = new FakeAdmin(new Calls());
@@ -270,7 +269,7 @@ class Watch implements AsyncDisposable {
         onTrustedUntil: (untilMs) => {
           this.trustedUntilMs = untilMs;
         },
-        isReplica: () => this.isReplica,
+        isIdleReplica: () => this.isIdleReplica,
         onPoll: (executed) => {
           this.passed.push(executed);
           return Promise.resolve(say('poll'));
