@@ -7,8 +7,7 @@ import { until } from './source-support.ts';
 
 test('a GTID reset between two polls, which stalls the dump, is detected and the primary is rebuilt', async () => {
   await using node = await RealBridge.primary();
-  node.clock.hold();
-  await until(() => Promise.resolve(node.clock.waiting === 1));
+  await node.pausePolls();
   const writer = await node.mysql.connect();
   await node.committing(() =>
     writer.query('CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)'),
@@ -18,7 +17,7 @@ test('a GTID reset between two polls, which stalls the dump, is detected and the
   const observer = await node.mysql.connect();
   await until(() => hasWaiting(observer));
   const before = node.bridge.state.kind;
-  node.clock.release();
+  node.resumePolls();
   await node.was('rebuilding');
   await node.was('undecided');
 

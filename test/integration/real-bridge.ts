@@ -1,10 +1,13 @@
+import { backgroundTasks } from '../../base/background-tasks.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { beatMs } from '../../base/scheduler.ts';
 import { Backlog } from '../../mysql-bridge/replication/flow/backlog.ts';
 import { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { RepairPeer } from '../../mysql-bridge/replication/repair/core/repair-types.ts';
 import { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { BridgeParts, ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
+import type { ServerAdmin } from '../../mysql-bridge/replication/server/control/server-admin.ts';
 import { systemWorld } from '../../node/system-world.ts';
 import { bridgeParts } from '../../node/wiring/bridge-wiring.ts';
 import { term } from '../../raft/core/types.ts';
@@ -12,39 +15,15 @@ import { ArrayRaft } from '../support/array-raft.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { until } from './source-support.ts';
 
-/** The poll interval of `ServerMonitor`. */
-const pollIntervalMs = 200;
+const pulseMs = backgroundTasks.pulse.everyMs;
 
-/** No poll starts while this clock is held. */
-export class HeldClock extends SystemClock {
-  #held: PromiseWithResolvers<void> | null = null;
-  #periodMs = pollIntervalMs;
-  /** The number of polls that wait to start. */
-  waiting = 0;
+/** No periodic task starts while this clock is held. */
+class HeldClock extends SystemClock {
+  isHeld = false;
 
-  hold(): void {
-    this.#held = Promise.withResolvers();
-  }
-
-  release(): void {
-    this.#held?.resolve();
-    this.#held = null;
-  }
-
-  /** Polls as fast as the server responds. */
-  hurry(): void {
-    this.#periodMs = 1;
-  }
-
-  override async delay(ms: number, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    if (ms !== pollIntervalMs) return await super.delay(ms, options);
-    this.waiting += 1;
-    try {
-      await super.delay(this.#periodMs, options);
-      await this.#held?.promise;
-    } finally {
-      this.waiting -= 1;
-    }
+  override every(ms: number, callback: () => void): () => void {
+    if (ms !== beatMs) return super.every(ms, callback);
+    return super.every(1, () => this.isHeld || callback());
   }
 }
 
@@ -55,13 +34,15 @@ export class HeldClock extends SystemClock {
 export class RealBridge implements AsyncDisposable {
   readonly raft: ArrayRaft;
   readonly mysql: TestMySql;
-  readonly clock: HeldClock = new HeldClock();
   readonly bridge: Bridge;
   /** Why the gate to clients was closed. */
   readonly closed: string[] = [];
   readonly states: { readonly kind: string; readonly reason: string }[] = [];
   others: readonly RepairPeer[] = [];
+  readonly #clock = new HeldClock();
   readonly #ledger: TransactionLedger;
+  /** The queries of polls that the server has yet to answer. */
+  #unanswered = 0;
   #statesSeen = 0;
 
   private constructor(mysql: TestMySql, raft: ArrayRaft, ledger: TransactionLedger) {
@@ -108,9 +89,27 @@ export class RealBridge implements AsyncDisposable {
     this.raft.change({ role: 'leader', term: leaderTerm, leaderReadyIndex });
   }
 
+  /** Settles between two polls of the server. */
+  async pausePolls(): Promise<void> {
+    this.#clock.isHeld = true;
+    await until(async () => {
+      await new Promise(setImmediate);
+      return this.#unanswered === 0;
+    });
+  }
+
+  resumePolls(): void {
+    this.#clock.isHeld = false;
+  }
+
+  /** Polls as fast as the server responds. */
+  hurryPolls(): void {
+    Object.assign(backgroundTasks.pulse, { everyMs: 1 });
+  }
+
   /** Commits proposals shortly after they arrive, while `work` runs. */
   async committing(work: () => Promise<unknown>): Promise<void> {
-    const stop = this.clock.every(1, () => this.raft.commit());
+    const stop = this.#clock.every(1, () => this.raft.commit());
     try {
       await work();
     } finally {
@@ -140,7 +139,8 @@ export class RealBridge implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.clock.release();
+    Object.assign(backgroundTasks.pulse, { everyMs: pulseMs });
+    this.resumePolls();
     await this.bridge.close();
     await this.#ledger.close();
     await this.mysql[Symbol.asyncDispose]();
@@ -148,16 +148,16 @@ export class RealBridge implements AsyncDisposable {
 
   /** Builds the bridge's parts as a real node does. */
   #parts(): BridgeParts {
-    const { raft, mysql, clock } = this;
+    const { raft, mysql } = this;
     const { server, account, installation } = mysql;
-    return bridgeParts({
+    const parts = bridgeParts({
       formats: { areOn: true, whenOn: (listener) => listener() },
       raft,
       server,
       account,
       installation,
       logger: silentLogger,
-      world: systemWorld(clock),
+      world: systemWorld(this.#clock),
       ledger: this.#ledger,
       backlog: new Backlog({ log: raft, ledger: this.#ledger }),
       gate: this.#gate(),
@@ -167,6 +167,24 @@ export class RealBridge implements AsyncDisposable {
       otherServers: () => Promise.resolve(this.others),
       dumpServerId: 9001,
       dumpUuid: 'aaaaaaaa-0000-0000-0000-000000000001',
+    });
+    return { ...parts, connectAdmin: async () => this.#counted(await parts.connectAdmin()) };
+  }
+
+  #counted(admin: ServerAdmin): ServerAdmin {
+    const count =
+      <Args extends unknown[], Answer>(ask: (...args: Args) => Promise<Answer>) =>
+      (...args: Args): Promise<Answer> => {
+        this.#unanswered += 1;
+        return ask.apply(admin, args).finally(() => {
+          this.#unanswered -= 1;
+        });
+      };
+    const { pulse, probe, executedGtids } = admin;
+    return Object.assign(admin, {
+      pulse: count(pulse),
+      probe: count(probe),
+      executedGtids: count(executedGtids),
     });
   }
 

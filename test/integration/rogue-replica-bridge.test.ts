@@ -13,14 +13,13 @@ test('a commit released by a replica that left between two polls is detected, an
   await node.committing(() =>
     writer.query('CREATE DATABASE d; CREATE TABLE d.t (id INT PRIMARY KEY)'),
   );
-  node.clock.hold();
-  await until(() => Promise.resolve(node.clock.waiting === 1));
+  await node.pausePolls();
 
   await rogueComesAndGoes(node.mysql, farFile);
   await writer.query('INSERT INTO d.t VALUES (1)');
   await node.inLog(4);
   const stateBefore = node.bridge.state.kind;
-  node.clock.release();
+  node.resumePolls();
   await node.was('rebuilding');
   await node.was('undecided');
 
@@ -33,7 +32,7 @@ test('a commit released by a replica that left between two polls is detected, an
 
 test('a server that leads, follows and leads again without a restart causes no false bypass alarm (G2)', async () => {
   await using node = await RealBridge.primary();
-  node.clock.hurry();
+  node.hurryPolls();
   const pid = node.mysql.server.pid;
   const writer = await node.mysql.connect();
   await node.committing(async () => {
