@@ -39,7 +39,7 @@ export class RealBridge implements AsyncDisposable {
   readonly closed: string[] = [];
   readonly states: { readonly kind: string; readonly reason: string }[] = [];
   others: readonly RepairPeer[] = [];
-  readonly #clock = new HeldClock();
+  readonly clock: HeldClock = new HeldClock();
   readonly #ledger: TransactionLedger;
   /** The queries of polls that the server has yet to answer. */
   #unanswered = 0;
@@ -91,7 +91,7 @@ export class RealBridge implements AsyncDisposable {
 
   /** Settles between two polls of the server. */
   async pausePolls(): Promise<void> {
-    this.#clock.isHeld = true;
+    this.clock.isHeld = true;
     await until(async () => {
       await new Promise(setImmediate);
       return this.#unanswered === 0;
@@ -99,7 +99,7 @@ export class RealBridge implements AsyncDisposable {
   }
 
   resumePolls(): void {
-    this.#clock.isHeld = false;
+    this.clock.isHeld = false;
   }
 
   /** Polls as fast as the server responds. */
@@ -109,7 +109,7 @@ export class RealBridge implements AsyncDisposable {
 
   /** Commits proposals shortly after they arrive, while `work` runs. */
   async committing(work: () => Promise<unknown>): Promise<void> {
-    const stop = this.#clock.every(1, () => this.raft.commit());
+    const stop = this.clock.every(1, () => this.raft.commit());
     try {
       await work();
     } finally {
@@ -157,7 +157,7 @@ export class RealBridge implements AsyncDisposable {
       account,
       installation,
       logger: silentLogger,
-      world: systemWorld(this.#clock),
+      world: systemWorld(this.clock),
       ledger: this.#ledger,
       backlog: new Backlog({ log: raft, ledger: this.#ledger }),
       gate: this.#gate(),
