@@ -1,3 +1,4 @@
+import type { AuditBatch } from '../base/audit-record.ts';
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import type { Logger } from '../base/logger.ts';
@@ -6,6 +7,7 @@ import type { ListenAddress } from '../base/port-listener.ts';
 import type { Signer } from '../base/x509.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
 import type { ReadSamples } from '../mysql-bridge/formats/protocol/sampled-read.ts';
+import type { LoggedTransaction } from '../mysql-bridge/formats/sql/logged-statement.ts';
 import type {
   CommitQuestion,
   CommitVerdict,
@@ -117,6 +119,21 @@ export interface StatementCrashEvent {
   readonly connectionId?: number | null;
 }
 
+/** What the workers record in the audit log. */
+export interface AuditSettings {
+  readonly node: string;
+  /** The accounts of which every statement is recorded. */
+  readonly everyStatementOf: AccountList;
+}
+
+export interface ProxyAudit {
+  readonly settings: AuditSettings;
+  /** Must return at once. */
+  write(worker: number, batch: AuditBatch): void;
+  /** Searches this node's log, where the transaction may be about to arrive. Never rejects. */
+  findTransaction?(gtid: string): Promise<LoggedTransaction>;
+}
+
 export interface ProxyOptions extends ConfirmationLists {
   readonly addresses: Readonly<Record<PortName, ListenAddress>>;
   readonly host: ProxyHost;
@@ -149,6 +166,8 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly onStatement?: (event: StatementCrashEvent) => void;
   /** Receives the samples that `NodeProxy.sampleReads` has asked for. */
   readonly onReads?: (samples: ReadSamples) => void;
+  /** Nothing is recorded when this is left out. */
+  readonly audit?: ProxyAudit | undefined;
   /** Applications may use TLS. It is not offered when this is left out. */
   readonly tls?: TlsIdentity | null;
   /** Without it, accounts that ask for TLS are refused. */
