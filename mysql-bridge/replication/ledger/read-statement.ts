@@ -21,11 +21,26 @@ const eventsMax = 3;
 const transactionControl = /^(?:BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b/;
 const decoder = new TextDecoder();
 
+export interface StatementEvent {
+  /** Null if the event may be cut before its text. */
+  readonly query: QueryEvent | null;
+  /** The event continues in the next fragment. */
+  readonly isCut: boolean;
+}
+
 /** The statement that replicas execute for this entry; null if it has only rows, or no events. */
 export function readStatement(entry: Pick<Entry, 'kind' | 'payload'>): ReplicatedStatement | null {
   if (entry.kind !== EntryKind.data) return null;
   const { fragment, events } = decodeEntryPayload(entry.payload);
-  if (fragment > 0) return null;
+  const found = fragment > 0 ? null : findStatementEvent(events);
+  if (found === null) return null;
+  const { query, isCut } = found;
+  if (query === null) return { schema: '', text: '', hasUndecoded: false, isCut };
+  return { ...textOf(query), isCut };
+}
+
+/** Searches the first events of a transaction. Returns null if it has only rows. */
+export function findStatementEvent(events: Uint8Array): StatementEvent | null {
   let at = 0;
   for (let count = 0; count < eventsMax && at + eventHeaderBytes <= events.length; count += 1) {
     const { type, eventSize } = decodeEventHeader(events, at);
@@ -34,14 +49,12 @@ export function readStatement(entry: Pick<Entry, 'kind' | 'payload'>): Replicate
     if (type !== EventType.query) continue;
     const body = events.subarray(bodyAt, at - eventChecksumBytes);
     const isCut = at > events.length;
-    if (isCut && body.length < queryHeadBytesMax) {
-      return { schema: '', text: '', hasUndecoded: false, isCut };
-    }
+    if (isCut && body.length < queryHeadBytesMax) return { query: null, isCut };
     const reader = new ByteReader(body);
     skipQueryHead(reader);
     const firstWord = fromLatin1(reader.bytes(Math.min(reader.left, 10)));
     if (!transactionControl.test(firstWord))
-      return { ...textOf(readQueryEvent(new ByteReader(body))), isCut };
+      return { query: readQueryEvent(new ByteReader(body)), isCut };
   }
   return null;
 }
