@@ -1,4 +1,5 @@
 import type { FedLog } from '../backup/log-feed.ts';
+import type { AuditRecorder } from '../base/audit-recorder.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BackupLeases } from '../cluster/backup-leases.ts';
@@ -54,6 +55,8 @@ export interface RouteParts extends OperationParts, RetireOptions {
   readonly self: string;
   readonly members: readonly (OperationParts['members'][number] | DialledPeer)[];
   readonly access: AdminAccess;
+  /** Absent if the audit log is off. */
+  readonly audit?: AuditRecorder | undefined;
   readonly bootstrap?: BootstrapGate | undefined;
   readonly consumers?: ConsumerHost | undefined;
   readonly comparison?: CheckHost | undefined;
@@ -91,7 +94,7 @@ export function adminRoutes(parts: RouteParts): readonly AdminRoute[] {
     ['GET', '/page/:file', 'public', pageFileRoute()],
     ['GET', '/health', 'public', () => ({ status: 'alive' })],
     ['GET', '/ready', 'public', readyRoute(local)],
-    ['GET', '/metrics', 'public', metricsRoute(local, monitor)],
+    ['GET', '/metrics', 'public', metricsRoute(local, monitor, parts.audit)],
     ['GET', '/status', 'read', () => local.status()],
     ['GET', '/status/relay', 'node', relayRoute(peers)],
     ['GET', '/cluster', 'read', clusterRoute(peers, clock)],

@@ -1,10 +1,12 @@
 import { Registry } from 'prom-client';
+import type { AuditRecorder } from '../base/audit-recorder.ts';
 import type { Clock } from '../base/clock.ts';
 import type { LocalMember } from '../cluster/local-member.ts';
 import type { Peers } from '../cluster/peers.ts';
 import { summarize } from '../cluster/status/cluster-summary.ts';
 import type { ClusterMonitor } from '../cluster/timeline/monitor.ts';
 import { registerAccountMetrics } from './account-metrics.ts';
+import { registerAuditMetrics } from './audit-metrics.ts';
 import { registerClusterMetrics, registerCounters } from './cluster-metrics.ts';
 import { registerLatencyMetrics } from './latency-metrics.ts';
 import { registerMetrics } from './metrics.ts';
@@ -24,12 +26,17 @@ export function relayRoute(peers: Peers): Handler {
 }
 
 /** `GET /metrics`: status and latency in the text format of Prometheus. */
-export function metricsRoute(local: LocalMember, monitor: ClusterMonitor | undefined): Handler {
+export function metricsRoute(
+  local: LocalMember,
+  monitor: ClusterMonitor | undefined,
+  audit: AuditRecorder | undefined,
+): Handler {
   const registry = new Registry();
   registerMetrics(registry, () => local.status());
   registerAccountMetrics(registry, () => local.status().accounts ?? []);
   registerLatencyMetrics(registry, () => local.latency());
   registerCounters(registry, local);
+  registerAuditMetrics(registry, audit);
   registerClusterMetrics(registry, () => monitor?.summary ?? null);
   return async (_request, reply) => reply.type(registry.contentType).send(await registry.metrics());
 }

@@ -54,6 +54,8 @@ export const logEvents = {
       'The binlog port could not read the Raft log for a replica, and closed that connection.',
   },
   warn: {
+    'audit-records-lost':
+      'The audit log has begun to lose records, for `reason`. Check the disk or the program that receives it. `binraft_audit_records_lost_total` counts them.',
     abdicating:
       'This leader is giving up leadership, for example because its MySQL failed. A failover follows.',
     'account-settings-restored':

@@ -13,7 +13,15 @@ const exitWaitMs = 1000;
 /** After these errors, the same write may succeed later. */
 const transientErrors: readonly unknown[] = ['EAGAIN', 'ENOSPC', 'EDQUOT'];
 
+const newline = 0x0a;
+
 let droppedByAll = 0;
+
+/** Lines whose writer waits for the result: the error, or null. */
+interface AwaitedLines {
+  readonly bytes: Buffer;
+  readonly settle: (error: unknown) => void;
+}
 
 /** The lines that all outputs of this process have dropped. */
 export function droppedLineCount(): number {
@@ -29,8 +37,13 @@ export class QueuedOutput {
   readonly #clock: Clock;
   readonly #queue: Buffer[] = [];
   #queuedBytes = 0;
+  readonly #awaited: AwaitedLines[] = [];
   /** What is being written. It is not in the queue, so that no line is dropped halfway. */
   #current: Buffer = Buffer.alloc(0);
+  /** Set while `#current` comes from `writeWhenIdle`. */
+  #settleCurrent: AwaitedLines['settle'] | null = null;
+  /** The output of a child process may end in the middle of a line. */
+  #isLineOpen = false;
   #state: 'idle' | 'writing' | 'in-pool' | 'waiting' = 'idle';
   #dropped = 0;
 
@@ -52,11 +65,23 @@ export class QueuedOutput {
     if (this.#state === 'idle') this.#drain();
   }
 
+  /**
+   * Writes whole lines once nothing else is queued. They are never dropped and displace nothing, so
+   * the caller must await each call. Resolves with the error of the write, or with null.
+   */
+  writeWhenIdle(bytes: Buffer): Promise<unknown> {
+    return new Promise((settle) => {
+      this.#awaited.push({ bytes, settle });
+      if (this.#state === 'idle') this.#drain();
+    });
+  }
+
   /** Blocks to write the rest. A reader that takes nothing delays the exit by a second. */
   flushAtExit(): void {
     if (this.#state === 'in-pool') {
       // The pool completes that write by itself, but can no longer report it.
       this.#current = Buffer.alloc(0);
+      this.#settleCurrent = null;
       sleep(retryMs);
     }
     this.#state = 'writing';
@@ -86,8 +111,15 @@ export class QueuedOutput {
       this.#dropped = 0;
       this.onDropped(lines);
     }
-    if (this.#queue.length === 0) return false;
-    this.#current = this.#take(this.#isFile ? this.#queue.length : 1);
+    if (this.#queue.length > 0) this.#current = this.#take(this.#isFile ? this.#queue.length : 1);
+    else {
+      const next = this.#awaited.shift();
+      if (next === undefined) return false;
+      const { bytes, settle } = next;
+      this.#current = this.#isLineOpen ? Buffer.concat([Buffer.of(newline), bytes]) : bytes;
+      this.#settleCurrent = settle;
+    }
+    this.#isLineOpen = this.#current.at(-1) !== newline;
     return true;
   }
 
@@ -116,8 +148,13 @@ export class QueuedOutput {
   #settle(error: unknown, written: number): boolean {
     if (transientErrors.includes(codeOf(error))) return false;
     // The reader has left, so `onDropped` could tell nobody.
-    if (error !== null) droppedByAll += this.#current.toString().split('\n').length - 1;
+    if (error !== null && this.#settleCurrent === null)
+      droppedByAll += this.#current.toString().split('\n').length - 1;
     this.#current = this.#current.subarray(error === null ? written : this.#current.length);
+    if (this.#current.length === 0) {
+      this.#settleCurrent?.(error);
+      this.#settleCurrent = null;
+    }
     return true;
   }
 

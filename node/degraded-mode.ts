@@ -21,7 +21,7 @@ export interface DegradedModeOptions extends ShellOptions {
 
 /**
  * Serves the ports of a node that cannot run now, as when its disk is full. The status says why,
- * and clients are forwarded to other nodes. The node does not vote, and writes nothing to disk.
+ * and clients are forwarded to other nodes. The node does not vote, and writes only its audit log.
  * Rejects with FatalError CONFIG_INVALID or PORT_TAKEN. The caller must close `lifetime` in any
  * case.
  */

@@ -6,6 +6,7 @@ import type { Verification } from '../mysql-bridge/consistency/verify/verificati
 import type { TransactionLedger } from '../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
 import type { MySqlInstallation } from '../mysql-bridge/replication/server/mysql-server.ts';
+import type { AuditLog } from './audit/audit-log.ts';
 import type { NodeConfig } from './config/config-schema.ts';
 import type { World } from './world.ts';
 
@@ -27,6 +28,8 @@ export interface NodeOptions extends RetireOptions {
   readonly onRestore?: BootstrapGateOptions['onRestore'];
   /** The event history, which outlives this start of the node. The simulation has none. */
   readonly timeline?: EventTimeline;
+  /** The audit log, which also outlives this start. Absent if it is off. */
+  readonly audit?: AuditLog | undefined;
   readonly observer?: NodeObserver;
 }
 

@@ -7,7 +7,7 @@ import { otherServers } from '../cluster/other-servers.ts';
 import { PromotionCheck } from '../cluster/promotion-check.ts';
 import { StatementWatch } from '../cluster/statement-watch.ts';
 import type { NodeStatus } from '../cluster/status/node-status.ts';
-import { ZoneLag } from '../cluster/zones/zone-lag.ts';
+import type { ZoneLag } from '../cluster/zones/zone-lag.ts';
 import { PausableFeed } from '../mysql-bridge/consistency/compare/pausable-feed.ts';
 import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
 import type { ConsumerLogins } from '../mysql-bridge/replication/consumers/consumer-logins.ts';
@@ -33,6 +33,7 @@ import type { DiskSpaceWatch } from './status/disk-space-watch.ts';
 import type { MoveWatch } from './status/move-watch.ts';
 import { nodeStatus } from './status/node-status-view.ts';
 import { SwitchoverHold } from './switchover-hold.ts';
+import { transactionLookup } from './wiring/audit-wiring.ts';
 import { bridgeOptions } from './wiring/bridge-options.ts';
 import { bridgeParts, type IntakeHolder } from './wiring/bridge-wiring.ts';
 import { NodeComparison } from './wiring/compare-wiring.ts';
@@ -48,6 +49,7 @@ import { buildDiskSpaceWatch, buildSpace } from './wiring/space-wiring.ts';
 import type { NodeStorage } from './wiring/storage-wiring.ts';
 import { buildVerification, type RepairFiles, repairFiles } from './wiring/verify-wiring.ts';
 import { buildWarming, type NodeWarming } from './wiring/warming-wiring.ts';
+import { buildZoneLag } from './wiring/zone-wiring.ts';
 import type { NodeSource } from './world.ts';
 import type { WriteSpace } from './write-space.ts';
 
@@ -127,7 +129,7 @@ export class NodeParts {
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
     this.#promotion = this.#buildPromotionCheck();
-    this.zoneLag = lifetime.own(this.#buildZoneLag());
+    this.zoneLag = lifetime.own(buildZoneLag(shell, { world, raft, control: this.control }));
 
     const { proxy, bridge } = this;
     const { access, peers } = this.control;
@@ -163,7 +165,7 @@ export class NodeParts {
     const { raft, ledger } = storage;
     const waitMs = config.proxy.failoverWaitMs;
     const commits = lifetime.own(new CommitFinder({ raft, clock, waitMs }));
-    return shell.createProxy({
+    const backend: ProxyBackend = {
       readHoldings: () => this.bridge.readHoldings(),
       findCommit: (question) => commits.find(question),
       isCommitted: (gtids) => ledger.hasCommitted(gtids),
@@ -177,7 +179,8 @@ export class NodeParts {
       admission: this.#admissionBackend(),
       onStatement: (event) => this.#statements.receive(event),
       onReads: (samples) => this.warming?.supplier.add(samples),
-    });
+    };
+    return shell.createProxy(backend, shell.audit && transactionLookup(storage, clock));
   }
 
   #admissionBackend(): NonNullable<ProxyBackend['admission']> {
@@ -251,15 +254,6 @@ export class NodeParts {
       clock: shell.clock,
     });
     return watch === undefined ? null : shell.lifetime.own(watch);
-  }
-
-  #buildZoneLag(): ZoneLag {
-    const { shell, storage, world } = this.#foundation;
-    const file = world.openZonesFile?.(shell.config.dataDirectory);
-    const { checks, clock, logger } = shell;
-    const lag = new ZoneLag({ raft: storage.raft, file, checks, clock, logger });
-    this.control.watch.subscribe((cluster) => void lag.update(cluster));
-    return lag;
   }
 
   #buildSnapshots(): void {

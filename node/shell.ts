@@ -24,9 +24,11 @@ import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { CommitTimings } from '../mysql-bridge/replication/intake/commit-timings.ts';
 import { ReadMeter } from '../mysql-bridge/replication/server/disk/read-meter.ts';
 import { createProxy, type NodeProxy, type ProxyOptions } from '../proxy/index.ts';
+import type { ProxyAudit } from '../proxy/options.ts';
 import { type NodeId, nodeId } from '../raft/core/types.ts';
 import type { Raft, RaftStatus } from '../raft/raft-api.ts';
 import { AccessWatch } from './access-watch.ts';
+import type { AuditLog } from './audit/audit-log.ts';
 import { AccountFiles, type NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
 import { dataPath } from './directory/layout.ts';
@@ -41,6 +43,7 @@ import { HalfOpenWatch } from './status/half-open-watch.ts';
 import { latencyReport } from './status/latency-report-view.ts';
 import { shellProblems } from './status/own-problems.ts';
 import { packageVersion } from './version.ts';
+import { proxyAudit } from './wiring/audit-wiring.ts';
 import { proxyOptions } from './wiring/proxy-options.ts';
 import { isWitness, ownMember } from './wiring/raft-wiring.ts';
 import type { ShellWorld } from './world.ts';
@@ -51,6 +54,8 @@ export interface ShellOptions extends RetireOptions, Pick<ClusterOptions, 'onRes
   readonly world: ShellWorld;
   /** Without it, the node keeps no history and no samples. */
   readonly timeline?: EventTimeline;
+  /** The caller closes it after `lifetime`. Absent if the audit log is off. */
+  readonly audit?: AuditLog | undefined;
   readonly logger: Logger;
 }
 
@@ -99,6 +104,7 @@ export class NodeShell {
   readonly self: MemberConfig;
   readonly accounts: AccountFiles;
   readonly accessWatch: AccessWatch;
+  readonly audit: AuditLog | undefined;
   readonly certificates: OwnCertificates;
   readonly checks: FailingChecks;
   readonly lifetime: Lifetime;
@@ -148,6 +154,8 @@ export class NodeShell {
     this.book = book;
     this.self = ownMember(options.config);
     this.accounts = new AccountFiles(options);
+    this.audit = options.audit;
+    lifetime.defer(() => this.audit?.endRunning());
     this.certificates = certificates;
     this.checks = checks;
     this.lifetime = lifetime;
@@ -186,10 +194,11 @@ export class NodeShell {
     this.#dns = new DnsWatch({ members, resolver: world.hostResolver, logger: this.logger });
   }
 
-  createProxy(backend: ProxyBackend): NodeProxy {
+  createProxy(backend: ProxyBackend, lookup?: Pick<ProxyAudit, 'findTransaction'>): NodeProxy {
     const options = {
       ...proxyOptions(this.config, this.self),
       ...backend,
+      audit: this.audit && proxyAudit(this.config, this.audit, lookup),
       tls: this.certificates.identity,
       nodeCredentials: this.certificates.credentials,
       clock: this.clock,
@@ -263,6 +272,7 @@ export class NodeShell {
     const admin = world.createAdmin({
       ...control,
       ...services,
+      audit: this.audit,
       backups: this.#backups,
       monitor: this.#monitor,
       listen: { ...config.listen, port: this.self.adminPort },

@@ -323,6 +323,25 @@ export const nodeSchema = z
       .readonly()
       .nullable()
       .default(null),
+    /** The audit log. Null: nothing is recorded. */
+    audit: z
+      .strictObject({
+        /** `journal`: standard output, for systemd's journal or a container runtime. */
+        to: z.enum(['file', 'journal']).default('file'),
+        /** Null: a file in the data directory. */
+        file: z.string().min(1).nullable().default(null),
+        /** The size limit of the file and its rotated predecessors together. */
+        maxMiB: z.int().min(1).max(1_048_576).default(1024),
+        /** The accounts of which every statement is recorded. */
+        everyStatementOf: accountList,
+      })
+      .refine(({ to, file }) => to === 'file' || file === null, {
+        path: ['file'],
+        message: 'must be left out with `to: journal`',
+      })
+      .readonly()
+      .nullable()
+      .default(null),
     logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
   })
   .readonly();

@@ -132,6 +132,10 @@ function withAbsolutePaths(config: NodeConfig, path: string): NodeConfig {
       keyFile: config.backup.keyFile && absolute(directory, config.backup.keyFile),
       proveIn: config.backup.proveIn && absolute(directory, config.backup.proveIn),
     },
+    audit: config.audit && {
+      ...config.audit,
+      file: config.audit.file && absolute(directory, config.audit.file),
+    },
     clientAuthorityFile:
       config.clientAuthorityFile && absolute(directory, config.clientAuthorityFile),
   });

@@ -36,6 +36,11 @@ export const dataLayout = {
   replacedRows: 'replaced-rows.sql',
   /** The event history of the cluster, as far as this node knows it. */
   timeline: 'history.jsonl',
+  /** The default place of the audit log. It stays when the node's data is discarded. */
+  audit: 'audit',
+  auditLog: 'audit/audit.log',
+  /** Exists while the audit log is open. It has the records of the statements that are running. */
+  auditRunning: 'audit-running.jsonl',
   /** The current members, for the next start and for commands on this host. */
   members: 'members.json',
   /** The last report of each backup that runs as a command. */

@@ -8,6 +8,7 @@ import { awaitSafeDiscard } from '../../cluster/declared/discard.ts';
 import { reachedOf } from '../../cluster/status/node-status.ts';
 import type { OwnProblem } from '../../cluster/status/problems.ts';
 import type { EventTimeline } from '../../cluster/timeline/timeline.ts';
+import type { AuditLog } from '../../node/audit/audit-log.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
 import { startDegradedMode } from '../../node/degraded-mode.ts';
@@ -28,6 +29,7 @@ export interface OfflineNode {
   readonly config: NodeConfig;
   readonly configFile: string;
   readonly timeline: EventTimeline;
+  readonly audit: AuditLog | undefined;
   /** The least time before a node that has failed runs again. */
   readonly pauseMs: number;
   readonly signal: AbortSignal;

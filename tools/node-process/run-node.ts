@@ -17,6 +17,7 @@ import { announceExit } from '../../cluster/exit-reason.ts';
 import { activityText } from '../../cluster/status/server-progress.ts';
 import { recordingLogger } from '../../cluster/timeline/logged-events.ts';
 import { EventTimeline } from '../../cluster/timeline/timeline.ts';
+import { ConfiguredAudit } from '../../node/audit/configured-audit.ts';
 import { clusterFingerprint, configRefusal } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { withCurrentMembers } from '../../node/config/members-file.ts';
@@ -113,7 +114,8 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
   });
   await enableDirectSockets(logger);
   const parent = new Parent();
-  const context = { logger, parent, signal, timeline, timelineFile };
+  const configuredAudit = new ConfiguredAudit({ output, clock, logger });
+  const context = { logger, parent, signal, timeline, timelineFile, configuredAudit };
   // Logs a bug before it ends the process. The process must end, because an unforeseen state must
   // not serve clients. The kernel ends mysqld with it.
   const logBug = (error: Error, origin: string): void =>
@@ -135,6 +137,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     await reportExit(options, { code, message });
     throw thrown;
   } finally {
+    await configuredAudit.close();
     await withinDeadline(timelineFile.close(), diskDeadlineMs, clock);
     parent.close();
     process.off('uncaughtExceptionMonitor', logBug);
@@ -155,7 +158,8 @@ async function runUntilStopped(first: RunNodeOptions, context: ProcessContext): 
     const end = await runOnce(options, context);
     if (end.kind === 'stopped') return;
     const pauseMs = pause.after(clock.monotonicMs() - begunMs);
-    const offline = { ...options, ...context, signal, pauseMs };
+    const audit = await context.configuredAudit.open(options.config);
+    const offline = { ...options, ...context, audit, signal, pauseMs };
     if (end.kind === 'restart') options = { ...first, config: end.config };
     else if (end.kind === 'restore') {
       const reason = await restoreFirstNode(offline, end.backup);
@@ -196,6 +200,7 @@ interface ProcessContext {
   readonly signal: AbortSignal;
   readonly timeline: EventTimeline;
   readonly timelineFile: TimelineFile;
+  readonly configuredAudit: ConfiguredAudit;
 }
 
 /** Why a node has shut down cleanly. */
@@ -295,6 +300,7 @@ async function runClaimed(
     ...options,
     world: systemWorld(new CoalescingClock(options.clock)),
     timeline: context.timeline,
+    audit: await context.configuredAudit.open(options.config),
     logger,
     locateServer: async () => {
       const installation = await locateMySql(options.config.mysql.mysqld, { logger, terminal });

@@ -47,12 +47,14 @@ function redactField(value: unknown, field: string): unknown {
   return typeof value === 'string' ? redactText(value) : value;
 }
 
-/** Keeps the events and stack traces of a node's log. */
+/** Keeps the events and stack traces of a node's log, without the records of its audit log. */
 export function redactNodeLog(lines: readonly string[]): string[] {
   return lines.flatMap((line) => {
     if (stackFrame.test(line)) return line;
     try {
-      return line.startsWith('{') ? JSON.stringify(redactValue(JSON.parse(line))) : [];
+      if (!line.startsWith('{')) return [];
+      const fields: object = JSON.parse(line);
+      return 'audit' in fields ? [] : JSON.stringify(redactValue(fields));
     } catch {
       return [];
     }
