@@ -2,7 +2,7 @@ import type { AuditRecord } from './audit-record.ts';
 
 /** A login or a request at a port that the main thread serves. The recorder adds the time. */
 export type PortAction = Pick<AuditRecord, 'audit' | 'port' | 'account' | 'client' | 'statement'>;
-export type ActionResult = Pick<AuditRecord, 'outcome' | 'error'>;
+export type AuditResult = Pick<AuditRecord, 'outcome' | 'error'>;
 
 /** Numbers of records. `written` and `lost` count from the opening of the audit log. */
 export interface AuditCounts {
@@ -14,10 +14,10 @@ export interface AuditCounts {
 /** The audit log, as the admin port, the binlog port and the gRPC port use it. Nothing blocks. */
 export interface AuditRecorder {
   readonly counts: AuditCounts;
-  record(action: PortAction, result: ActionResult): void;
+  record(action: PortAction, result: AuditResult): void;
   /**
    * Records an action that takes time, at the first call of the returned function. If the node
    * stops or dies before that, the action is recorded with an unknown outcome.
    */
-  begin(action: PortAction): (result: ActionResult) => void;
+  begin(action: PortAction): (result: AuditResult) => void;
 }

@@ -1,8 +1,8 @@
 import { type AuditBatch, auditLines } from '../../base/audit-record.ts';
 import type {
-  ActionResult,
   AuditCounts,
   AuditRecorder,
+  AuditResult,
   PortAction,
 } from '../../base/audit-recorder.ts';
 import type { AccountList } from '../../proxy/options.ts';
@@ -42,11 +42,11 @@ export class AuditLog implements AuditRecorder {
     this.#writer.lose('queue-full', lost);
   }
 
-  record(action: PortAction, result: ActionResult): void {
+  record(action: PortAction, result: AuditResult): void {
     this.#writer.add(this.#linesOf(action, result, this.#options.clock.wallMs()), 1);
   }
 
-  begin(action: PortAction): (result: ActionResult) => void {
+  begin(action: PortAction): (result: AuditResult) => void {
     const key = Symbol();
     const timeMs = this.#options.clock.wallMs();
     this.#setRunning(key, this.#linesOf(action, { outcome: 'unknown' }, timeMs));
@@ -65,11 +65,11 @@ export class AuditLog implements AuditRecorder {
     }
   }
 
-  /** Waits a short time at most, and never rejects. */
-  async close(): Promise<void> {
+  /** Waits a short time at most. Returns false if a write is still under way. Never rejects. */
+  async close(): Promise<boolean> {
     this.endRunning();
     this.#writer.add(this.#ownLine('stopped', {}), 1);
-    await this.#writer.close();
+    return await this.#writer.close();
   }
 
   #setRunning(source: number | symbol, lines: string): void {
@@ -79,7 +79,7 @@ export class AuditLog implements AuditRecorder {
     this.#writer.markRunningChanged();
   }
 
-  #linesOf(action: PortAction, result: ActionResult, timeMs: number): string {
+  #linesOf(action: PortAction, result: AuditResult, timeMs: number): string {
     return auditLines(this.#options.node, { ...action, ...result, timeMs, session: null });
   }
 

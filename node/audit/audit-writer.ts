@@ -79,16 +79,17 @@ export class AuditWriter {
     this.#scheduleUpkeep();
   }
 
-  /** Writes what is queued, unless that takes too long. Never rejects. */
-  async close(): Promise<void> {
+  /** Writes what is queued. Returns false if that takes too long. Never rejects. */
+  async close(): Promise<boolean> {
     const { clock, logger } = this.#options;
     this.#state = 'closing';
     this.#cancelUpkeep?.();
     this.#wake();
-    if (await withinDeadline(this.#finished, closeDeadlineMs, clock)) return;
+    if (await withinDeadline(this.#finished, closeDeadlineMs, clock)) return true;
     this.#state = 'abandoned';
     const message = `the audit log did not take its last ${this.#counts.queued} records in time`;
     logger.warn('audit-records-lost', { reason: 'unclean-stop', message });
+    return false;
   }
 
   async #run(): Promise<void> {

@@ -26,9 +26,15 @@ export class ConfiguredAudit {
   readonly #options: ConfiguredAuditOptions;
   #settings: NodeConfig['audit'] = null;
   #log: AuditLog | undefined;
+  #hasHung = false;
 
   constructor(options: ConfiguredAuditOptions) {
     this.#options = options;
+  }
+
+  /** Whether a log was closed during a write that may still hold a thread of the pool. */
+  get hasHung(): boolean {
+    return this.#hasHung;
   }
 
   /** Returns the log for these settings, and replaces one that has others. Undefined: it is off. */
@@ -42,7 +48,7 @@ export class ConfiguredAudit {
 
   /** Waits a short time at most, and never rejects. */
   async close(): Promise<void> {
-    await this.#log?.close();
+    if ((await this.#log?.close()) === false) this.#hasHung = true;
     this.#settings = null;
     this.#log = undefined;
   }

@@ -53,6 +53,7 @@ import { superviseBackup } from '../backup/backup-supervisor.ts';
 import { locateMySql } from '../install/locate-mysql.ts';
 import { reportWhenReady } from '../local/ready-notice.ts';
 import type { Terminal } from '../text/terminal.ts';
+import { abandonThreadsAtExit } from './forced-exit.ts';
 import { discardIfSafe, restoreFirstNode, waitForSpace } from './offline-work.ts';
 import { Parent } from './parent.ts';
 import { createLogger } from './pino-logger.ts';
@@ -138,6 +139,7 @@ export async function runNode(options: RunNodeOptions, signal: AbortSignal): Pro
     throw thrown;
   } finally {
     await configuredAudit.close();
+    if (configuredAudit.hasHung) abandonThreadsAtExit();
     await withinDeadline(timelineFile.close(), diskDeadlineMs, clock);
     parent.close();
     process.off('uncaughtExceptionMonitor', logBug);
