@@ -1,14 +1,11 @@
-import { concatBytes, fromUtf8 } from '../../../base/bytes.ts';
+import { concatBytes } from '../../../base/bytes.ts';
 import { after, type Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { decodeEventHeader } from '../../formats/binlog/event-header.ts';
 import { EventType } from '../../formats/binlog/event-types.ts';
 import type { Gtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import { readQueryStatus } from '../../formats/binlog/query-status.ts';
 import type { QueryEvent } from '../../formats/binlog/statement-events.ts';
-import type { LoggedStatement } from '../../formats/sql/logged-statement.ts';
-import { loggedDialect } from '../replay/statements/statement-text.ts';
 import type { ReadableLog } from './log-reader.ts';
 import { LogWalk } from './log-walk.ts';
 import { findStatementEvent } from './read-statement.ts';
@@ -23,7 +20,7 @@ export interface StatementFinderOptions {
   readonly clock: Clock;
 }
 
-type Found = LoggedStatement | 'rows' | null;
+type Found = QueryEvent | 'rows' | null;
 
 /** Covers the wait for the transaction, the wait for earlier lookups, and the search. */
 const deadlineMs = scaledDeadline(5000);
@@ -120,7 +117,7 @@ async function statementIn(
     events = concatBytes([events, fragment]);
     const found = findStatementEvent(events);
     if (found === null) return isCompressed(events) ? null : 'rows';
-    if (found.query !== null && !found.isCut) return statementOf(found.query);
+    if (found.query !== null && !found.isCut) return found.query;
     if (events.length > statementBytesMax) break;
   }
   return null;
@@ -130,15 +127,4 @@ async function statementIn(
 function isCompressed(events: Uint8Array): boolean {
   const gtidEvent = decodeEventHeader(events);
   return decodeEventHeader(events, gtidEvent.eventSize).type === EventType.transactionPayload;
-}
-
-function statementOf({ schema, statement, statusVariables }: QueryEvent): LoggedStatement {
-  const status = readQueryStatus(statusVariables);
-  return {
-    // A view would take all events of the transaction along to another thread.
-    text: new Uint8Array(statement),
-    collation: status.clientCollation,
-    dialect: loggedDialect(status),
-    schema: fromUtf8(schema),
-  };
 }
