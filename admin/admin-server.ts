@@ -11,6 +11,7 @@ import type { ListenAddress } from '../base/port-listener.ts';
 import { withoutValues } from '../cluster/status/private-values.ts';
 import { AdminListener } from './admin-listener.ts';
 import { uploadType } from './client/http-request.ts';
+import { RequestAudit } from './request-audit.ts';
 import { RequestGuard } from './request-guard.ts';
 import { recordRequests } from './request-record.ts';
 import { refused } from './route.ts';
@@ -39,7 +40,7 @@ export class AdminServer {
   #listener: AdminListener | null = null;
 
   constructor(options: AdminServerOptions) {
-    const { access, members, clock, logger } = options;
+    const { access, audit, members, clock, logger } = options;
     this.#options = options;
     this.#http = Fastify({ logger: false, bodyLimit: defaultBodyBytesMax, schemaController });
     // A browser lets a page of another site send plain text without asking for permission.
@@ -51,6 +52,7 @@ export class AdminServer {
     const served: string[] = [];
     this.#handleErrors(served);
     recordRequests(this.#http, guard, logger);
+    if (audit !== undefined) new RequestAudit(audit, guard, clock).addHooks(this.#http);
     // The wrong password of a refused request must not be counted a second time.
     const hideValues: preSerializationHookHandler = (request, { statusCode }, answer, pass) =>
       pass(

@@ -68,6 +68,11 @@ export class Administrators {
   }
 }
 
+/** Whether the header is a login as this user, with any password. */
+export function namesUser(authorization: string | undefined, user: string): boolean {
+  return loginOf(authorization ?? '')?.startsWith(`${user}:`) === true;
+}
+
 /** `USER:PASSWORD` of HTTP Basic (RFC 7617 §2); null when it is another scheme. */
 function loginOf(authorization: string): string | null {
   const [, encoded] = /^basic +([\w+/=-]+)$/i.exec(authorization) ?? [];

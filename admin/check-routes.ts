@@ -36,6 +36,11 @@ export type CheckLine =
   | { readonly report: CheckReport }
   | { readonly fault: string };
 
+/** The lines of an answer. Its HTTP status is sent before the outcome is known. */
+export class CheckStream extends PassThrough {
+  hasFault = false;
+}
+
 const tablesMax = 1000;
 const repeatMs = 1000;
 
@@ -74,8 +79,8 @@ export function compareRoute(host: CheckHost): Handler {
 }
 
 /** A client that leaves ends the comparison. */
-function checkLines(run: (watched: Watched) => Promise<CheckReport>, logger: Logger): PassThrough {
-  const lines = new PassThrough();
+function checkLines(run: (watched: Watched) => Promise<CheckReport>, logger: Logger): CheckStream {
+  const lines = new CheckStream();
   const stop = new AbortController();
   let progress: CheckProgress = { share: 0, doing: '' };
   const write = (line: CheckLine): void => {
@@ -94,6 +99,7 @@ function checkLines(run: (watched: Watched) => Promise<CheckReport>, logger: Log
       (report) => write({ report }),
       (thrown) => {
         if (!stop.signal.aborted) logger.error('check-failed', { reason: messageOf(thrown) });
+        lines.hasFault = true;
         write({ fault: messageOf(thrown) });
       },
     )

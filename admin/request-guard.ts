@@ -5,7 +5,12 @@ import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify
 import type { Clock } from '../base/clock.ts';
 import { plainAddress } from '../base/ip-address.ts';
 import type { PendingLogins } from '../base/pending-logins.ts';
-import { Administrators, type AdministratorsOptions, type Credentials } from './administrators.ts';
+import {
+  Administrators,
+  type AdministratorsOptions,
+  type Credentials,
+  namesUser,
+} from './administrators.ts';
 import type { PeerAccess } from './client/peer-request.ts';
 import {
   isFromOtherSite,
@@ -42,6 +47,7 @@ export class RequestGuard {
   readonly #names: readonly string[];
   readonly #pending: PendingLogins;
   readonly #clock: Clock;
+  readonly #checked = new WeakMap<FastifyRequest, Credentials>();
 
   /** `names` are the host names under which other nodes reach this port. */
   constructor(
@@ -78,7 +84,7 @@ export class RequestGuard {
 
   /** The answer may be an endless stream. Afterwards the next request has its own deadline. */
   #serveWithoutLogin({ socket }: FastifyRequest, reply: FastifyReply): void {
-    if (this.#hasNodeCertificate(socket)) this.#pending.loggedIn(socket);
+    if (this.hasNodeCertificate(socket)) this.#pending.loggedIn(socket);
     this.#pending.suspendDeadline(socket);
     reply.raw.once('close', () => this.#pending.restartDeadline(socket));
   }
@@ -95,7 +101,7 @@ export class RequestGuard {
     raw.once('close', stop);
   }
 
-  #hasNodeCertificate(socket: Socket): boolean {
+  hasNodeCertificate(socket: Socket): boolean {
     return socket instanceof TLSSocket && this.#access.tls?.isNode(socket) === true;
   }
 
@@ -117,9 +123,28 @@ export class RequestGuard {
     return `${kind === 'cluster-secret' ? 'a holder of the cluster secret' : 'an anonymous client'} from ${address}`;
   }
 
+  /** The result of the first check of the request's credentials. Open routes need none. */
+  checkedCredentials(request: FastifyRequest): Credentials | undefined {
+    return this.#checked.get(request);
+  }
+
+  /** The sender's name for the audit log. Any other user name could be a misplaced password. */
+  accountOf(request: FastifyRequest): string | null {
+    const { kind } = this.checkedCredentials(request) ?? this.#authenticate(request);
+    if (kind === 'cluster-secret') return '(cluster secret)';
+    const user = this.#access.account()?.user;
+    return user !== undefined && namesUser(request.headers.authorization, user) ? user : null;
+  }
+
   #authenticate(request: FastifyRequest): Credentials {
+    const credentials = this.#credentialsOf(request);
+    if (!this.#checked.has(request)) this.#checked.set(request, credentials);
+    return credentials;
+  }
+
+  #credentialsOf(request: FastifyRequest): Credentials {
     const { socket } = request;
-    if (this.#hasNodeCertificate(socket)) return { kind: 'cluster-secret' };
+    if (this.hasNodeCertificate(socket)) return { kind: 'cluster-secret' };
     const address = socket.remoteAddress ?? '';
     return this.#administrators.authenticate(request.headers.authorization, address);
   }

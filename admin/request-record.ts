@@ -33,6 +33,11 @@ const requestNames: Readonly<Record<string, (body: Fields) => string | null>> = 
     allow === undefined ? null : `Permission for the refused statement ${nameOf(allow)}`,
 };
 
+/** Says in words what a `POST` asks for, without SQL or secrets. Null if it changes nothing. */
+export function requestNameOf({ routeOptions, body }: FastifyRequest): string | null {
+  return requestNames[routeOptions.url ?? '']?.(Object(body)) ?? null;
+}
+
 const failures: readonly unknown[] = ['aborted', 'incomplete', 'refused', 'unknown'];
 
 /** Only the node that an operator asked logs the request, not one to which it is forwarded. */
@@ -40,7 +45,7 @@ export function recordRequests(http: FastifyInstance, guard: RequestGuard, logge
   const running = new WeakMap<FastifyRequest, Fields>();
   http.addHook('preHandler', (request, _reply, pass) => {
     const isOwn = request.method === 'POST' && request.headers[forwardedByHeader] === undefined;
-    const what = isOwn && requestNames[request.routeOptions.url ?? '']?.(Object(request.body));
+    const what = isOwn && requestNameOf(request);
     if (what) {
       const fields = { what, by: guard.senderOf(request) };
       running.set(request, fields);
@@ -60,6 +65,6 @@ export function recordRequests(http: FastifyInstance, guard: RequestGuard, logge
 }
 
 /** The body has not been validated yet. */
-function nameOf(value: unknown, otherwise = 'no node'): string {
+export function nameOf(value: unknown, otherwise = 'no node'): string {
   return typeof value === 'string' ? value.slice(0, 64) : otherwise;
 }
