@@ -194,9 +194,10 @@ export class NodeParts {
   }
 
   #sourceAccess(): SourceAccess {
-    const { consumers, fileAccounts } = this.#foundation.shell.accessWatch;
+    const { accessWatch, audit } = this.#foundation.shell;
+    const { consumers, fileAccounts } = accessWatch;
     const accounts = sourceAccounts(fileAccounts, this.replicaPassword);
-    return { accounts, consumers, logins: this.logins };
+    return { accounts, audit, consumers, logins: this.logins };
   }
 
   /** Builds the admin port's operations on binlog and gRPC consumers. */

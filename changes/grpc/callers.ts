@@ -2,6 +2,7 @@ import { hash, timingSafeEqual } from 'node:crypto';
 import type { Metadata } from '@grpc/grpc-js';
 import { WrongTries } from '../../admin/wrong-tries.ts';
 import type { Clock } from '../../base/clock.ts';
+import { codeOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import type {
   ConsumerCaller,
@@ -45,7 +46,28 @@ export class Callers {
   ): Promise<AdmittedCall> {
     const peer = call.getPeer();
     const caller = { ...credentialsOf(call), ...this.#connections.factsOf(peer) };
-    const { address, port } = caller.origin;
+    const client = addressText(caller.origin.address, caller.origin.port);
+    const report = { kind: 'login', account: caller.user, client } as const;
+    // Each call has a password, but the audit log counts a connection as one login.
+    try {
+      const login = await this.#check(caller, known);
+      this.#connections.loggedIn(peer);
+      if (this.#connections.isNewResult(peer, `ok ${caller.user}`))
+        this.#node.send({ ...report, result: { outcome: 'ok' } });
+      return { login, client };
+    } catch (thrown) {
+      const error = codeOf(thrown);
+      if (error === 'CHANGES_ACCESS_DENIED' || this.#connections.isNewResult(peer, `${error}`))
+        this.#node.send({ ...report, result: { outcome: 'failed', error } });
+      throw thrown;
+    }
+  }
+
+  async #check(
+    caller: ConsumerCaller,
+    known: readonly (InternalAccount | null)[],
+  ): Promise<ConsumerLogin> {
+    const { address } = caller.origin;
     const waitMs = this.#wrongTries.waitMs(address);
     if (waitMs > 0) {
       const message = `too many wrong passwords came from this address: wait ${Math.ceil(waitMs / 1000)} s`;
@@ -58,8 +80,7 @@ export class Callers {
       this.#node.send({ kind: 'wrong-password', address });
     }
     if (login.kind !== 'file' && login.kind !== 'admitted') throw errorOfRefusal(login);
-    this.#connections.loggedIn(peer);
-    return { login, client: addressText(address, port) };
+    return login;
   }
 }
 

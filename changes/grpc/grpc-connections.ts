@@ -19,6 +19,7 @@ const healthWatchPath = '/grpc.health.v1.Health/Watch';
 export class GrpcConnections {
   readonly #pending: PendingLogins;
   readonly #sockets = new Map<string, TLSSocket>();
+  readonly #lastResults = new WeakMap<TLSSocket, string>();
   readonly #loggedIn = new Set<string>();
   readonly #healthWatches = new WeakSet<TLSSocket>();
   #tls: TlsAcceptor;
@@ -71,6 +72,15 @@ export class GrpcConnections {
       throw tooMany(`${loggedInMax} connections`);
     this.#pending.loggedIn(this.#socketOf(peer));
     this.#loggedIn.add(peer);
+  }
+
+  /** Whether the login of the connection's previous call had another result, or there was none. */
+  isNewResult(peer: string, result: string): boolean {
+    const socket = this.#sockets.get(peer);
+    if (socket === undefined) return true;
+    const isNew = this.#lastResults.get(socket) !== result;
+    this.#lastResults.set(socket, result);
+    return isNew;
   }
 
   #socketOf(peer: string): TLSSocket {

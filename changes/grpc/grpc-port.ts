@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import type { AuditRecorder } from '../../base/audit-recorder.ts';
 import type { Clock } from '../../base/clock.ts';
 import { closeIfInReserve } from '../../base/descriptors.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
@@ -23,6 +24,7 @@ export interface GrpcPortOptions {
   readonly settings: () => ServiceSettings;
   readonly logins: Pick<ConsumerLogins, 'check'>;
   readonly consumers: Pick<ConsumerList, 'add'>;
+  readonly audit?: Pick<AuditRecorder, 'record'> | undefined;
   readonly peers: Pick<Peers, 'status'>;
   readonly topology: Pick<TopologyFeed, 'subscribe'>;
   readonly clock: Clock;
@@ -174,7 +176,7 @@ export class GrpcPort {
   }
 
   #receive(message: FromService): void {
-    const { peers, topology: feed, logger } = this.#options;
+    const { audit, peers, topology: feed, logger } = this.#options;
     switch (message.kind) {
       case 'check-login':
         void this.#checkLogin(message.id, message.caller);
@@ -202,6 +204,11 @@ export class GrpcPort {
       case 'wrong-password':
         logger.warn('wrong-password', { address: message.address });
         break;
+      case 'login': {
+        const { account, client, result } = message;
+        audit?.record({ audit: 'login', port: 'grpc', account, client }, result);
+        break;
+      }
       case 'failure':
         this.#logFailure(message.message);
         break;

@@ -1,3 +1,4 @@
+import type { AuditResult } from '../../base/audit-recorder.ts';
 import type { KnownAddresses } from '../../base/host-resolver.ts';
 import type { PortCertificate } from '../../base/tls-acceptor.ts';
 import type { ClusterStatus } from '../../cluster/status/node-status.ts';
@@ -60,4 +61,11 @@ export type FromService =
   | { readonly kind: 'stream-closed'; readonly id: number }
   | { readonly kind: 'watch' | 'unwatch' | 'ask-status' }
   | { readonly kind: 'wrong-password'; readonly address: string }
+  /** For the audit log. */
+  | {
+      readonly kind: 'login';
+      readonly account: string;
+      readonly client: string;
+      readonly result: AuditResult;
+    }
   | { readonly kind: 'failure'; readonly message: string };

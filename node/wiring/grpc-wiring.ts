@@ -45,6 +45,7 @@ export async function openGrpcPort(parts: GrpcParts): Promise<void> {
     settings: () => settingsOf(parts, otherPorts, authority),
     logins,
     consumers: shell.accessWatch.consumers,
+    audit: shell.audit,
     peers: control.peers,
     topology: new TopologyFeed({ peers: control.peers, watch: control.watch, clock, logger }),
     clock,

@@ -17,8 +17,10 @@ import type { IntakeHolder } from './bridge-wiring.ts';
 import { internalUser, replicaUser } from './proxy-options.ts';
 import { extraOptions } from './server-options.ts';
 
-/** Who may use the binlog port. */
-export type SourceAccess = Required<Pick<SourceServerOptions, 'accounts' | 'consumers' | 'logins'>>;
+/** Who may use the binlog port, and where logins are recorded. */
+export type SourceAccess = Required<
+  Pick<SourceServerOptions, 'accounts' | 'audit' | 'consumers' | 'logins'>
+>;
 
 /** The binlog port of a node. */
 export function buildSource(
@@ -41,6 +43,7 @@ export function buildSource(
     accounts,
     logins: wiring.logins,
     consumers: wiring.consumers,
+    audit: wiring.audit,
     internalUser,
     raft,
     ledger,

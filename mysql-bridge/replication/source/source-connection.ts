@@ -25,7 +25,13 @@ import {
 } from './source-error.ts';
 import type { SourceLimits } from './source-limits.ts';
 import type { SentPassword } from './source-login.ts';
-import type { DumpRequest, RelayLogin, SourceEffect, SourceSession } from './source-session.ts';
+import type {
+  DumpRequest,
+  FailedSourceLogin,
+  RelayLogin,
+  SourceEffect,
+  SourceSession,
+} from './source-session.ts';
 
 export interface SourceConnectionOptions {
   readonly socket: Socket;
@@ -42,6 +48,7 @@ export interface SourceConnectionOptions {
   /** Settles with null if the client may log in. */
   checkPassword(password: SentPassword, facts: ConnectionFacts): Promise<ErrPacket | null>;
   onLogin(user: string, facts: ConnectionFacts): void;
+  onFailedLogin(login: FailedSourceLogin): void;
   /** Opens a logged-in connection to a read-write port. */
   openPrimary(login: RelayLogin): Promise<Socket>;
   /** Settles when the ledger has everything that is committed now. */
@@ -196,6 +203,7 @@ export class SourceConnection {
           this.#running = this.#serve(effect.request);
           break;
         case 'close':
+          if (this.#session.failedLogin) this.#options.onFailedLogin(this.#session.failedLogin);
           this.#end(effect.reason);
           this.#socket.end();
           break;

@@ -59,6 +59,11 @@ export class SourceLogin {
     return this.#response;
   }
 
+  /** Null until the client has answered the greeting. */
+  get user(): string | null {
+    return this.#response?.user ?? null;
+  }
+
   /** Throws MalformedPacketError. */
   receive(payload: Uint8Array): SourceLoginStep {
     switch (this.#awaited) {

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { createServer, type Socket } from 'node:net';
 import { assert } from '../../../base/assert.ts';
+import type { AuditRecorder, AuditResult } from '../../../base/audit-recorder.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { closeIfInReserve } from '../../../base/descriptors.ts';
 import { messageOf } from '../../../base/errors.ts';
@@ -24,7 +25,7 @@ import { nonceBytes } from '../../formats/protocol/handshake.ts';
 import { encodePacket } from '../../formats/protocol/packet-writer.ts';
 import { tlsRequired } from '../../formats/protocol/tls-request.ts';
 import { MySqlConnection, type MySqlEndpoint } from '../client/mysql-connection.ts';
-import type { ConnectionFacts } from '../consumers/connection-facts.ts';
+import { type ConnectionFacts, connectionFacts } from '../consumers/connection-facts.ts';
 import type { AdmittedAccount, ConsumerCaller } from '../consumers/consumer-access.ts';
 import type { ConsumerList } from '../consumers/consumer-list.ts';
 import { type ConsumerLogins, wrongPassword } from '../consumers/consumer-logins.ts';
@@ -71,6 +72,8 @@ interface KnownAccount extends InternalAccount, Pick<SourceAccount, 'isRelayed'>
 /** The client of one connection. */
 interface Client {
   readonly socket: Socket;
+  /** Its address and port. */
+  readonly address: string;
   /** The accounts at the time when it connected. */
   readonly accounts: readonly (KnownAccount & SourceAccount)[];
   /** After the login, exactly one of these two is set. */
@@ -87,6 +90,7 @@ export interface SourceServerOptions {
   /** Checks MySQL accounts. Without it, only `accounts` can log in. */
   readonly logins?: Pick<ConsumerLogins, 'check' | 'primaryFor'>;
   readonly consumers?: Pick<ConsumerList, 'add'>;
+  readonly audit?: Pick<AuditRecorder, 'record'> | undefined;
   /** Needed for accounts that are relayed. */
   readonly primary?: {
     /** A read-write port. */
@@ -255,7 +259,12 @@ export class SourceServer implements AsyncDisposable {
       socket.end(encodePacket(writeErr(refusal), 0));
       return;
     }
-    const client: Client = { socket, accounts: this.#accounts };
+    const { address, port } = connectionFacts(socket).origin;
+    const client: Client = {
+      socket,
+      address: addressText(address, port),
+      accounts: this.#accounts,
+    };
     const connectionId = ownConnectionIds.first + (this.#connectionCount % ownConnectionIds.count);
     this.#connectionCount += 1;
     const logger = this.#options.logger.child({ connectionId, peer: socket.remoteAddress });
@@ -275,6 +284,8 @@ export class SourceServer implements AsyncDisposable {
       publicKey: () => this.#passwords.publicPem(),
       checkPassword: (password, facts) => this.#checkPassword(client, password, facts),
       onLogin: (user, facts) => this.#onLogin(connection, client, { user, ...facts }),
+      onFailedLogin: ({ user, err }) =>
+        this.#recordLogin(client, user, { outcome: 'failed', error: String(err.number) }),
       openPrimary: (login) => this.#openPrimary(client, login),
       catchUp: async (signal) =>
         await this.#options.ledger.caughtUpTo(await this.#primary.readIndex(), { signal }),
@@ -322,23 +333,28 @@ export class SourceServer implements AsyncDisposable {
   #onLogin(
     connection: SourceConnection,
     client: Client,
-    { user, origin, tls }: Omit<ConsumerCaller, 'password'>,
+    { user, tls }: Omit<ConsumerCaller, 'password'>,
   ): void {
     client.known = client.accounts.find((account) => account.user === user);
     this.#pending.loggedIn(client.socket);
     this.#loggedIn.set(connection, client);
     const { known, checked } = client;
     if (isInternal(known)) return;
+    this.#recordLogin(client, user, { outcome: 'ok' });
     const remove = this.#options.consumers?.add({
       port: 'binlog',
       login: checked?.admitted ?? { kind: 'file', user, password: known?.password ?? '' },
-      client: addressText(origin.address, origin.port),
+      client: client.address,
       isSecure: tls !== null,
       activity: () => activityOf(this.#dumps.get(connection)),
       // As after KILL on a MySQL source, a replica tries again, and its next login decides.
       end: ({ reason }) => connection.dismiss(retryableDumpError(`The dump ends: ${reason}`)),
     });
     void connection.closed.then(remove);
+  }
+
+  #recordLogin({ address: client }: Client, account: string, result: AuditResult): void {
+    this.#options.audit?.record({ audit: 'login', port: 'binlog', account, client }, result);
   }
 
   get #primary(): NonNullable<SourceServerOptions['primary']> {

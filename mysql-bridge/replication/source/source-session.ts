@@ -86,11 +86,16 @@ export type SourceEffect =
   | { readonly kind: 'start-dump'; readonly request: DumpRequest }
   | { readonly kind: 'close'; readonly reason: string };
 
+export interface FailedSourceLogin {
+  readonly user: string;
+  readonly err: ErrPacket;
+}
+
 type State =
   | { readonly kind: 'greeted' }
   | { readonly kind: 'ready'; readonly login: RelayLogin; readonly isRelayed: boolean }
   | { readonly kind: 'dumping' }
-  | { readonly kind: 'closed' };
+  | { readonly kind: 'closed'; readonly failedLogin?: FailedSourceLogin | undefined };
 
 /**
  * The offered capabilities leave out compression and the newer packet formats, which are not
@@ -143,6 +148,11 @@ export class SourceSession {
     return this.#state.kind === 'ready' || this.#state.kind === 'dumping';
   }
 
+  /** Set if the session has ended with an error after the client named a user, but before OK. */
+  get failedLogin(): FailedSourceLogin | undefined {
+    return this.#state.kind === 'closed' ? this.#state.failedLogin : undefined;
+  }
+
   /** The first packet; to be sent with sequence number 0. */
   greeting(): SourceEffect {
     const { version, connectionId, nonce, offersTls = false } = this.#options;
@@ -180,7 +190,8 @@ export class SourceSession {
 
   /** Answers with an error and ends the session. */
   refuse(err: ErrPacket, sequence: number): readonly SourceEffect[] {
-    this.#state = { kind: 'closed' };
+    const user = this.#state.kind === 'greeted' ? this.#login.user : null;
+    this.#state = { kind: 'closed', failedLogin: user === null ? undefined : { user, err } };
     return [send(sequence, writeErr(err)), { kind: 'close', reason: err.message }];
   }
 
