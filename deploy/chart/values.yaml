@@ -40,6 +40,7 @@ resources:
   limits: { memory: 3Gi }
 
 # Further fields of node.yaml; see docs/reference/configuration.md. These sizes suit 2 GiB.
+# `audit: { to: journal }` adds an audit log to the output of each pod.
 config:
   mysql:
     bufferPoolMiB: 512

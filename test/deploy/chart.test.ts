@@ -77,6 +77,13 @@ describe.skipIf(!hasHelm)('node.yaml', () => {
     });
   });
 
+  test('has the audit log that the values ask for', () => {
+    const auditOf = (audit: object): unknown => nodeConfig(render({ config: { audit } })).audit;
+    expect(auditOf({})).toMatchObject({ to: 'file' });
+    const wanted = { to: 'journal', everyStatementOf: ['alice'] };
+    expect(auditOf(wanted)).toMatchObject(wanted);
+  });
+
   test('names only files in directories that the pods mount', () => {
     const objects = render(allOptions);
     const [{ volumeMounts }] = objects['StatefulSet/db'].spec.template.spec.containers;

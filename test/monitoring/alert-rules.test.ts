@@ -36,6 +36,14 @@ const problem = (code: string): Series => ({
 });
 const everywhere = (series: Series): Series[] => [series, series, series];
 
+const audited = (series: Series = {}): Series => ({
+  'binraft_audit_is_on{': '1x20',
+  'binraft_audit_records_written_total{': '0+5x20',
+  'binraft_audit_records_lost_total{': '7x20',
+  'binraft_audit_records_queued{': '2x20',
+  ...series,
+});
+
 /** Each node is down for two minutes, and then catches up for one. */
 const rollingRestart = [1, 5, 9].map((minute, index): Series => {
   const during = (usual: string, values: string): string =>
@@ -76,6 +84,21 @@ const cases: readonly (readonly [nodes: readonly Series[], ...alerts: string[]])
   [[{ 'binraft_disk_free_bytes{': '1e9x20' }], 'BinraftDiskSpaceLow'],
   [[problem('backup-late')], 'BinraftBackupLate'],
   [everywhere({ 'binraft_backup_lag_seconds{target="a",': '99000x20' }), 'BinraftBackupLate'],
+  [everywhere({ 'binraft_audit_is_on{': '0x20' })],
+  [everywhere(audited())],
+  [
+    everywhere(audited({ 'binraft_audit_records_lost_total{': '0x9 1x10' })),
+    'BinraftAuditRecordsLost',
+  ],
+  [
+    everywhere(audited({ 'binraft_audit_records_written_total{': '5x20' })),
+    'BinraftAuditLogStalled',
+  ],
+  [[audited(), audited(), { 'binraft_audit_is_on{': '0x20' }], 'BinraftAuditLogOff'],
+  // The third node runs a version without these metrics.
+  [[audited(), audited()], 'BinraftAuditLogOff'],
+  // A rolling restart turns the audit log on.
+  [[1, 5, 9].map((minute) => audited({ 'binraft_audit_is_on{': `0x${minute} 1x20` }))],
   [[{ 'binraft_cluster_node_problem{code="link-cut",node="n2",': '1x20' }], 'BinraftProblem'],
 ];
 

@@ -163,6 +163,36 @@ groups:
           summary: "The backup of {{ $labels.job }} is not up to date"
           manual: docs/operating/alerts.md#binraftbackuplate
 
+      - alert: BinraftAuditRecordsLost
+        expr: increase(binraft_audit_records_lost_total[15m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The node at {{ $labels.instance }} has lost records of its audit log"
+          manual: docs/operating/alerts.md#binraftauditrecordslost
+
+      # A destination that hangs loses nothing until the queue is full, which can take days.
+      - alert: BinraftAuditLogStalled
+        expr: binraft_audit_records_queued > 0 and increase(binraft_audit_records_written_total[5m]) == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The node at {{ $labels.instance }} cannot write its audit log"
+          manual: docs/operating/alerts.md#binraftauditlogstalled
+
+      # Every node reports its term, also one of a version that has no audit log.
+      - alert: BinraftAuditLogOff
+        expr: |
+          (binraft_raft_term unless binraft_audit_is_on == 1)
+          and on (job) binraft_audit_is_on == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The node at {{ $labels.instance }} keeps no audit log, but other nodes of {{ $labels.job }} do"
+          manual: docs/operating/alerts.md#binraftauditlogoff
+
       - alert: BinraftProblem
         expr: |
           max by (job, node, code) (
