@@ -40,7 +40,7 @@ export class RealBridge implements AsyncDisposable {
   readonly states: { readonly kind: string; readonly reason: string }[] = [];
   others: readonly RepairPeer[] = [];
   readonly clock: HeldClock = new HeldClock();
-  readonly #ledger: TransactionLedger;
+  readonly ledger: TransactionLedger;
   /** The queries of polls that the server has yet to answer. */
   #unanswered = 0;
   #statesSeen = 0;
@@ -48,7 +48,7 @@ export class RealBridge implements AsyncDisposable {
   private constructor(mysql: TestMySql, raft: ArrayRaft, ledger: TransactionLedger) {
     this.mysql = mysql;
     this.raft = raft;
-    this.#ledger = ledger;
+    this.ledger = ledger;
     this.bridge = new Bridge(this.#parts(), {
       // Nothing listens on this port, because a replica of this log never has anything to apply.
       source: { host: '127.0.0.1', port: 1, user: 'nobody', password: '' },
@@ -142,7 +142,7 @@ export class RealBridge implements AsyncDisposable {
     Object.assign(backgroundTasks.pulse, { everyMs: pulseMs });
     this.resumePolls();
     await this.bridge.close();
-    await this.#ledger.close();
+    await this.ledger.close();
     await this.mysql[Symbol.asyncDispose]();
   }
 
@@ -158,8 +158,8 @@ export class RealBridge implements AsyncDisposable {
       installation,
       logger: silentLogger,
       world: systemWorld(this.clock),
-      ledger: this.#ledger,
-      backlog: new Backlog({ log: raft, ledger: this.#ledger }),
+      ledger: this.ledger,
+      backlog: new Backlog({ log: raft, ledger: this.ledger }),
       gate: this.#gate(),
       intake: { current: null },
       listeners: {},

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { fineSpanText } from '../../../base/span-text.ts';
 import {
   clusterFingerprint,
+  configOf,
   initialMembersFingerprint,
   parseNodeConfig,
 } from '../../../node/config/config.ts';
@@ -119,4 +120,15 @@ test('a duration is one number and one unit', () => {
     '5 h',
     '2 d',
   ]);
+});
+
+test('the audit log is off by default, and its file is relative to node.yaml', () => {
+  const auditOf = (audit?: object): unknown =>
+    configOf({ ...valid, audit }, '/etc/binraft/node.yaml').audit;
+  expect(auditOf()).toBeNull();
+  expect(auditOf({})).toEqual({ to: 'file', file: null, maxMiB: 1024, everyStatementOf: [] });
+  expect(auditOf({ file: 'logs/audit.log' })).toMatchObject({
+    file: '/etc/binraft/logs/audit.log',
+  });
+  expect(() => auditOf({ to: 'journal', file: 'audit.log' })).toThrow('audit.file: is "audit.log"');
 });

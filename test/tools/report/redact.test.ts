@@ -53,3 +53,8 @@ test('lines of a log that may continue a value, or quote a crashed query, are le
     '{"event":"e","statement":"[removed]"}',
   ]);
 });
+
+test('records of the audit log are left out of the log of a node', () => {
+  const lines = ['{"audit":"login","account":"alice","client":"10.0.0.9:5"}', '{"event":"e"}'];
+  expect(redactNodeLog(lines)).toEqual(['{"event":"e"}']);
+});

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { ByteWriter, concatBytes, utf8 } from '../../../../base/bytes.ts';
 import { SystemClock } from '../../../../base/clock.ts';
 import { silentLogger } from '../../../../base/logger.ts';
@@ -317,4 +317,23 @@ test('a statement that finds no primary is not executed, and says so', async () 
       message: expect.stringContaining('Not executed'),
     });
   }
+});
+
+test("the logins of consumers are recorded, but not those of the node's own server", async () => {
+  const consumer = { user: 'binlog', password: 'other', isConsumer: true };
+  const record = vi.fn();
+  await using running = await startServer({ accounts: [account, consumer], audit: { record } });
+  const logIn = ({ user, password }: typeof account) =>
+    createConnection({ host: '127.0.0.1', port: running.port, user, password });
+  for (const one of [account, consumer]) (await logIn(one)).destroy();
+  await expect(logIn({ ...account, password: 'wrong' })).rejects.toThrow();
+  const client = expect.stringMatching(/^127\.0\.0\.1:\d+$/);
+  const login = { audit: 'login', port: 'binlog', client };
+  expect(record.mock.calls).toEqual([
+    [{ ...login, account: 'binlog' }, { outcome: 'ok' }],
+    [
+      { ...login, account: 'follower' },
+      { outcome: 'failed', error: '1045' },
+    ],
+  ]);
 });
