@@ -16,8 +16,11 @@ export interface SqlToken {
   readonly text: string;
 }
 
-/** `start` and `end` are byte offsets in the whole text, and include the token's quotes. */
-type TokenListener = (token: SqlToken, start: number, end: number) => void;
+/**
+ * `start` and `end` are byte offsets in the whole text, and include the token's quotes. `written`
+ * is the token's text in its original case.
+ */
+type TokenListener = (token: SqlToken, start: number, end: number, written: string) => void;
 
 /** The settings of a session and its server that decide where a token ends. */
 export interface SqlDialect {
@@ -56,14 +59,18 @@ type State =
   | 'version'
   | 'comment'
   | 'comment-star'
+  /** In a versioned comment that the server skips. Only such a comment can contain another. */
+  | 'skipped'
+  | 'skipped-star'
+  | 'skipped-slash'
   | 'dash'
   | 'dashes'
   | 'line-comment';
 
-/** Versions are written with five or six digits. */
+/** A version has five digits, or six if white space follows. */
 const versionDigitsMax = 6;
 /** A longer token is truncated. */
-const tokenBytesMax = 64 * 1024;
+export const tokenBytesMax: number = 64 * 1024;
 
 const byte = (character: string): number => character.charCodeAt(0);
 const quoteKinds: ReadonlyMap<number, SqlToken['kind']> = new Map([
@@ -110,6 +117,7 @@ export class SqlLexer {
   #digits = '';
   /** Inside a versioned comment that the server executes. */
   #isInVersion = false;
+  #afterComment: 'code' | 'skipped' = 'code';
 
   /** `onHint` gets the text of each optimizer hint, also while tokens are skipped. */
   constructor(onToken: TokenListener, onHint?: (hint: string) => void) {
@@ -127,7 +135,7 @@ export class SqlLexer {
 
   /** False while the next byte would be part of quoted text or of a comment. */
   get isInCode(): boolean {
-    return !/^(?:quoted|escaped|opened|comment|comment-star|line-comment)$/.test(this.#state);
+    return !/^(?:quoted|escaped|opened|comment|skipped|line-comment)/.test(this.#state);
   }
 
   push(piece: Uint8Array): void {
@@ -158,6 +166,7 @@ export class SqlLexer {
     this.#hint = null;
     this.#mask.reset();
     this.#isInVersion = false;
+    this.#afterComment = 'code';
     this.isSkipping = false;
   }
 
@@ -177,6 +186,10 @@ export class SqlLexer {
         return this.#closing(bytes, at);
       case 'comment':
         return this.#comment(bytes, at);
+      case 'skipped':
+      case 'skipped-star':
+      case 'skipped-slash':
+        return this.#skipped(bytes[at] ?? 0, at);
       case 'line-comment':
         return this.#skipPast(bytes, at, { mark: '\n', state: 'code' });
       default:
@@ -248,7 +261,18 @@ export class SqlLexer {
   #endComment(): void {
     if (this.#hint !== null) this.#onHint?.(this.#hint);
     this.#hint = null;
-    this.#state = 'code';
+    this.#state = this.#afterComment;
+    this.#afterComment = 'code';
+  }
+
+  #skipped(code: number, at: number): number {
+    if (code === byte('*') && this.#state === 'skipped-slash') {
+      this.#state = 'comment';
+      this.#afterComment = 'skipped';
+    } else if (code === byte('*')) this.#state = 'skipped-star';
+    else if (code !== byte('/')) this.#state = 'skipped';
+    else this.#state = this.#state === 'skipped-star' ? 'code' : 'skipped-slash';
+    return at + 1;
   }
 
   /** Handles the states that one more byte decides. */
@@ -281,7 +305,7 @@ export class SqlLexer {
 
   /** Two dashes begin a comment only before white space. Otherwise they are two minus signs. */
   #afterDashes(code: number, at: number): number {
-    const isComment = classes[code] === 2 || code < 0x20;
+    const isComment = classes[code] === 2 || code < 0x20 || code === 0x7f;
     this.#state = isComment ? 'line-comment' : 'code';
     if (!isComment) {
       this.#mark('-');
@@ -316,9 +340,10 @@ export class SqlLexer {
       this.#digits += String.fromCharCode(code);
       return at + 1;
     }
-    const isLater = Number(this.#digits) > this.dialect.serverVersion;
+    const version = classes[code] === 2 ? this.#digits : this.#digits.slice(0, 5);
+    const isLater = Number(version) > this.dialect.serverVersion;
     this.#isInVersion = !isLater;
-    this.#state = isLater ? 'comment' : 'code';
+    this.#state = isLater ? 'skipped' : 'code';
     return at;
   }
 
@@ -351,13 +376,15 @@ export class SqlLexer {
       { kind, text: isFolded ? lowerAscii(text) : text },
       this.#start,
       this.#offset + end,
+      text,
     );
   }
 
   #mark(text: string): void {
     const start = this.#start;
     this.#start += 1;
-    if (!this.isSkipping || text === ';') this.#onToken({ kind: 'mark', text }, start, start + 1);
+    if (!this.isSkipping || text === ';')
+      this.#onToken({ kind: 'mark', text }, start, start + 1, text);
   }
 }
 

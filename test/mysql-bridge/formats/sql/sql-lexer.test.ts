@@ -25,6 +25,10 @@ test.each([
   ['/*!80000 DROP */ TABLE /*! t */ /*!50001 u*/', 'drop table t u'],
   ['/*!100100 DROP */ /*!080000 TABLE */ /*M!100616 x */ t', 'table t'],
   ['SELECT /*+ SET_VAR(x = 1) */ 2 */ 3 * 4', 'select 2 * / 3 * 4'],
+  ['/*!99999 /* */ SELECT */ DROP /*!99999 a/**/ b **/ TABLE', 'drop table'],
+  ['a /* /* */ b', 'a b'],
+  ["DO /*!500001+' */ ' */; b", 'do +  */  ; b'],
+  ["a --\x7f'\nb", 'a b'],
   ['x / y', 'x / y'],
   ['a;b', 'a ; b'],
 ])('%s', (sql, expected) => {
