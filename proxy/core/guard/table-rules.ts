@@ -153,7 +153,8 @@ function lockedForWriting(statement: Statement): readonly number[] {
 function droppedTables(statement: Statement): readonly number[] {
   if (statement.word(1) === 'index') return [statement.find(1, 'on') + 1];
   if (!/^(?:tables?|view)$/.test(statement.word(1))) return [];
-  return statement.listed({ from: 2, to: statement.tokens.length }, 'exists');
+  const from = statement.after(2, 'if', 'exists');
+  return statement.listed({ from, to: statement.tokens.length });
 }
 
 /** The table's name follows `TABLE`, `VIEW`, or the `ON` of an index. */

@@ -291,6 +291,8 @@ test('LOCK INSTANCE is refused on the read-only port alone', () => {
 
 test('unqualified names belong to the selected schema, if the server accepted the selection', () => {
   expect(codeOf('DROP TABLE user', { schema: 'mysql' })).toBe('PROXY_SYSTEM_TABLE');
+  expect(codeOf('DROP TABLE IF EXISTS user', { schema: 'mysql' })).toBe('PROXY_SYSTEM_TABLE');
+  expect(codeOf('DROP TABLE IF EXISTS app.t', { schema: 'mysql' })).toBeNull();
   const guard = guardOf('read-write');
   const codeIn = (sql: string): string | undefined =>
     guard.begin(utf8(sql), { isWhole: true, hasEscapes: true })?.code;
