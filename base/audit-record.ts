@@ -25,7 +25,7 @@ export interface AuditRecord {
   /** The node could not read the statement that the server ran. */
   readonly unread?: true | undefined;
   readonly outcome: AuditOutcome;
-  /** MySQL's error number or binraft's error code. Messages are left out, since they quote values. */
+  /** MySQL's error number or binraft's error code. A message could quote values. */
   readonly error?: string | undefined;
   readonly gtid?: string | undefined;
 }

@@ -111,6 +111,7 @@ export class NodeProxy implements ProxyContract {
       waitedFor: (sessions) => waiters.waitedFor(sessions.worker, sessions),
       findCommit: async (question) => (await options.findCommit?.(question)) ?? 'unknown',
       isCommitted: async (gtids) => (await options.isCommitted?.(gtids).catch(() => false)) ?? true,
+      findTransaction: async (gtid) => (await options.audit?.findTransaction?.(gtid)) ?? null,
       readSettings: async () => await this.#admission?.readSettings(),
       killQuery: async (connectionId) => await this.#admission?.killQuery(connectionId),
       killAbandoned: (connectionId) => {
@@ -173,6 +174,7 @@ export class NodeProxy implements ProxyContract {
       hasAdmission: this.#admission !== null,
       administrator: this.#options.administrator,
       serverSettings: this.#options.serverSettings,
+      audit: this.#options.audit?.settings,
     };
     const pool = this.#platform.createWorkers({
       workers,
@@ -419,6 +421,9 @@ export class NodeProxy implements ProxyContract {
         break;
       case 'reads':
         this.#options.onReads?.(message.samples);
+        break;
+      case 'audit':
+        this.#options.audit?.write(worker, message.batch);
         break;
       case 'read-only-ended':
         this.#readerExit.receive(worker);

@@ -7,7 +7,7 @@ import type { ListenAddress } from '../base/port-listener.ts';
 import type { Signer } from '../base/x509.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
 import type { ReadSamples } from '../mysql-bridge/formats/protocol/sampled-read.ts';
-import type { LoggedTransaction } from '../mysql-bridge/formats/sql/logged-statement.ts';
+import type { FoundTransaction } from '../mysql-bridge/formats/sql/found-transaction.ts';
 import type {
   CommitQuestion,
   CommitVerdict,
@@ -131,7 +131,7 @@ export interface ProxyAudit {
   /** Must return at once. */
   write(worker: number, batch: AuditBatch): void;
   /** Searches this node's log, where the transaction may be about to arrive. Never rejects. */
-  findTransaction?(gtid: string): Promise<LoggedTransaction>;
+  findTransaction?(gtid: string): Promise<FoundTransaction>;
 }
 
 export interface ProxyOptions extends ConfirmationLists {

@@ -21,7 +21,7 @@ import { internalUser, replicaUser } from './proxy-options.ts';
 /** Checks the logins of MySQL accounts at the binlog port and the gRPC port. */
 export function buildConsumerLogins(shell: NodeShell): ConsumerLogins {
   return new ConsumerLogins({
-    primaryFor: (caller) => forwardingPortFor(caller, shell),
+    primaryFor: (caller, purpose) => forwardingPortFor(caller, purpose === 'relay', shell),
     readAccess: (identity) => shell.accessWatch.readAccess(identity),
     reservedUsers: ['root', internalUser, replicaUser],
     clock: shell.clock,
@@ -32,6 +32,7 @@ export function buildConsumerLogins(shell: NodeShell): ConsumerLogins {
 /** The leader treats the caller like a client whose session this node's proxy has forwarded. */
 function forwardingPortFor(
   { origin, tls }: ConsumerCaller,
+  isRelayed: boolean,
   { accessWatch, certificates: { credentials } }: NodeShell,
 ): MySqlEndpoint {
   const { id, host, forwardReadWritePort: port } = accessWatch.leader();
@@ -42,7 +43,7 @@ function forwardingPortFor(
     connect: () => {
       const socket = connect({ host, port, lookup: lookupHost, ...dialOptions(credentials, id) });
       socket.setNoDelay(true);
-      socket.write(writeProxyHeader(origin));
+      socket.write(writeProxyHeader(origin, { isRelayed }));
       return socket;
     },
     isClientSecure: tls !== null,

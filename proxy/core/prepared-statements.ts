@@ -214,6 +214,11 @@ export class PreparedStatements {
     return this.#named?.packet ?? null;
   }
 
+  /** The text of the statement that the command executes; null if it is not kept. */
+  textExecutedBy(run: Run): Uint8Array | null {
+    return this.#executedBy(run)?.packet?.subarray(wireHeaderBytes + 1) ?? null;
+  }
+
   /** What another connection needs to repeat this execution; null if it cannot. */
   executionOf(run: Run): { readonly text: Uint8Array; readonly parameters: Uint8Array } | null {
     const statement = this.#executedBy(run);

@@ -3,6 +3,7 @@ import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
 import { asksForGtids, gtidTracking } from './guard/gtid-tracking.ts';
 import type { LoginFacts } from './login/login-machine.ts';
+import { killScript } from './move/kill-script.ts';
 import {
   asksAboutPreviousStatement,
   firstStatement,
@@ -11,6 +12,7 @@ import {
 import { SeenVariables } from './move/seen-variables.ts';
 import { UnreportedState } from './move/unreported-state.ts';
 import type { LostCommand } from './outcome.ts';
+import type { Script } from './own-statements.ts';
 import { isPoolReset } from './parted-client.ts';
 import { PreparedStatements } from './prepared-statements.ts';
 import { ReadCapture } from './read-capture.ts';
@@ -76,6 +78,13 @@ export class SessionCommands {
   /** The command under way is what a pool sends when a connection comes back. */
   get isPoolReset(): boolean {
     return this.#code === CommandCode.query && this.#text !== null && isPoolReset(this.#text);
+  }
+
+  /** Null unless the command under way is a KILL that must be translated. */
+  killScript(user: string, { administrator, movedIdsOf }: SessionMachineOptions): Script | null {
+    const mayBeKill = this.latest.kind === 'other' && this.#isWhole;
+    if (!mayBeKill || this.#text === null || movedIdsOf === undefined) return null;
+    return killScript(this.#text, { movedIdsOf, isAdministrator: user === administrator });
   }
 
   /** Whether the client gets the GTIDs in an OK. A forwarding node decides that for its own. */

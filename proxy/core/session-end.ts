@@ -1,3 +1,4 @@
+import type { SessionAudit } from './audit/session-audit.ts';
 import type { ProxyClientError } from './client-error.ts';
 import type { ClientHalf } from './client-half.ts';
 import { endingCode } from './ending.ts';
@@ -17,6 +18,7 @@ export interface EndingMachine {
   readonly client: ClientHalf;
   readonly guard: CommandGuard;
   readonly commands: SessionCommands;
+  readonly audit: SessionAudit | null;
   server(): ServerHalf;
   turn(): Turn;
   emit(effect: SessionEffect): void;
@@ -81,12 +83,14 @@ export class SessionEnd {
       this.fail({ code: outcome });
       return;
     }
+    this.#machine.audit?.end('PROXY_COMMITTED');
     client.send(server.okPacket(client.nextSequence), client.nextSequence);
     if (client.isSilent) this.#endIdle();
     else this.close();
   }
 
   fail(error: ProxyClientError): void {
+    this.#machine.audit?.end(error.code);
     this.#machine.client.sendError(error);
     this.close();
   }
@@ -143,6 +147,7 @@ export class SessionEnd {
   }
 
   #finish(last: SessionEffect): void {
+    this.#machine.audit?.end(null);
     this.#machine.enter('ended');
     this.#machine.client.stream.clear();
     this.#machine.emit(last);

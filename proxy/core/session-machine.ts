@@ -1,17 +1,14 @@
 import { assert, assertNever } from '../../base/assert.ts';
-import {
-  Capability,
-  CommandCode,
-  wireHeaderBytes,
-} from '../../mysql-bridge/formats/protocol/constants.ts';
+import { CommandCode, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { SessionAudit } from './audit/session-audit.ts';
 import type { ProxyClientError } from './client-error.ts';
 import { ClientHalf } from './client-half.ts';
 import { headOf, noHead } from './commit-forecast.ts';
 import { CommandGuard } from './guard/command-guard.ts';
 import { type LoginFacts, LoginMachine, type LoginStep } from './login/login-machine.ts';
-import { killScript } from './move/kill-script.ts';
+import { sessionRecordOf } from './move/session-record.ts';
 import { OwnCommands } from './own-commands.ts';
-import type { Script } from './own-statements.ts';
+import { reportListenerFor } from './report-listener.ts';
 import { ServerHalf } from './server-half.ts';
 import { SessionCommands } from './session-commands.ts';
 import { SessionEnd } from './session-end.ts';
@@ -38,6 +35,8 @@ import type { Run } from './wire/wire-cutter.ts';
  */
 export class SessionMachine {
   readonly login: LoginMachine;
+  /** Null unless this node records the session in its audit log. */
+  readonly audit: SessionAudit | null;
   readonly #options: SessionMachineOptions;
   readonly #client: ClientHalf;
   #server: ServerHalf;
@@ -60,6 +59,15 @@ export class SessionMachine {
     this.#options = options;
     this.login = new LoginMachine(options);
     this.#guard = new CommandGuard(options, () => this.login.user);
+    this.audit = options.audit
+      ? new SessionAudit(options.audit, {
+          login: this.login,
+          prepared: this.#commands.prepared,
+          dialect: () => this.#guard.reading,
+          response: () => this.#response(),
+          isScripted: () => this.#own.isRunning,
+        })
+      : null;
     this.#client = new ClientHalf(options.queuedBytesMax, (effect) => this.#effects.push(effect));
     this.#server = this.#newServer({ capabilities: 0, isTracked: false });
     this.#own = new OwnCommands({
@@ -75,6 +83,7 @@ export class SessionMachine {
       client: this.#client,
       guard: this.#guard,
       commands: this.#commands,
+      audit: this.audit,
       server: () => this.#server,
       turn: () => this.#turn(),
       emit: (effect) => this.#effects.push(effect),
@@ -136,17 +145,7 @@ export class SessionMachine {
   }
 
   get record(): SessionRecord {
-    const { attributes, connectionId, facts, greetedId, name, user } = this.login;
-    const capabilities = facts.capabilities | Capability.sessionTrack;
-    return {
-      user,
-      name,
-      choices: { attributes, capabilities, characterSet: facts.collation & 0xff, database: null },
-      connectionId: connectionId ?? 0,
-      greetedId: greetedId ?? 0,
-      hasKeptWarnings: this.#guard.hasKeptWarnings,
-      ...this.#commands.record,
-    };
+    return sessionRecordOf(this.login, this.#guard, this.#commands);
   }
 
   step(input: SessionInput, gate: GateView): readonly SessionEffect[] {
@@ -199,12 +198,7 @@ export class SessionMachine {
     return new ServerHalf(login, {
       heldBytesMax: this.#options.heldBytesMax,
       emit: (effect) => this.#effects.push(effect),
-      onChange: (change) => {
-        this.#guard.report(change);
-        this.#commands.report(change);
-      },
-      onCommit: (gtids) => this.#options.commits?.()?.report(gtids),
-      wantsGtids: () => this.#commands.wantsGtids(this.#options),
+      ...reportListenerFor(this.#options, this.#guard, this.#commands, this.audit),
     });
   }
 
@@ -289,6 +283,7 @@ export class SessionMachine {
   #endTurn(gate: GateView): void {
     this.#phase = 'idle';
     this.#effects.push({ kind: 'turn-ended' }, ...this.#guard.answered(this.#response()));
+    this.audit?.answered();
     this.#server.cursors.answered(this.#response());
     this.#commands.answered(this.#response(), this.#client.stream.copyCommand);
     this.#client.stream.forgetCommand();
@@ -376,6 +371,7 @@ export class SessionMachine {
   /** The client has answered the greeting, or changes its user. */
   #logIn(step: LoginStep): void {
     if (step === null) return;
+    this.audit?.logIn();
     if (step.kind === 'refuse') {
       this.#end.fail({ code: step.code });
       return;
@@ -406,11 +402,13 @@ export class SessionMachine {
     const refusal = this.#client.refusal ?? prepared.refusalOf(run);
     const verdict = refusal ?? this.#guard.begin(run, { hasEscapes });
     if ('code' in verdict) {
+      this.audit?.refused(run, this.#guard.textOf(run), verdict.code);
       prepared.refused(run);
       this.#refusal = verdict;
       this.#phase = 'refused';
       this.#takeRun(run, gate);
     } else if (verdict.shape === 'none') {
+      this.audit?.beginSilent(run);
       prepared.begin(run, null);
       this.#phase = run.code === CommandCode.quit ? 'quit' : 'silent';
       this.#takeRun(prepared.forServer(run), gate);
@@ -425,6 +423,7 @@ export class SessionMachine {
   #beginAnswered(run: Run, rule: CommandRule, gate: GateView): void {
     const text = this.#guard.textOf(run);
     const isStep = this.#commands.begin(run, text, this.#response());
+    this.audit?.begin(run, text, this.#commands.latest.kind);
     if (this.#guard.needsScript) this.#commands.prepared.recordScripted();
     if (this.#commands.needsFormerServer(run)) {
       this.#end.fail({ code: 'PROXY_NOT_EXECUTED' });
@@ -438,7 +437,11 @@ export class SessionMachine {
   }
 
   #sendCommand(run: Run, text: Uint8Array | null, gate: GateView): void {
-    const steps = this.#guard.scriptFor(run, this.inTransaction) ?? this.#killScript(run, text);
+    const steps =
+      this.#guard.scriptFor(run, this.inTransaction) ??
+      this.#commands.killScript(this.login.user, this.#options) ??
+      this.audit?.script ??
+      null;
     const command = this.#commands.forServer(run, text);
     if (steps === null) {
       this.#isSending = true;
@@ -446,16 +449,10 @@ export class SessionMachine {
     } else this.#own.run(steps, command, gate);
   }
 
-  #killScript(run: Run, text: Uint8Array | null): Script | null {
-    const { administrator, movedIdsOf } = this.#options;
-    const mayBeKill = this.#commands.latest.kind === 'other' && run.isLast;
-    if (!mayBeKill || text === null || movedIdsOf === undefined) return null;
-    return killScript(text, { movedIdsOf, isAdministrator: this.login.user === administrator });
-  }
-
   #leave(): void {
     if (this.#phase !== 'turn') return;
     this.#own.cancel();
+    this.audit?.cancel();
     this.#client.stream.rewindCommand();
     this.#guard.answered({ hasFailed: true, preparedId: 0 });
     this.#commands.reads.cancel();
@@ -486,6 +483,7 @@ export class SessionMachine {
   }
 
   #takeInTurn(run: Run): void {
+    this.audit?.goOn(run);
     const needsFormerServer = this.#isSending && this.#commands.needsFormerServer(run);
     const refusal: ProxyClientError | null = needsFormerServer
       ? { code: 'PROXY_NOT_EXECUTED' }

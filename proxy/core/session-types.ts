@@ -1,5 +1,6 @@
 import type { HandshakeResponse } from '../../mysql-bridge/formats/protocol/handshake.ts';
 import type { SampleRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
+import type { AuditListener } from './audit/audit-event.ts';
 import type { ClientErrorCode, KillNotice, ProxyClientError } from './client-error.ts';
 import type { ClientTls } from './login/client-tls.ts';
 import type { LoginName } from './login/login-packet.ts';
@@ -243,6 +244,8 @@ export interface SessionMachineOptions {
   /** See `KillContext`. KILL passes as it is when this is left out. */
   readonly movedIdsOf?: (id: number) => readonly number[];
   readonly sampleRead?: SampleRead;
+  /** Nothing is recorded when this is left out. */
+  readonly audit?: AuditListener | undefined;
   /** The statements that may have crashed a server. The set changes during the session. */
   readonly suspects: SuspectStatements;
 }

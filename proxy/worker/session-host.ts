@@ -17,9 +17,10 @@ import { userOf } from './login-name.ts';
 import type { MainRequests } from './main-requests.ts';
 import type { ReadSampler } from './read-sampler.ts';
 import type { RoundWaiter } from './round-queue.ts';
-import type { SessionClient } from './session-client.ts';
+import type { Arrival, SessionClient } from './session-client.ts';
 import type { SessionSocket, SessionWorld } from './session-socket.ts';
 import type { WorkerAdmission } from './worker-admission.ts';
+import type { WorkerAudit } from './worker-audit.ts';
 
 /** The services that a worker provides to its sessions. */
 export interface SessionHost {
@@ -43,6 +44,8 @@ export interface SessionHost {
   readonly suspects: SuspectStatements;
   readonly admission: WorkerAdmission;
   readonly reads: ReadSampler;
+  /** Null unless the node keeps an audit log. */
+  readonly audit: WorkerAudit | null;
   /** Reports that the server survived a statement that was suspected of crashing servers. */
   suspectEnded(digest: string): void;
   /** Reports that the local server's connection ended while this statement ran. */
@@ -88,9 +91,9 @@ export interface SessionHost {
   log(event: LogEvent<'warn'>, fields: Readonly<Record<string, unknown>>): void;
 }
 
-/** The options of a session's machine that follow from its port and its server. */
+/** The options of a session's machine that follow from its arrival and its server. */
 export function machineSettings(
-  port: PortName,
+  { hasCapacityFor, port }: Arrival,
   host: SessionHost,
   server: () => { readonly isLocal: boolean; readonly socket: SessionSocket } | null,
 ): SessionMachineOptions {
@@ -107,6 +110,7 @@ export function machineSettings(
     administrator,
     suspects,
     confirming,
+    hasCapacityFor,
     userOf,
     isLocal: () => server()?.isLocal === true,
     isExpired: () => server()?.isLocal === true && host.gate.isExpired(host.world.monotonicNs()),

@@ -1,4 +1,5 @@
 import type { LookupFunction } from 'node:net';
+import type { ClientErrorCode } from '../core/client-error.ts';
 import type { CommitForecast } from '../core/commit-forecast.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import type { LoginVerifier } from '../core/login/login-script.ts';
@@ -13,6 +14,8 @@ export interface SessionSocket {
   readonly remotePort?: number | undefined;
   /** The client's TLS identity, if the connection is encrypted. */
   readonly tls?: ClientTls | null;
+  /** The error with which the TLS layer has turned the client away, if it has. */
+  readonly refusal?: ClientErrorCode | null;
   readonly destroyed: boolean;
   /** Only between nodes: the connection has failed, and the other node did not end the session. */
   readonly isBroken?: boolean;

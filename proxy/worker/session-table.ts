@@ -34,6 +34,7 @@ import type { SessionSocket, SessionWorld } from './session-socket.ts';
 import { TermProbes } from './term-probes.ts';
 import { UnfinishedLogins } from './unfinished-logins.ts';
 import { WorkerAdmission } from './worker-admission.ts';
+import { WorkerAudit } from './worker-audit.ts';
 import type { FromWorker, ToWorker, WorkerSettings } from './worker-messages.ts';
 
 /** The interval at which time-outs are checked. */
@@ -62,6 +63,7 @@ export class SessionTable implements SessionHost {
   readonly main: MainRequests;
   readonly admission: WorkerAdmission;
   readonly reads: ReadSampler;
+  readonly audit: WorkerAudit | null;
   readonly abandoned: AbandonedStatements;
   readonly readers: LeavingReaders;
   readonly movedIds: SharedMovedIds;
@@ -125,6 +127,14 @@ export class SessionTable implements SessionHost {
       readNowMs: this.#readNowMs,
       post: (samples) => post({ kind: 'reads', samples }),
     });
+    this.audit = settings.audit
+      ? new WorkerAudit({
+          ...settings.audit,
+          wallMs: Date.now,
+          findTransaction: (gtid) => this.main.ask('findTransaction', gtid),
+          post: (batch) => post({ kind: 'audit', batch }),
+        })
+      : null;
     this.limits = settings.limits;
     this.usesLease = settings.readMode === 'lease';
     this.confirming = (user) => confirmingOf(user, settings);
@@ -311,6 +321,7 @@ export class SessionTable implements SessionHost {
     this.reads.sweep(this.#nowMs, { isLast: this.isIdle });
     this.#lost.sweep(sweepMs, this.#view);
     this.readers.sweep();
+    this.audit?.sweep();
   }
 
   close(): void {

@@ -224,13 +224,13 @@ export class Session {
     return this.#server?.isLocalPrimary === true;
   }
 
-  #newMachine({ hasCapacityFor }: Arrival): SessionMachine {
+  #newMachine(arrival: Arrival): SessionMachine {
     return new SessionMachine({
-      ...machineSettings(this.port, this.#host, () => this.#server),
+      ...machineSettings(arrival, this.#host, () => this.#server),
       inquirer: () => this.leaderChange.inquirer,
       admission: this.#admission,
       commits: () => (this.#isOnPrimary() ? this.#confirmation.commits : null),
-      hasCapacityFor,
+      audit: this.#host.audit?.listenerFor(this.#id, arrival, () => this.#machine),
       forwardedTls: () => forwardedTlsOf(this.binding, this.#tls),
     });
   }
@@ -487,6 +487,7 @@ export class Session {
   #drop(): void {
     if (this.#state === 'closed') return;
     if (this.#client.socket.isBroken) this.#server?.killStatement(this.#machine.login.connectionId);
+    this.#machine.audit?.clientGone(this.#client.socket.refusal ?? null);
     this.#detach();
     this.#state = 'closed';
     this.#client.socket.destroy();

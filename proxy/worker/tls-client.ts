@@ -13,6 +13,7 @@ import {
   asksForTls,
   tlsRequestWireBytes,
 } from '../../mysql-bridge/formats/protocol/tls-request.ts';
+import type { ClientErrorCode } from '../core/client-error.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { SecureLogin, type SecureLoginEffect } from '../core/login/secure-login.ts';
 import { encodeClientError } from '../mysql-errors.ts';
@@ -40,6 +41,7 @@ export function tlsForClients(
 export class TlsClient extends LayeredSocket implements SessionSocket {
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
+  refusal: ClientErrorCode | null = null;
   readonly #acceptor: TlsAcceptor;
   readonly #packetBytesMax: number;
   readonly #socket: Socket;
@@ -49,7 +51,6 @@ export class TlsClient extends LayeredSocket implements SessionSocket {
   #login: SecureLogin | null = null;
   #nonce: Uint8Array = new Uint8Array(0);
   #certificate: CertificateNames | null = null;
-  #isRefused = false;
 
   constructor(socket: Socket, acceptor: TlsAcceptor, packetBytesMax: number) {
     super(socket);
@@ -99,7 +100,7 @@ export class TlsClient extends LayeredSocket implements SessionSocket {
 
   destroy(): void {
     // A refusal still goes out.
-    if (this.#isRefused) this.stream.destroySoon();
+    if (this.refusal !== null) this.stream.destroySoon();
     else this.stream.destroy();
   }
 
@@ -199,7 +200,7 @@ export class TlsClient extends LayeredSocket implements SessionSocket {
         this.stream.write(effect.bytes);
         break;
       case 'refuse':
-        this.#isRefused = true;
+        this.refusal = effect.code;
         this.stream.end(encodeClientError(effect));
         // To the session it looks as if the client had left.
         queueMicrotask(() => this.emit('end'));

@@ -156,6 +156,7 @@ class ProxyWorker {
       if (!this.#table.isEmpty && this.#table.nowMs < deadlineMs) return;
       clearInterval(timer);
       this.#stopSweeping();
+      this.#table.audit?.close();
       this.#post({ kind: 'closed' });
     }, 10);
   }

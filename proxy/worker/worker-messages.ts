@@ -1,3 +1,4 @@
+import type { AuditBatch } from '../../base/audit-record.ts';
 import type { LogEvent } from '../../base/log-events.ts';
 import type { LogFields } from '../../base/logger.ts';
 import type { ListenAddress } from '../../base/port-listener.ts';
@@ -7,6 +8,7 @@ import type { KillNotice } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { SuspectDigest } from '../core/suspect-statements.ts';
 import type {
+  AuditSettings,
   ConfirmationLists,
   PortName,
   ProxyCertificates,
@@ -38,6 +40,7 @@ export interface WorkerSettings extends ProxyCertificates, ConfirmationLists {
   /** Whether the main thread answers requests of admission. */
   readonly hasAdmission?: boolean;
   readonly administrator?: string | undefined;
+  readonly audit?: AuditSettings | undefined;
   readonly serverSettings?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -114,5 +117,6 @@ export type FromWorker =
       readonly connectionId: number | null;
     }
   | { readonly kind: 'reads'; readonly samples: ReadSamples }
+  | { readonly kind: 'audit'; readonly batch: AuditBatch }
   | { readonly kind: 'closed' }
   | { readonly kind: 'log'; readonly event: LogEvent<'warn'>; readonly fields: LogFields };

@@ -6,14 +6,8 @@ import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dataPath } from '../../node/directory/layout.ts';
-import {
-  type AuditLine,
-  batchOf,
-  openAuditLog,
-  parseLines,
-  readAuditLog,
-  untilWritten,
-} from '../support/audit-log.ts';
+import { type AuditLine, parseAuditLines } from '../support/audit-lines.ts';
+import { batchOf, openAuditLog, readAuditLog, untilWritten } from '../support/audit-log.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { freeBasePort } from '../support/low-port.ts';
@@ -40,8 +34,8 @@ test('on a full disk each record is written or counted, and a cut line spoils no
   log.write(0, batchOf('DROP TABLE later'));
   await log.close();
   const lines = readFileSync(dataPath(data, 'auditLog'), 'utf8').split(/(?<=\n)/);
-  expect(parseLines(lines.slice(0, written).join(''))).toHaveLength(written);
-  expect(parseLines(lines.slice(written + 1).join(''))).toMatchObject([
+  expect(parseAuditLines(lines.slice(0, written).join(''))).toHaveLength(written);
+  expect(parseAuditLines(lines.slice(written + 1).join(''))).toMatchObject([
     { audit: 'lost', count: lost, reason: 'write-failed', error: 'ENOSPC' },
     { statement: 'DROP TABLE later' },
     { audit: 'stopped' },
@@ -138,7 +132,7 @@ describe('a node', () => {
 
     await untilServing();
     await nodes.stop('n1');
-    expect(parseLines(nodes.outputOf('n1')).at(-1)).toMatchObject({ audit: 'stopped' });
+    expect(parseAuditLines(nodes.outputOf('n1')).at(-1)).toMatchObject({ audit: 'stopped' });
   });
 
   test('serves and stops while a file operation of its audit log hangs', async () => {

@@ -7,9 +7,8 @@ import { AuditLog, type AuditLogOptions } from '../../node/audit/audit-log.ts';
 import { RotatingFile } from '../../node/audit/rotating-file.ts';
 import { RunningFile } from '../../node/audit/running-file.ts';
 import { dataPath } from '../../node/directory/layout.ts';
+import { type AuditLine, parseAuditLines } from './audit-lines.ts';
 import { until } from './eventually.ts';
-
-export type AuditLine = Readonly<Record<string, unknown>>;
 
 /** An audit log in its default place in this data directory. */
 export function openAuditLog(directory: string, options: Partial<AuditLogOptions> = {}): AuditLog {
@@ -28,17 +27,9 @@ export function untilWritten(log: AuditLog): Promise<void> {
   return until(() => log.counts.queued === 0, 'the queue of the audit log is empty');
 }
 
-/** Throws if any whole line is not JSON. */
-export function parseLines(text: string): AuditLine[] {
-  return text
-    .split('\n')
-    .slice(0, -1)
-    .map((line) => JSON.parse(line));
-}
-
 export function readAuditLog(directory: string, name = 'audit.log'): AuditLine[] {
   const path = join(dataPath(directory, 'audit'), name);
-  return existsSync(path) ? parseLines(readFileSync(path, 'utf8')) : [];
+  return existsSync(path) ? parseAuditLines(readFileSync(path, 'utf8')) : [];
 }
 
 export function changeLines(statement: string, outcome: AuditRecord['outcome'] = 'ok'): string {

@@ -18,7 +18,7 @@ import {
 
 export interface ConsumerLoginsOptions {
   /** Leads to the primary, which sees the caller's address and TLS. Throws if none is known. */
-  readonly primaryFor: (caller: ConsumerCaller) => MySqlEndpoint;
+  readonly primaryFor: (caller: ConsumerCaller, purpose: 'check' | 'relay') => MySqlEndpoint;
   /** Asks the primary. */
   readonly readAccess: (identity: ConsumerIdentity) => Promise<ConsumerAccess>;
   /** These users are always refused, whatever their host. */
@@ -81,7 +81,7 @@ export class ConsumerLogins {
   async #identify(caller: ConsumerCaller): Promise<ConsumerIdentity> {
     const { clock } = this.#options;
     await using connection = await MySqlConnection.open({
-      endpoint: this.primaryFor(caller),
+      endpoint: this.primaryFor(caller, 'check'),
       account: caller,
       loginTimeoutMs: waitMs,
       clock,

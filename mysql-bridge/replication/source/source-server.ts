@@ -377,10 +377,10 @@ export class SourceServer implements AsyncDisposable {
     this.#relayCount += 1;
     try {
       const { clock, logins } = this.#options;
-      const endpoint = (checked && logins?.primaryFor(checked.caller)) ?? this.#primary.endpoint;
+      const forwarded = checked && logins?.primaryFor(checked.caller, 'relay');
       const connection = await MySqlConnection.open({
         ...this.#primary,
-        endpoint,
+        endpoint: forwarded ?? this.#primary.endpoint,
         account,
         choices,
         clock,

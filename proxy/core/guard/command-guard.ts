@@ -16,7 +16,7 @@ import { KeptWarnings } from './kept-warnings.ts';
 import type { Refusal } from './refusal.ts';
 import { ReportedSettings } from './reported-settings.ts';
 import { dialectOf } from './setting-rules.ts';
-import { StatementGuard } from './statement-guard.ts';
+import { type SessionReading, StatementGuard } from './statement-guard.ts';
 
 /** Up to this many bytes of an SQL command are buffered until the guard has checked them. */
 export const statementHeadBytesMax: number = 16 * 1024;
@@ -72,6 +72,10 @@ export class CommandGuard {
   /** Without its script, the latest text would fail or give the client another result. */
   get needsScript(): boolean {
     return this.#statements.keyChange !== null || this.#statements.rewrites.length > 0;
+  }
+
+  get reading(): SessionReading {
+    return this.#statements.reading;
   }
 
   get hasKeptWarnings(): boolean {

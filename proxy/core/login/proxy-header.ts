@@ -12,6 +12,8 @@ import {
 export interface ClientOrigin {
   readonly address: string;
   readonly port: number;
+  /** The client is connected to a binlog port, which passes its statements on without a proxy. */
+  readonly isRelayed?: true;
 }
 
 /** `bytes`: length of the header, after which the client's own bytes begin. */
@@ -31,6 +33,8 @@ const textBytesMax = 107;
 export const proxyHeaderBytesMax = 1024;
 
 const Version2 = { local: 0x20, proxy: 0x21, tcp4: 0x11, tcp6: 0x21 } as const;
+/** An empty field of a type that the protocol leaves to applications. Version 0.5.0 skips it. */
+const relayedField = Uint8Array.of(0xe0, 0, 0);
 const invalid = { kind: 'invalid' } as const;
 const incomplete = { kind: 'incomplete' } as const;
 
@@ -56,12 +60,16 @@ export function balancedOrigin(
 }
 
 /** Writes the header that gives another node the client's address. */
-export function writeProxyHeader({ address, port }: ClientOrigin): Uint8Array {
+export function writeProxyHeader(
+  { address, port }: ClientOrigin,
+  { isRelayed = false } = {},
+): Uint8Array {
   const number = ipv4Number(address);
   const addresses = new ByteWriter();
   if (number !== null) addresses.bytes(bigEndian(number, 4)).zeros(4);
   else addresses.bytes(ipv6Bytes(address)).zeros(16);
   addresses.bytes(bigEndian(port, 2)).zeros(2);
+  if (isRelayed) addresses.bytes(relayedField);
   const body = addresses.finish();
   return new ByteWriter()
     .bytes(signature)
@@ -101,7 +109,8 @@ function readBinary(bytes: Uint8Array): ProxyHeader {
   const source = bytes.subarray(headBytes, headBytes + addressBytes);
   const address = addressBytes === 4 ? source.join('.') : ipv6Text(source);
   const port = numberAt(bytes, headBytes + 2 * addressBytes, 2);
-  return client({ address, port }, length);
+  const isRelayed = bytesEqual(bytes.subarray(addressesEnd, length), relayedField);
+  return client({ address, port, ...(isRelayed && { isRelayed }) }, length);
 }
 
 function client(origin: ClientOrigin, bytes: number): ProxyHeader {

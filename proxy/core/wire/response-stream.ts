@@ -9,13 +9,15 @@ import type { ClientErrorCode, KillNotice } from '../client-error.ts';
 import { asAnswer, isAbortError, isSessionEndError } from '../final-error.ts';
 import type { ResponseShape } from './command-table.ts';
 import { PacketWalker } from './packet-walker.ts';
-import { ResponseTracker } from './response-tracker.ts';
+import { ResponseTracker, type ResultEnd } from './response-tracker.ts';
 import { readStateReport, type StateChange } from './state-report.ts';
 
 /** Takes what the server reports in its OK packets. */
 export interface ReportListener {
   onChange(change: StateChange): void;
   onCommit(gtids: string): void;
+  /** Follows the reports of that result. `packet` has at least the start of its last payload. */
+  readonly onResult?: ((end: ResultEnd, packet: Uint8Array) => void) | undefined;
   wantsGtids(): boolean;
 }
 
@@ -167,6 +169,7 @@ export class ResponseStream {
     while (walker.next()) {
       if (!this.#takePacket()) return null;
       const replacement = this.#replacement();
+      if (this.#listener?.onResult !== undefined) this.#reportResult(replacement);
       if (replacement === null) continue;
       const packetAt = walker.headAt - wireHeaderBytes;
       if (packetAt > copiedTo) parts.push(walker.head.subarray(copiedTo, packetAt));
@@ -191,6 +194,13 @@ export class ResponseStream {
     this.#hasSessionEndError = isSessionEndError(err);
     this.#hasAbortError = isAbortError(err);
     return true;
+  }
+
+  #reportResult(replacement: Uint8Array | null): void {
+    const { head, headAt, length } = this.#walker;
+    const end = this.#tracker.resultEnd;
+    if (end === null || this.#hasUnsolicitedError) return;
+    this.#listener?.onResult?.(end, replacement ?? head.subarray(headAt, headAt + length));
   }
 
   /** Returns the payload that the client gets in place of the latest packet, if any. */

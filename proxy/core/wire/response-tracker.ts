@@ -26,6 +26,9 @@ type Expecting =
   /** Nothing, until the client has sent the file that was asked for. */
   | 'file';
 
+/** The packet that ends one result: a plain OK, the end of a result set, or an ERR. */
+export type ResultEnd = 'ok' | 'rows' | 'error';
+
 /** An EOF has at most this much payload; a row that begins with 0xfe has more. */
 const eofBytesMax = 8;
 /** Header, two numbers of one byte, status, warnings. */
@@ -56,6 +59,7 @@ export class ResponseTracker {
   #preparedId = 0;
   #parameterCount = 0;
   #hasReport = false;
+  #resultEnd: ResultEnd | null = null;
 
   constructor(capabilities: number) {
     this.#deprecatesEof = (capabilities & Capability.deprecateEof) !== 0;
@@ -121,6 +125,11 @@ export class ResponseTracker {
     return this.#hasReport;
   }
 
+  /** Null unless the latest packet has ended a result. */
+  get resultEnd(): ResultEnd | null {
+    return this.#resultEnd;
+  }
+
   begin(shape: ResponseShape): void {
     this.#expecting = firstOf(shape);
     this.#hasFailed = false;
@@ -143,6 +152,7 @@ export class ResponseTracker {
    */
   packet(walker: PacketWalker): boolean {
     this.#hasReport = false;
+    this.#resultEnd = null;
     if (walker.code === ResponseHeader.err && this.#expecting !== 'nothing') {
       return this.#failed(walker);
     }
@@ -188,6 +198,7 @@ export class ResponseTracker {
     }
     this.#expecting = 'nothing';
     this.#hasFailed = true;
+    this.#resultEnd = 'error';
     return true;
   }
 
@@ -234,6 +245,7 @@ export class ResponseTracker {
     const status = statusOf(walker, { isEof });
     if (status === null) return false;
     this.#status = status;
+    this.#resultEnd = this.#expecting === 'result' ? 'ok' : 'rows';
     this.#hasReport = !isEof && (status & ServerStatus.sessionStateChanged) !== 0;
     const hasMore = (status & ServerStatus.moreResultsExist) !== 0;
     this.#expecting = hasMore ? 'result' : 'nothing';

@@ -6,7 +6,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../../base/clock.ts';
 import { droppedLineCount, QueuedOutput } from '../../../base/queued-output.ts';
 import { standardOutput } from '../../../node/audit/standard-output.ts';
-import { batchOf, openAuditLog, parseLines, untilWritten } from '../../support/audit-log.ts';
+import { parseAuditLines } from '../../support/audit-lines.ts';
+import { batchOf, openAuditLog, untilWritten } from '../../support/audit-log.ts';
 import { until } from '../../support/eventually.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -46,7 +47,7 @@ test("behind a stalled reader, records and the node's log stay whole and displac
   await untilWritten(log);
   await log.close();
   await until(() => reader.text.endsWith('"stopped"}\n'), 'the last line has arrived');
-  const lines = parseLines(reader.text);
+  const lines = parseAuditLines(reader.text);
   expect(lines.flatMap(({ number }) => number ?? [])).toEqual(numbers);
   expect(lines.flatMap(({ statement }) => statement ?? []).map(Number)).toEqual(numbers);
   expect([log.counts.lost, droppedLineCount()]).toEqual([0, droppedBefore]);

@@ -90,3 +90,13 @@ test.for(['10.0.0.127', '2001:db8::1', '::10'])('the client %s keeps its address
     address,
   );
 });
+
+test('a header says whether a binlog port relays the session', () => {
+  const origin = { address: '10.0.0.7', port: 4242 };
+  const written = writeProxyHeader(origin, { isRelayed: true });
+  expect(readProxyHeader(written)).toEqual({
+    kind: 'client',
+    origin: { ...origin, isRelayed: true },
+    bytes: written.length,
+  });
+});

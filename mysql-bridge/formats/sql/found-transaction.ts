@@ -1,7 +1,7 @@
 import type { SqlDialect } from './sql-lexer.ts';
 
 /** A statement that the binlog has as text, such as DDL or a change of an account. */
-export interface LoggedStatement {
+export interface FoundStatement {
   /** The statement in the character set of its session. */
   readonly text: Uint8Array;
   /** The id of a collation of that character set. */
@@ -12,4 +12,4 @@ export interface LoggedStatement {
 }
 
 /** What the log has under a GTID: a statement, only changes of rows, or (null) nothing readable. */
-export type LoggedTransaction = LoggedStatement | 'rows' | null;
+export type FoundTransaction = FoundStatement | 'rows' | null;
