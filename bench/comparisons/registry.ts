@@ -1,3 +1,4 @@
+import { auditComparison } from './audit.ts';
 import { bulkComparison } from './bulk.ts';
 import { changesComparison } from './changes.ts';
 import { commitComparison } from './commit.ts';
@@ -28,6 +29,7 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['failover', failoverComparison],
   ['recovery', recoveryComparison],
   ['warming', warmingComparison],
+  ['audit', auditComparison],
   ['switchover', switchoverComparison],
   ['flow', flowComparison],
   ['growth', growthComparison],
@@ -40,5 +42,5 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
 
 /** A run that names none has these. The others run only if they are named. */
 export const usualComparisons: readonly string[] = [...comparisons.keys()].filter(
-  (name) => !['bulk', 'warming', 'follow', 'cutover', 'release'].includes(name),
+  (name) => !['bulk', 'warming', 'audit', 'follow', 'cutover', 'release'].includes(name),
 );

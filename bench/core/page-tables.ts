@@ -102,11 +102,14 @@ const events: Readonly<Record<RecoveryEvent, readonly [label: string, fault: str
   restart: ['rolling restart (`binraft restart`)', 'planned transfer'],
   crash: ["the leader's node is killed", 'leader killed'],
 };
+const warmed: Labels = { binraft: 'throughput, divided by that without warming' };
+const audited: Labels = { binraft: 'logins and changes', 'every-statement': 'every statement' };
 
 export const pageTables: readonly PageTable[] = [
   { name: 'failover', comparison: 'failover', make: writeGaps },
   { name: 'recovery', comparison: 'recovery', beside: 'failover', make: recoveries },
-  { name: 'warming', comparison: 'warming', make: warmingCost },
+  { name: 'warming', comparison: 'warming', make: featureCost('unwarmed', warmed) },
+  { name: 'audit', comparison: 'audit', make: featureCost('unaudited', audited) },
   { name: 'switchover', comparison: 'switchover', make: idleSessionGaps },
   { name: 'flow', comparison: 'flow', make: slowedReplicas },
   { name: 'headline', comparison: 'commit', make: headline },
@@ -322,14 +325,19 @@ function recoveries(samples: Samples): Table {
   };
 }
 
-function warmingCost(samples: Samples): Table {
+/** The throughput of each contender in `columns`, divided by that of `peer`. */
+function featureCost(peer: string, columns: Labels): (samples: Samples) => Table {
   const labels: Labels = { [readWrite]: 'transactions', oltp_point_select: 'reads of one row' };
-  const rows = Object.entries(labels).map(([measure, label]) => [
-    label,
-    ratioText(samples, { contender: 'binraft', measure, x: 16 }, 'unwarmed'),
-  ]);
-  const headers = ['16 sessions', 'throughput, divided by that without warming'];
-  return { headers, rows: samples.length === 0 ? [] : rows };
+  return (samples) => {
+    const rows = Object.entries(labels).map(([measure, label]) => [
+      label,
+      ...Object.keys(columns).map((contender) =>
+        ratioText(samples, { contender, measure, x: 16 }, peer),
+      ),
+    ]);
+    const headers = ['16 sessions', ...Object.values(columns)];
+    return { headers, rows: samples.length === 0 ? [] : rows };
+  };
 }
 
 function idleSessionGaps(samples: Samples): Table {
