@@ -54,7 +54,7 @@ async function findTransaction(gtid: string): Promise<FoundTransaction> {
   if (at === -1) return null;
   if (sql === 'BEGIN') return 'rows';
   // The listing lacks the SQL mode, but the server's own quotes show it.
-  const dialect = { ...usualDialect, hasAnsiQuotes: sql.includes('VIEW "') };
+  const dialect = { ...usualDialect, hasAnsiQuotes: /(?:VIEW|EXISTS) "/.test(sql) };
   return { text: utf8(sql), collation: 45, dialect, schema };
 }
 
@@ -113,7 +113,8 @@ describe.each([
 
   async function recordsOfBytes(commands: readonly Uint8Array[]): Promise<readonly AuditLine[]> {
     await reset();
-    const all = [command(CommandCode.initDb, 'app'), ...commands, sqlCommand(lastStatement)];
+    const end = [command(CommandCode.resetConnection), sqlCommand(lastStatement)];
+    const all = [command(CommandCode.initDb, 'app'), ...commands, ...end];
     await rawDialogue(proxies[node]?.proxy.ports.readWrite ?? 0, all, { deprecatesEof: true });
     return (await recorded()).slice(1);
   }
@@ -279,6 +280,11 @@ describe.each([
     ]);
   });
 
+  test('an error that imitates the proxy does not alter the outcome of a change', async () => {
+    const signal = "SIGNAL SQLSTATE 'HY000' SET MESSAGE_TEXT = 'PROXY_OUTCOME_UNKNOWN: not true'";
+    expect(await recordsOf([`DROP TABLE t; ${signal}`])).toEqual(['change ok gtid: DROP TABLE t']);
+  });
+
   test('a statement to which the proxy adds its own is recorded once, as it was sent', async () => {
     const sql = 'ALTER TABLE k ADD n INT AUTO_INCREMENT PRIMARY KEY, ADD d DECIMAL(10,2)';
     const records = await recordsOf(['CREATE TABLE k (v VARCHAR(9) DEFAULT 5)', sql]);
@@ -320,6 +326,11 @@ describe.each([
         `DO '\xbf\\'; ${drop}; -- ';DO 1`,
       ],
       logged,
+    ],
+    [
+      'quotes that the session does not report',
+      [untracked, "SET sql_mode = CONCAT('ANSI')", 'DROP TABLE IF EXISTS gone, "Orders"'],
+      'DROP TABLE IF EXISTS "Orders","gone"',
     ],
     ['a blank of latin1', ['SET NAMES latin1', `DO 1 --\xa0;DO '\n; ${drop} -- '`], logged],
   ])('a change is not hidden by %s', async (_name, commands, statement) => {

@@ -2,7 +2,7 @@ import { fromUtf8, latin1 } from '../../../base/bytes.ts';
 import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ResultEnd } from '../wire/response-tracker.ts';
 import type { AuditEnding, AuditEvent, StatementContext } from './audit-event.ts';
-import { type ReadStatement, type StatementTexts, unrecorded } from './command-reader.ts';
+import { type ReadStatement, unrecorded } from './command-reader.ts';
 import { endingOfError, okEnding, syntaxError } from './endings.ts';
 import type { ParsedStatement, PreparedTexts } from './prepared-texts.ts';
 
@@ -87,11 +87,13 @@ export class AuditedCommand {
     return ending;
   }
 
-  /** The events if the command ends now, and the client is given `ending` in place of results. */
-  eventsAfter(ending: AuditEnding): readonly AuditEvent[] {
-    // The results may come from a former primary, so they do not prove that anything was committed.
+  /**
+   * The events if the command ends now, and the client gets `ending` in place of further results.
+   * Results that it has not got (`arePassed`) may come from a former primary, and prove nothing.
+   */
+  eventsAfter(ending: AuditEnding, arePassed: boolean): readonly AuditEvent[] {
     const events = this.#events.map((event) =>
-      event.outcome === 'ok' ? { ...event, ...ending } : event,
+      event.outcome === 'ok' && !arePassed ? { ...event, ...ending } : event,
     );
     if (this.#hasFailed) return events;
     const session = { context: this.#session.context, named: this.#session.named.copy() };
@@ -126,9 +128,7 @@ export class AuditedCommand {
     const gtid = result?.gtid;
     const isChange = statement.isChange || (isUnread && mayHideChange(result));
     const isWanted = isChange || (this.#facts.recordsAll && (texts !== null || isUnread));
-    const isInDoubt =
-      gtid !== undefined &&
-      (isUnread || sent !== statement || (!this.#isFirst && this.#facts.isAmbiguous()));
+    const isInDoubt = gtid !== undefined && (sent !== statement || this.#mayBeMisread(statement));
     if (!isWanted && !isInDoubt) return null;
     return {
       kind: isChange ? 'change' : 'statement',
@@ -139,6 +139,11 @@ export class AuditedCommand {
       gtid,
       doubt: isInDoubt ? (isWanted ? 'keep' : 'drop') : undefined,
     };
+  }
+
+  #mayBeMisread({ isChange, isUnread, texts }: ReadStatement): boolean {
+    if (isUnread || (isChange && texts?.mayLackName === true)) return true;
+    return !this.#isFirst && this.#facts.isAmbiguous();
   }
 
   #add(event: AuditEvent | null): void {
@@ -184,7 +189,10 @@ function mayHideChange(result: AuditedResult | null): boolean {
   return result.gtid === undefined && result.end === 'ok' && !result.inTransaction;
 }
 
-function formOf({ error }: AuditEnding, result: AuditedResult | null): keyof StatementTexts {
+function formOf(
+  { error }: AuditEnding,
+  result: AuditedResult | null,
+): 'parsed' | 'unparsed' | 'malformed' {
   if (result === null) return 'unparsed';
   return error === syntaxError ? 'malformed' : 'parsed';
 }

@@ -18,6 +18,8 @@ export interface StatementTexts {
   readonly unparsed: string;
   /** After a syntax error any word may be part of a secret, so this has only the verb. */
   readonly malformed: string;
+  /** See `RedactedText`. */
+  readonly mayLackName?: boolean;
 }
 
 /** What a statement means for the records of later statements. */
@@ -246,7 +248,9 @@ function textsOf(
   const [parsed, unparsed] = [text.text, text.cautiousText];
   if (isCut) return { parsed: `${parsed} ${ellipsis}`, unparsed, malformed };
   const inner = effect?.kind === 'prepare' ? effect.statement?.texts : null;
-  if (!inner) return { parsed, unparsed: isVerb(verb) ? unparsed : malformed, malformed };
+  const { mayLackName } = text;
+  if (!inner)
+    return { parsed, unparsed: isVerb(verb) ? unparsed : malformed, malformed, mayLackName };
   const prepare = parsed.slice(0, -1);
   return { parsed: prepare + inner.parsed, unparsed: prepare + inner.unparsed, malformed };
 }

@@ -10,6 +10,7 @@ const number = /^(?:\d+(?:e\d*)?|0x[\da-f]+|0b[01]+)$/;
 const accountStatement =
   /^(?:(?:create|alter|drop|rename) (?:user|role)|(?:grant|revoke) .*|set (?:password|default|role)|show grants)$/;
 const beforeAccount = /^(?:user|role|exists|to|from|for|on|grant|revoke|except|using|,)$/;
+const beforeName = /^(?:table|view|database|schema|exists|into|join|update)$/;
 /** The statements whose syntax has a place for a password. */
 const credentialStatement =
   /^(?:(?:create|alter) (?:user|server)|(?:grant|set|change|start|clone) .*)$/;
@@ -34,6 +35,8 @@ const quotes: Readonly<Record<SqlToken['kind'], string>> = {
 export class RedactedText {
   /** The number of characters so far. */
   length = 0;
+  /** A value in double quotes was left out. It is a name if the session has ANSI_QUOTES unseen. */
+  mayLackName = false;
   readonly #dialect: SqlDialect;
   readonly #parts: string[] = [];
   /** The first two keywords. */
@@ -71,7 +74,9 @@ export class RedactedText {
     const word = token.kind === 'word' || token.kind === 'mark' ? token.text : '';
     const gap = this.#tokens > 0 && start > this.#end ? ' ' : '';
     if (this.#tokens < 2) this.#head += this.#tokens === 0 ? word : ` ${word}`;
-    if (this.#isValue(token)) this.#addValue(gap);
+    const isValue = this.#isValue(token);
+    this.mayLackName ||= isValue && token.kind === 'either' && this.#credentialsAt === null;
+    if (isValue) this.#addValue(gap);
     else this.#push(gap + quoted(token, written.slice(0, tokenLengthMax), this.#dialect));
     if (word === '(' || word === ')') this.#bracket(word);
     if (this.#announcesCredentials(word)) this.#credentialsAt = this.#parts.length;
@@ -92,7 +97,9 @@ export class RedactedText {
     const isCredential = this.#credentialsAt !== null && beforeCredential.test(this.#before[0]);
     if (isCredential) return kind !== 'word' || text !== 'random';
     if (kind === 'word') return number.test(text) && !this.#isPublicNumber();
-    if (kind === 'name' || (kind === 'either' && this.#dialect.hasAnsiQuotes)) return false;
+    if (kind === 'name') return false;
+    if (kind === 'either' && (this.#dialect.hasAnsiQuotes || beforeName.test(this.#before[0])))
+      return false;
     return !this.#isAccount() && !this.#isSetting();
   }
 

@@ -22,7 +22,7 @@ export interface AuditedMachine {
   readonly login: Pick<LoginMachine, 'facts' | 'user'>;
   readonly prepared: Pick<PreparedStatements, 'textExecutedBy'>;
   dialect(): SqlDialect;
-  response(): Pick<ResponseStream, 'inTransaction' | 'preparedId'>;
+  response(): Pick<ResponseStream, 'heldBytes' | 'inTransaction' | 'isReleased' | 'preparedId'>;
   /** The server is answering a statement of the proxy's own. */
   isScripted(): boolean;
 }
@@ -59,7 +59,7 @@ export class SessionAudit {
 
   /** The events of the command under way, for the case that the node dies now. */
   get running(): readonly AuditEvent[] {
-    return this.#command?.eventsAfter(unknownEnding) ?? [];
+    return this.#eventsAfter(unknownEnding);
   }
 
   /** A login or a change of user has begun. */
@@ -190,13 +190,18 @@ export class SessionAudit {
     const sent = this.#sent;
     if (sent === null) this.#finish([]);
     else if (ending.outcome === 'refused') this.#finish([this.#wholeEvent(sent, ending)]);
-    else if (this.#command !== null) this.#finish(this.#command.eventsAfter(ending));
+    else if (this.#command !== null) this.#finish(this.#eventsAfter(ending));
     else if (sent.isQuiet || ending.error === cannotBePrepared) this.#finish([]);
     else {
       // The command is a prepare, or the server has only a part of it. Either way nothing has run.
       const event = this.#wholeEvent(sent, { ...ending, outcome: 'failed' });
       this.#finish(event.kind === 'change' || this.#recordsAll ? [event] : []);
     }
+  }
+
+  #eventsAfter(ending: AuditEnding): readonly AuditEvent[] {
+    const { heldBytes, isReleased } = this.#machine.response();
+    return this.#command?.eventsAfter(ending, isReleased && heldBytes === 0) ?? [];
   }
 
   #wholeEvent(sent: SentCommand, ending: AuditEnding): AuditEvent {
