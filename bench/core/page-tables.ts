@@ -58,13 +58,18 @@ const writers: Labels = {
   single: 'one MySQL, no replication',
 };
 /** The loads that the README shows. */
-const headlineLoads: readonly (readonly [label: string, ours: Series])[] = [
-  ['inserts', { contender: 'binraft', measure: insert, x: 1 }],
-  ['inserts', { contender: 'binraft', measure: insert, x: 16 }],
-  ['transactions', { contender: 'binraft', measure: readWrite, x: 16 }],
+const headlineLoads: readonly (readonly [label: string, ours: Series, peer: string])[] = [
+  ['inserts', { contender: 'binraft', measure: insert, x: 1 }, group],
+  ['inserts', { contender: 'binraft', measure: insert, x: 16 }, group],
   [
-    "transactions, at a follower's port of binraft",
+    'transactions of twenty statements',
+    { contender: 'binraft', measure: readWrite, x: 16 },
+    routed,
+  ],
+  [
+    "the same at a follower's port",
     { contender: 'binraft-forwarded', measure: readWrite, x: 16 },
+    routed,
   ],
 ];
 const mainRatios: readonly (readonly [test: string, profile: Profile, peer: string])[] = [
@@ -170,15 +175,12 @@ function slowedSpeeds(test: string): (samples: Samples) => Table {
 
 function headline(samples: Samples): Table {
   return {
-    headers: ['load', 'sessions', 'binraft', 'Group Replication', 'the same behind MySQL Router'],
-    rows: headlineLoads.map(([label, ours]) => {
-      const rates = [ours.contender, group, routed].map((contender) => {
-        const peak = medianText(samples, { ...ours, contender }, 'throughput');
-        const sustained = medianText(samples, { ...ours, contender }, 'sustained');
-        return peak === '-' ? peak : `${peak}/s (${sustained}/s)`;
-      });
-      return [label, String(ours.x), ...rates];
-    }),
+    headers: ['load', 'compared with', "binraft's throughput, divided by theirs (95% interval)"],
+    rows: headlineLoads.map(([label, ours, peer]) => [
+      `${label}, ${sessionsText(ours.x)}`,
+      writers[peer] ?? peer,
+      ratioText(samples, ours, peer),
+    ]),
   };
 }
 
