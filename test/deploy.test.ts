@@ -46,4 +46,6 @@ test('messages name the command in the form that fits the installation', () => {
   const installed = 'node_modules/binraft/dist/cli/own-command.js';
   expect(commandOf(`file:///usr/local/lib/${installed}`)).toBe('binraft');
   expect(commandOf(`file:///srv/app/${installed}`)).toBe('npx binraft');
+  for (const directory of ['/usr/lib/binraft/running/a1B2c3', '/opt/binraft-0.5.0-linux-amd64'])
+    expect(commandOf(`file://${directory}/dist/cli/own-command.js`)).toBe('binraft');
 });

@@ -48,3 +48,10 @@ test('the Node of the package is preferred to that of the machine', () => {
   expect(status).toBe(0);
   expect(stdout).toBe(`v24.21.0 runs ${directory.path}/app/dist/cli/main.js status\n`);
 });
+
+test('a package whose Node does not run on this host says so, and does not point to npm', () => {
+  writeFileSync(join(directory.path, 'app/THIRD-PARTY-LICENSES'), '');
+  const { status, stderr } = runWith({ bin: 'v18.19.0' });
+  expect(status).toBe(1);
+  expect(stderr).toMatch(/^binraft: the Node of this package does not run here\. .*glibc.*\n$/);
+});
