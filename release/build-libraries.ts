@@ -8,11 +8,13 @@ import {
   libraryName,
   librarySource,
 } from '../mysql-bridge/replication/server/process/client-address.ts';
-import { compilers } from './compilers.ts';
+import { architectures, compilerFor } from './architectures.ts';
 
 const checkout = dirname(import.meta.dirname);
 const packagedSource = join(checkout, 'dist', relative(checkout, librarySource));
 
 await copyFile(librarySource, packagedSource);
-for (const [architecture, compiler] of Object.entries(compilers))
-  await compileLibrary(compiler, join(dirname(packagedSource), libraryName(architecture)));
+for (const architecture of architectures) {
+  const library = join(dirname(packagedSource), libraryName(architecture.node));
+  await compileLibrary(compilerFor(architecture, 'cc'), library);
+}

@@ -53,3 +53,14 @@ export function versionMismatches(checkout: string, version: string): readonly s
       ([location, value]) => `${location} is ${value}; set it to ${version}, as in package.json`,
     );
 }
+
+/** A sentence for each build in `release/node` that is not the Node of the npm package. */
+export function nodeMismatches(checkout: string): readonly string[] {
+  const wanted = readLock(checkout).get('node_modules/node')?.version;
+  return [...readLock(join(checkout, 'release/node'))]
+    .filter(([path, { version }]) => path !== '' && version !== wanted)
+    .map(
+      ([path, { version }]) =>
+        `${packageNameOf(path)} is ${version} in release/node; set it to ${wanted} in its package.json, and run npm install --package-lock-only there`,
+    );
+}

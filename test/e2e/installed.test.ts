@@ -189,7 +189,10 @@ interface Installation {
 }
 
 async function installFile(): Promise<Installation> {
-  const { packageFile } = await buildRelease(join(scratch, 'release'));
+  const { packageFile } = await buildRelease(join(scratch, 'release'), {
+    formats: [],
+    architectures: [],
+  });
   const prefix = join(scratch, 'global');
   await runNpm(scratch, 'install', '--global', '--prefix', prefix, packageFile);
   return { program: join(prefix, 'bin/binraft'), directory: join(prefix, 'lib') };
