@@ -1,31 +1,22 @@
 # A node with its MySQL. In a checkout:
 #
-#   npm pack && docker build --tag binraft --file deploy/Dockerfile .
+#   npm run release -- --format archive --arch amd64 && docker build --tag binraft build/image
 #
 # It needs no root, and writes to its volume and to /tmp alone: run it with --read-only --tmpfs /tmp.
 
 # The patch release is named, so that building the image again never upgrades the data unasked.
 ARG MYSQL=8.4.11
 
-FROM node:24 AS program
-COPY binraft-*.tgz /package/
-# Without its install scripts, the package downloads no Node. The image gets the Node of this stage.
-RUN set -- /package/*.tgz \
- && { [ $# -eq 1 ] || { echo "The build context has several packages. Keep one of: $*" >&2; exit 1; }; } \
- && npm install --global --ignore-scripts --prefix /opt/binraft "$1"
-# The package may come from a machine without a compiler for this architecture.
-RUN cd /opt/binraft/lib/node_modules/binraft/dist/mysql-bridge/replication/server/process \
- && library="client-address-$(node --print process.arch).so" \
- && { [ -e "$library" ] || cc -O2 -shared -fPIC -nostdlib -o "$library" client-address.c; }
-
 # mysqlbinlog reads the transactions that a recovery saves. Only the images of MySQL 9 have it, inside MySQL Shell.
 FROM mysql:9.7 AS shell
 
 FROM mysql:${MYSQL}
 COPY --from=shell /usr/libexec/mysqlsh/mysqlbinlog /usr/bin/mysqlbinlog
-COPY --from=program /usr/local/bin/node /usr/local/bin/node
-COPY --from=program /opt/binraft /opt/binraft
-RUN ln -s /opt/binraft/bin/binraft /usr/local/bin/binraft \
+ARG TARGETARCH
+ADD binraft-*-linux-${TARGETARCH:-amd64}.tar.gz /opt/
+RUN set -- /opt/binraft-* \
+ && { [ $# -eq 1 ] && [ -d "$1" ] || { echo 'Build the context that `npm run release` writes.' >&2; exit 1; }; } \
+ && ln -s "$1" /opt/binraft && ln -s /opt/binraft/bin/binraft /usr/local/bin/binraft \
  && install --directory --mode 700 --owner 999 --group 999 /var/lib/binraft \
  && binraft --version && mysqlbinlog --version
 # This is the user mysql. Kubernetes needs a number to verify that it is not root.

@@ -1,6 +1,7 @@
 # Three nodes and a load balancer on one machine. In a checkout:
 #
-#   npm pack && docker compose --file deploy/compose.yaml up --build
+#   npm run release -- --format archive --arch amd64
+#   docker compose --file deploy/compose.yaml up --build
 #
 # Applications connect as `app` to 127.0.0.1:7101, or from another container to db:7101. Port 7102
 # is read-only. Both keep working while any one node is down. To see the password and the cluster:
@@ -35,7 +36,7 @@ services:
   # Writes the settings and secrets of the nodes into a new volume.
   files:
     <<: *node
-    build: { context: .., dockerfile: deploy/Dockerfile }
+    build: ../build/image
     entrypoint: [sh, -ec]
     command:
       - |
