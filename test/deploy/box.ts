@@ -1,8 +1,10 @@
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
-import { closeSync, cpSync, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { closeSync, cpSync, openSync, rmSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { packageVersion } from '../../node/version.ts';
+import type { PackageFormat } from '../../release/host-packages.ts';
 
 // Runs a test program in closed namespaces, where it may start Kubernetes, Docker or systemd.
 
@@ -15,28 +17,42 @@ export const boxHostname = 'binraft-box';
 export const boxPaths = {
   /** A root file system of Debian with systemd. */
   debianRoot: '/run/tools/root',
+  /** The same with a kernel, for a virtual machine. */
+  machineRoot: '/run/tools/machine',
   /** MySQL 8.4 and its clients. */
   mysql: '/run/tools/mysql',
   networkPlugins: '/run/tools/debian/usr/lib/cni',
-  /** The packed package, and the files of a checkout that `docker build` reads. */
-  buildContext: '/run/package/context',
-  /** The prefix of `npm install --global --ignore-scripts` of that package. */
+  /** The files of a checkout that `docker compose` reads. */
+  deploy: '/run/package/checkout/deploy',
+  /** What `npm run release` writes, for amd64. */
+  release: '/run/package/checkout/build',
+  /** The prefix of `npm install --global --ignore-scripts` of the npm package. */
   installed: '/run/package/installed',
   npmCache: '/run/package/npm',
 } as const;
 
+export interface BoxOptions {
+  /** The directory in `test-results/` for the box's /var/log. The default is the box's name. */
+  readonly results?: string;
+  /** The packages that the box needs. The default is the archive, from which the image is built. */
+  readonly formats?: readonly PackageFormat[];
+  readonly hasVirtualMachine?: boolean;
+}
+
 /**
- * Call this first. Outside a box, it installs the tools, packs binraft, runs the calling program
- * again in a new box, and exits with its status. In the box it returns at once. The box's /var/log
- * stays in `test-results/RESULTS`. Boxes with the same name share their images.
+ * Call this first. Outside a box, it installs the tools, builds a release, runs the calling program
+ * again in a new box, and exits with its status. In the box it returns at once. Boxes with the same
+ * name share their images.
  */
-export function enterBox(name: string, results: string = name): void {
+export function enterBox(name: string, options: BoxOptions = {}): void {
+  const { results = name, formats = ['archive'], hasVirtualMachine = false } = options;
   if (hostname() === boxHostname) return;
   if (process.getuid?.() !== 0) throw new Error('this test needs root, to create namespaces');
   const tools = join(homedir(), '.cache', 'binraft-test-deploy');
   const directory = join(tools, 'boxes', name);
-  execFileSync(join(import.meta.dirname, 'install.sh'), [tools], { stdio: 'inherit' });
-  pack(join(directory, 'package'));
+  const wanted = hasVirtualMachine ? [tools, '--virtual-machine'] : [tools];
+  execFileSync(join(import.meta.dirname, 'install.sh'), wanted, { stdio: 'inherit' });
+  pack(join(directory, 'package'), formats);
 
   const programs = ['debian/usr/bin', 'debian/usr/sbin', 'conda/bin'].map((at) => join(tools, at));
   const path = [dirname(process.execPath), ...programs, process.env['PATH']].join(':');
@@ -48,20 +64,19 @@ export function enterBox(name: string, results: string = name): void {
   process.exit(status ?? 1);
 }
 
-/** The installation also fills npm's cache, from which the image is built without a network. */
-function pack(directory: string): void {
+/** The installation also fills npm's cache, from which hosts install without a network. */
+function pack(directory: string, formats: readonly PackageFormat[]): void {
   process.stdout.write('Packing and installing binraft\n');
-  const [context, installed] = [join(directory, 'context'), join(directory, 'installed')];
-  for (const old of [context, installed]) rmSync(old, { recursive: true, force: true });
-  mkdirSync(context, { recursive: true });
+  const [copy, installed] = [join(directory, 'checkout'), join(directory, 'installed')];
+  for (const old of [copy, installed]) rmSync(old, { recursive: true, force: true });
+  cpSync(join(checkout, 'deploy'), join(copy, 'deploy'), { recursive: true });
   const npm = (...args: string[]): unknown =>
-    execFileSync('npm', [...args, '--loglevel=error'], { cwd: checkout });
-  npm('pack', '--pack-destination', context);
-  const packed = readdirSync(context).map((file) => join(context, file));
+    execFileSync('npm', ['--loglevel=error', ...args], { cwd: checkout });
+  const out = join(copy, 'build');
+  npm('run', 'release', '--', `--out=${out}`, '--arch=amd64', '--format', ...formats);
   const options = ['--ignore-scripts', '--prefer-offline', '--cache', join(directory, 'npm')];
-  npm('install', '--global', '--prefix', installed, ...options, ...packed);
-  for (const path of ['deploy', '.dockerignore'])
-    cpSync(join(checkout, path), join(context, path), { recursive: true });
+  const packed = join(out, `binraft-${packageVersion}.tgz`);
+  npm('install', '--global', '--prefix', installed, ...options, packed);
 }
 
 /** Returns the standard output of a command. If it fails, the error has its standard error. */

@@ -16,7 +16,6 @@ import { buildStandIn, docker, pauseImage, startDocker } from './docker.ts';
 
 enterBox('compose');
 const host = '127.0.0.1';
-const directory = `${boxPaths.buildContext}/deploy`;
 await startDocker();
 await buildStandIn({
   tag: 'haproxy:lts',
@@ -49,7 +48,7 @@ try {
 }
 
 function compose(...args: readonly string[]): Promise<string> {
-  return run(['docker-compose', `--project-directory=${directory}`, ...args]);
+  return run(['docker-compose', `--project-directory=${boxPaths.deploy}`, ...args]);
 }
 
 async function status(): Promise<PrintedStatus> {

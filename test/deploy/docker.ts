@@ -1,9 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { eventually } from '../support/eventually.ts';
-import { boxPaths, checkout, run, startDaemon } from './box.ts';
+import { boxPaths, run, startDaemon } from './box.ts';
 
 // Builds deploy/Dockerfile, unchanged, in a box. A box reaches no registry, so the base images are
 // stand-ins made from Debian. They are kept between runs.
@@ -50,21 +49,6 @@ const mysqlImages: readonly StandIn[] = [
   },
 ];
 
-async function nodeImage(): Promise<StandIn> {
-  const npm = join(realpathSync(await run(['which', 'npm'])), '../..');
-  const lock = readFileSync(join(checkout, 'package-lock.json'), 'utf8');
-  return {
-    tag: 'node:24',
-    from: pauseImage,
-    inputs: { node: process.execPath, npm, cache: boxPaths.npmCache },
-    script: `# The cache holds the dependencies of the lock file ${digestOf(lock)}.
-      cp /in/node /usr/local/bin; cp -r /in/npm /usr/local/lib
-      ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm
-      mkdir /root/.npm; cp -r /in/cache/_cacache /root/.npm`,
-    instruction: 'ENV npm_config_offline=true',
-  };
-}
-
 /** Starts dockerd without containers or volumes, and builds the image `binraft`. */
 export async function startDocker(options: readonly string[] = []): Promise<ChildProcess> {
   process.stdout.write('Building the image\n');
@@ -80,10 +64,9 @@ export async function startDocker(options: readonly string[] = []): Promise<Chil
     const command = 'CMD ["/tini-static", "sleep", "infinity"]';
     await run(['bash', '-o', 'pipefail', '-c', script, boxPaths.debianRoot, command, pauseImage]);
   }
-  for (const image of [...mysqlImages, await nodeImage()]) await buildStandIn(image);
-  const { buildContext } = boxPaths;
-  const file = `--file=${buildContext}/deploy/Dockerfile`;
-  const output = await docker('build', '--network=none', '--tag=binraft', file, buildContext);
+  for (const image of mysqlImages) await buildStandIn(image);
+  const context = `${boxPaths.release}/image`;
+  const output = await docker('build', '--network=none', '--tag=binraft', context);
   writeFileSync('/var/log/docker-build.log', output);
   await docker('system', 'prune', '--force', '--volumes');
   return daemon;

@@ -1,7 +1,7 @@
 #!/bin/bash
-# Usage: install.sh CACHE
+# Usage: install.sh CACHE [--virtual-machine]
 # Installs Kubernetes, Docker, MySQL 8.4 and a Debian root file system in CACHE, unless they are
-# there already. Needs Debian 12, root and micromamba.
+# there already. The option adds QEMU and a root with a kernel. Needs Debian 12, root and micromamba.
 set -euo pipefail
 cache=$1
 
@@ -39,7 +39,8 @@ mkdir -p "$cache"
 exec 9> "$cache/install.lock"
 flock 9
 
-packages=(debootstrap iproute2 iptables libdevmapper1.02.1 nftables openssl systemd-container tini)
+packages=(debootstrap iproute2 iptables libdevmapper1.02.1 nftables openssl rpm systemd-container tini)
+[ $# = 1 ] || packages+=(e2fsprogs qemu-system-x86 swtpm)
 if ! dpkg --status "${packages[@]}" > /dev/null 2>&1; then
   apt-get -qq update
   DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=600 install --no-install-recommends \
@@ -51,4 +52,6 @@ cached conda from_conda kubernetes-{server,node,client}=1.34.3 etcd=3.4.16 cored
   kubernetes-helm=3.19.0 docker-compose minio-server
 cached mysql from_conda mysql-server=8.4.0 mysql-client=8.4.0
 cached root debian_root systemd,dbus,sudo,procps,iproute2,tzdata,haproxy,libaio1,libnuma1,libncurses6,\
-openssl,xz-utils,prometheus,prometheus-alertmanager
+openssl,xz-utils,prometheus,prometheus-alertmanager,rpm
+[ $# = 1 ] || cached machine debian_root systemd-sysv,dbus,udev,sudo,e2fsprogs,linux-image-cloud-amd64,\
+cryptsetup-bin,tpm2-tools

@@ -3,11 +3,12 @@ import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { quoteForShell } from '../../base/shell-quote.ts';
+import { packageVersion } from '../../node/version.ts';
 import { codeBlock } from '../support/code-block.ts';
 import { eventually } from '../support/eventually.ts';
 import { boxPaths, run, startDaemon } from './box.ts';
 
-/** A host in a box that boots systemd, and has Node, npm and MySQL in /usr/local. */
+/** A host in a box that boots systemd, and may have Node, npm and MySQL in /usr/local. */
 export class SystemdHost {
   readonly name: string;
   readonly address: string;
@@ -18,16 +19,16 @@ export class SystemdHost {
     this.address = address;
   }
 
-  /** The host sees the directory `shared` as /srv. */
-  async boot(shared: string, { hasMysql = true } = {}): Promise<void> {
+  /** The host sees the directory `shared` as /srv. A bare host has nothing in /usr/local. */
+  async boot(shared: string, { isBare = false } = {}): Promise<void> {
     const npm = join(realpathSync(await run(['which', 'npm'])), '../..');
-    const mounts = [
+    const programs = [
       `${npm}:/usr/local/lib/npm`,
       `${boxPaths.npmCache}:/var/cache/npm`,
       `${process.execPath}:/usr/local/bin/node`,
-      ...(hasMysql ? [`${boxPaths.mysql}:/usr/local/mysql`] : []),
-      `${shared}:/srv`,
+      `${boxPaths.mysql}:/usr/local/mysql`,
     ];
+    const mounts = [...(isBare ? [] : programs), `${shared}:/srv`];
     const command = [
       ...['unshare', '--mount', '--propagation=slave', join(import.meta.dirname, 'boot-host.sh')],
       ...[this.name, this.address, boxPaths.debianRoot],
@@ -49,24 +50,24 @@ export class SystemdHost {
     return this.shell(`cd /var/lib/binraft; sudo -u binraft -H sh -ec ${quoteForShell(script)}`);
   }
 
-  /** A box has no registry, so npm gets a filled cache. */
-  async installNpm(): Promise<void> {
+  /** Runs the block of a page of the manual that has this text, as root in /srv. */
+  follow(page: string, text: string): Promise<string> {
+    return this.shell(`cd /srv\n${codeBlock(`operating/${page}`, text)}`);
+  }
+
+  /** Installs an npm package from /srv. A box has no registry, so npm gets a filled cache. */
+  async installWithNpm(version: string): Promise<void> {
+    const install = codeBlock('operating/install.md', 'npm install');
     await this.shell(`
       ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm
       cp -r /var/cache/npm /root/.npm
-      printf 'offline=true\\nignore-scripts=true\\n' > /root/.npmrc`);
-  }
-
-  /** Installs a package from /srv, and creates the node's user. */
-  async install(version: string): Promise<void> {
-    await this.installNpm();
-    await this.shell(`
-      sudo npm install --global --prefix /usr/local /srv/binraft-${version}.tgz
-      useradd --system --home-dir /var/lib/binraft --create-home binraft`);
+      printf 'offline=true\\nignore-scripts=true\\n' > /root/.npmrc
+      cd /srv
+      ${install.replace(packageVersion, version)}`);
   }
 
   async enableUnit(): Promise<void> {
-    await this.shell(codeBlock('operating/service.md', 'systemctl enable'));
+    await this.follow('service.md', 'systemctl enable');
   }
 
   journal(): Promise<string> {

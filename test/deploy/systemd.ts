@@ -3,6 +3,7 @@ import { createSocket } from 'node:dgram';
 import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../../base/errors.ts';
 import manifest from '../../package.json' with { type: 'json' };
+import { packageFormats } from '../../release/host-packages.ts';
 import { eventually } from '../support/eventually.ts';
 import { boxAddress, boxPaths, enterBox, run } from './box.ts';
 import {
@@ -13,18 +14,26 @@ import {
   untilHealthy,
   untilServed,
 } from './checks.ts';
+import {
+  changeToArchive,
+  changeToDeb,
+  changeToRpm,
+  purgeDeb,
+  removeRpm,
+} from './package-changes.ts';
 import { SystemdHost } from './systemd-host.ts';
 
 // Runs deploy/binraft.service, unchanged, on three hosts that boot systemd and know each other by
-// name. `node test/deploy/systemd.ts`, as root.
+// name. They begin with the npm package, and change over to the others.
+// `node test/deploy/systemd.ts`, as root.
 
-enterBox('systemd');
+enterBox('systemd', { formats: packageFormats });
 const files = '/run/files';
 const configFile = '/var/lib/binraft/node.yaml';
 const hosts = nodeIds.map((id, at) => new SystemdHost(id, `10.244.0.${11 + at}`));
 for (const { address, name } of hosts) appendFileSync('/etc/hosts', `${address} ${name}\n`);
 await run([`${boxPaths.installed}/bin/binraft`, 'init', '--into', files, ...nodeIds]);
-cpSync(boxPaths.buildContext, files, { recursive: true });
+cpSync(boxPaths.release, files, { recursive: true });
 const password = readFileSync(`${files}/n1/app.password`, 'utf8').trim();
 
 try {
@@ -39,6 +48,11 @@ try {
     await step('a wrong node.yaml fails the unit, and a late address does not', misconfigure);
     await step('a switchover works while DNS is silent, and status names DNS', silenceDns);
     for (const host of hosts) await step(`${host.name} crashes and boots`, () => crash(host));
+    await step('n1 changes over to the .deb', () => changePackage(changeToDeb, 'n1'));
+    await step('n2 changes over to the .rpm', () => changePackage(changeToRpm, 'n2'));
+    await step('n3 changes over to the archive', () => changePackage(changeToArchive, 'n3'));
+    await step('the .deb is purged, and keeps the data', () => changePackage(purgeDeb, 'n1'));
+    await step('the .rpm is removed, and keeps the data', () => changePackage(removeRpm, 'n2'));
   });
 } finally {
   for (const host of hosts)
@@ -61,7 +75,7 @@ async function healthy(): Promise<Readonly<Record<'primary' | 'replica', Systemd
 /** The start must return although the later hosts are not running yet. */
 async function install(host: SystemdHost): Promise<void> {
   await host.boot(files);
-  await host.install(manifest.version);
+  await host.installWithNpm(manifest.version);
   await host.shell(`
     install --owner binraft --mode 600 /srv/${host.name}/* /var/lib/binraft
     sed -i 's/^mysql:$/&\\n  logToStdout: true/' ${configFile}`);
@@ -152,5 +166,13 @@ async function crash(host: SystemdHost): Promise<void> {
   await host.crash();
   await untilServed(hostWhere((name) => name !== host.name).address, password);
   await host.boot(files);
+  await healthy();
+}
+
+async function changePackage(
+  change: (host: SystemdHost) => Promise<void>,
+  id: string,
+): Promise<void> {
+  await change(hostWhere((name) => name === id));
   await healthy();
 }

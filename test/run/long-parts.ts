@@ -40,6 +40,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   systemd: ['node', 'test/deploy/systemd.ts'],
   manual: ['node', 'test/deploy/manual/run.ts'],
   'production-page': ['node', 'test/deploy/manual/production.ts'],
+  'encrypted-volume': ['node', 'test/deploy/manual/encrypted-volume.ts'],
   'two-sites': ['node', 'test/deploy/sites.ts'],
   alerts: script('test:alerts'),
   'kubernetes-faults': ['node', 'test/deploy/kubernetes/run.ts', 'faults'],

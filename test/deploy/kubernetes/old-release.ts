@@ -17,8 +17,8 @@ export async function buildOldImage(): Promise<string> {
   const recipe = `FROM binraft
     USER 0
     COPY . /opt/old
-    RUN ln -s /opt/binraft/lib/node_modules/binraft/node_modules /opt/old && rm /usr/local/bin/binraft \\
-     && printf '#!/bin/sh\\nexec node /opt/old/cli/main.ts "$@"\\n' > /usr/local/bin/binraft \\
+    RUN ln -s /opt/binraft/node_modules /opt/old && rm /usr/local/bin/binraft \\
+     && printf '#!/bin/sh\\nexec /opt/old/node_modules/node/bin/node /opt/old/cli/main.ts "$@"\\n' > /usr/local/bin/binraft \\
      && chmod +x /usr/local/bin/binraft
     USER 999:999`;
   writeFileSync(`${directory}/Dockerfile`, recipe);

@@ -9,12 +9,14 @@ import { boxPaths, enterBox, run } from '../box.ts';
 import { step, untilHealthy } from '../checks.ts';
 import { startMinio } from '../minio.ts';
 import { SystemdHost } from '../systemd-host.ts';
+import { upgradeUnderLoad } from './package-upgrade.ts';
 
 // Runs every code block of docs/operating/production.md in order, and fills in only its
-// placeholders. A box has no network, so Debian's packages are on the hosts already.
+// placeholders. A box has no network, so Debian's packages are on the hosts already. Its hosts
+// have no disks, so `encrypted-volume.ts` runs that step. The cluster is then upgraded under load.
 // `node test/deploy/manual/production.ts`, as root.
 
-enterBox('manual', 'production-page');
+enterBox('manual', { results: 'production-page', formats: ['deb'] });
 const files = '/var/lib/files';
 const otherSite = '10.0.0.100';
 const n1 = new SystemdHost('n1', '10.0.0.1');
@@ -42,15 +44,17 @@ let applicationQuery = '';
 
 try {
   await step('the hosts boot', boot);
-  await step('1. Install', () => onEachNode(nextBlock('useradd')));
-  await step('2. Create the cluster', createCluster);
-  await step('3. Configure TLS and the backup', configure);
-  await step('4. Start the nodes', start);
-  await step('5. Restore the backup', restore);
-  await step('6. Connect the applications', connect);
-  await step('7. Set up alerts', setUpAlerts);
-  await step('8. Rehearse a failure', rehearse);
+  await step('1. Install', () => onEachNode(nextBlock('.deb')));
+  nextBlock('luksFormat');
+  await step('3. Create the cluster', createCluster);
+  await step('4. Configure TLS and the backup', configure);
+  await step('5. Start the nodes', start);
+  await step('6. Restore the backup', restore);
+  await step('7. Connect the applications', connect);
+  await step('8. Set up alerts', setUpAlerts);
+  await step('9. Rehearse a failure', rehearse);
   assert.deepEqual(blocks, []);
+  await upgradeUnderLoad(nodes, files);
 } finally {
   for (const host of [...nodes, application])
     writeFileSync(
@@ -93,13 +97,9 @@ async function whileWaiting(
 }
 
 async function boot(): Promise<void> {
-  cpSync(boxPaths.buildContext, files, { recursive: true });
+  cpSync(boxPaths.release, files, { recursive: true });
   await run(['tar', '-cf', `${files}/mysql-8.4.0.tar`, '-C', boxPaths.mysql, '.']);
-  for (const host of nodes) {
-    await host.boot(files, { hasMysql: false });
-    await host.installNpm();
-  }
-  await application.boot(files, { hasMysql: false });
+  for (const host of [...nodes, application]) await host.boot(files, { isBare: true });
   await application.shell('systemctl unmask haproxy prometheus prometheus-alertmanager');
 }
 
@@ -142,6 +142,8 @@ async function connect(): Promise<void> {
 }
 
 async function setUpAlerts(): Promise<void> {
+  const rules = await n1.shell('cat /usr/lib/binraft/program/deploy/prometheus-alerts.yaml');
+  writeFileSync(`${files}/prometheus-alerts.yaml`, rules);
   await runOn(application, nextBlock('restart prometheus'));
   const query = nextBlock('promtool');
   const areListed = async () => (await runOn(application, query)).split('\n').length === 3 || null;

@@ -16,7 +16,7 @@ import { createShop, sql, untilEventsRun, useServer } from './shop.ts';
 // blocks of those pages. The hosts run the shipped systemd unit, and the cluster has a compacted
 // log and scheduled events. `node test/deploy/manual/run.ts`, as root.
 
-enterBox('manual');
+enterBox('manual', { formats: ['deb'] });
 const files = '/var/lib/files';
 const n1 = new SystemdHost('n1', '10.244.0.11');
 const n2 = new SystemdHost('n2', '10.244.0.12');
@@ -58,11 +58,11 @@ async function setUp(): Promise<void> {
     node cli/main.ts init --into ${files} ${nodeIds.join(' ')}
     npm pack --loglevel=error --pack-destination ${files}`;
   await run(['sh', '-ec', packRelease, checkout]);
-  cpSync(boxPaths.buildContext, files, { recursive: true });
+  cpSync(boxPaths.release, files, { recursive: true });
   const start = async (host: SystemdHost): Promise<void> => {
     appendFileSync(`${files}/${host.name}/node.yaml`, 'snapshots:\n  everyLogMiB: 2\n');
     await host.boot(files);
-    await host.install(lastRelease.version);
+    await host.installWithNpm(lastRelease.version);
     await host.shell(`install --owner binraft --mode 600 /srv/${host.name}/* /var/lib/binraft`);
     await host.enableUnit();
   };
@@ -129,7 +129,7 @@ async function stage(): Promise<void> {
 async function replace(): Promise<void> {
   await n1.crash();
   await n4.boot(files);
-  await n4.install(manifest.version);
+  await n4.follow('install.md', 'apt-get install');
   await untilEventsRun('cluster');
   const join = async (): Promise<void> => {
     const read = (): Promise<string> => n2.asNodeUser('grep "^ *binraft join" invitation');
