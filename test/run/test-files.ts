@@ -27,6 +27,7 @@ export const toolFiles: readonly string[] = [
 /** These are slow, and few changes can break them. They are part of `test:long`. */
 export const longTierFiles: readonly string[] = [
   'test/e2e/faults-interrupted.test.ts',
+  'test/e2e/host-packages.test.ts',
   'test/e2e/installed.test.ts',
   'test/e2e/mysql-upgrade.test.ts',
   'test/e2e/oracle.test.ts',
@@ -47,6 +48,7 @@ export const impatientFiles: readonly string[] = [
 /** The e2e files that take two minutes or more on one core, the longest first. */
 const longest: readonly string[] = [
   'installed',
+  'host-packages',
   'upgrade-0.1.0b',
   'mysql-upgrade',
   'released-upgrade',

@@ -128,10 +128,11 @@ export class LoneNodes implements AsyncDisposable {
     writeFileSync(path, stringify(joined(settings, parse(readFileSync(path, 'utf8')))));
   }
 
-  /** `program` is the `main.ts` of another release, if not of this one. */
-  start(id: string, program: string = main): void {
+  /** `program` is the `main.ts` of another release. `runtime` is the command of another Node. */
+  start(id: string, program: string = main, runtime: readonly string[] = [process.execPath]): void {
+    const [command = '', ...args] = [...runtime, program];
     const config = join(this.directoryOf(id), 'node.yaml');
-    const child = spawn(process.execPath, [program, 'node', '--config', config], {
+    const child = spawn(command, [...args, 'node', '--config', config], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, ...patientDeadlines },
     });
