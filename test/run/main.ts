@@ -6,14 +6,15 @@ import { chooseMysql } from './other-mysql.ts';
 import { PassedParts } from './passed-parts.ts';
 import { runTestPlan } from './run-plan.ts';
 import { summaryText } from './summary.ts';
-import { nameOf, type Part, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
+import { gate, nameOf, type Part, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
 
-// `npm test`, `npm run test:full` and `npm run test:long`. The first argument names the script.
+// `npm test`, `test:full`, `test:long` and `test:gate`. The first argument names the script.
 
+const scripts: Readonly<Record<string, readonly Part[]>> = { ...tiers, 'test:gate': gate };
 const [script = '', ...args] = process.argv.slice(2);
 const command = tierCommand(`npm run ${script} --`).parse(args, { from: 'user' });
 const options = command.opts<RunOptions>();
-const chosen = selectParts(tiers[script] ?? command.error(`error: there is no tier '${script}'`));
+const chosen = selectParts(scripts[script] ?? command.error(`error: there is no tier '${script}'`));
 const directory = resolve('test-results');
 const mysql = options.mysql ?? (process.env['BINRAFT_MYSQLD'] || 'default');
 const passed = new PassedParts(join(directory, 'passed', encodeURIComponent(`${script}-${mysql}`)));

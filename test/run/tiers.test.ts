@@ -1,9 +1,9 @@
 import { globSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { toolFiles } from './test-files.ts';
-import { nameOf, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
+import { gate, nameOf, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
 
-const { 'test:full': full = [] } = tiers;
+const full = tiers['test:full'];
 
 test('every file with servers or tools runs in exactly one tier', () => {
   const files = stagesOf(Object.values(tiers).flat())
@@ -13,6 +13,20 @@ test('every file with servers or tools runs in exactly one tier', () => {
 
   const present = globSync(['test/{e2e,integration}/**/*.test.ts', ...toolFiles]);
   expect(files.sort()).toEqual(present.sort());
+});
+
+test('the release gate runs the quick tests first, then all of test:full, then its long parts', () => {
+  const stages = stagesOf(gate);
+
+  expect(stages.map(({ name }) => name)).toEqual([
+    ...stagesOf(tiers.test).map(({ name }) => name),
+    ...stagesOf(full).map(({ name }) => name),
+    ...['seeds', 'production-page', 'faults', 'leader-kills', 'power-cuts', 'five-nodes'],
+    'bad-days',
+  ]);
+  expect(stages.find(({ hasFileParts }) => hasFileParts)?.command).toEqual({
+    vitest: [...full.filter((part) => typeof part === 'string'), 'test/e2e/installed.test.ts'],
+  });
 });
 
 test('the shards together run every part once', () => {

@@ -13,7 +13,7 @@ const olderMysqlSeries: readonly string[] = ['8.0', '8.4'];
 const nativeImports = ['--experimental.viteModuleRunner=false', '--experimental.nodeLoader=false'];
 
 /** The parts of each tier, by the name of its npm script. */
-export const tiers: Readonly<Record<string, readonly Part[]>> = {
+export const tiers: Readonly<Record<'test' | 'test:full' | 'test:long', readonly Part[]>> = {
   test: [
     {
       name: 'check',
@@ -53,6 +53,25 @@ export const tiers: Readonly<Record<string, readonly Part[]>> = {
   ],
 };
 
+/** Every release runs these parts of `test:long`, whatever has changed. */
+const longPartsOfGate: readonly string[] = [
+  'seeds',
+  'test/e2e/installed.test.ts',
+  'production-page',
+  'faults',
+  'leader-kills',
+  'power-cuts',
+  'five-nodes',
+  'bad-days',
+];
+
+/** The release gate, `npm run test:gate`. */
+export const gate: readonly Part[] = [
+  ...tiers.test,
+  ...tiers['test:full'],
+  ...longPartsOfGate.flatMap((name) => partsAbout(tiers['test:long'], name)),
+];
+
 export function nameOf(part: Part): string {
   return typeof part === 'string' ? part : part.name;
 }
@@ -67,10 +86,11 @@ export function partsOfShard(parts: readonly Part[], { number, count }: Shard): 
   return parts.filter((_, at) => at % count === number - 1);
 }
 
-/** Files share one stage, so that a large machine runs them side by side. */
+/** Files share one stage at the first one's place, so a large machine runs them side by side. */
 export function stagesOf(parts: readonly Part[]): readonly Stage[] {
   const files = parts.filter((part) => typeof part === 'string');
   const stages = parts.filter((part) => typeof part !== 'string');
   const servers = { name: 'servers', command: { vitest: files }, hasFileParts: true };
-  return files.length === 0 ? stages : [servers, ...stages];
+  const at = parts.findIndex((part) => typeof part === 'string');
+  return at === -1 ? stages : stages.toSpliced(at, 0, servers);
 }
