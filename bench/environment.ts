@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.ts';
-import type { MySqlInstallation } from '../mysql-bridge/replication/server/mysql-server.ts';
+import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
 import type { Sample } from './core/sample.ts';
 import type { Settings } from './core/settings.ts';
 import type { BenchPorts } from './ports.ts';

@@ -1,8 +1,8 @@
 import { open, readFile, rm } from 'node:fs/promises';
 import { availableParallelism, cpus, loadavg, release, totalmem } from 'node:os';
 import { join } from 'node:path';
-import type { MySqlInstallation } from '../mysql-bridge/replication/server/mysql-server.ts';
-import { runProgram } from '../mysql-bridge/replication/server/process/run-program.ts';
+import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
+import { runProgram } from '../mysql-bridge/server/process/run-program.ts';
 import { median } from './core/statistics.ts';
 import type { ToolName, Tools } from './tools.ts';
 

@@ -1,4 +1,4 @@
-import { localPorts } from '../tools/local/local-cluster.ts';
+import { localPorts } from '../cli/setup/local-cluster.ts';
 
 /** The ports of a benchmark. All are on loopback, and below the ephemeral range. */
 export interface BenchPorts {

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { Distribution } from '../base/distribution.ts';
-import { runClosedLoop } from '../tools/bench/closed-loop.ts';
+import { runClosedLoop } from '../cli/bench/closed-loop.ts';
 import { encodePut } from './etcd-wire.ts';
 import { PutClient } from './put-client.ts';
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
-import { SqlConnection } from '../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type { SqlRow } from '../mysql-bridge/replication/server/connection/sql-session.ts';
+import { SqlConnection } from '../mysql-bridge/server/connection/sql-connection.ts';
+import type { SqlRow } from '../mysql-bridge/server/connection/sql-session.ts';
 
 /** A server, or a proxy in front of one, as a client reaches it. */
 export interface SqlEndpoint {

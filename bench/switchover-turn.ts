@@ -1,6 +1,6 @@
 import { distributionOf } from '../base/distribution.ts';
 import { unlessAborted } from '../base/unless-aborted.ts';
-import { reachedOf } from '../cluster/status/node-status.ts';
+import { reachedOf } from '../node/cluster/status/node-status.ts';
 import type { BinraftCluster } from '../test/support/binraft-cluster.ts';
 import { eventually } from '../test/support/eventually.ts';
 import { allNodesBack, strikeLeader } from '../test/support/strike-leader.ts';

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { failureOf, runProgram } from '../mysql-bridge/replication/server/process/run-program.ts';
+import { failureOf, runProgram } from '../mysql-bridge/server/process/run-program.ts';
 import { parseSysbench, type SysbenchReport } from './core/sysbench-report.ts';
 import type { Turn } from './environment.ts';
 import { BenchError } from './errors.ts';

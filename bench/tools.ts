@@ -2,14 +2,14 @@ import { existsSync } from 'node:fs';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../base/errors.ts';
-import { type HostSystem, programsOnPath } from '../mysql-bridge/replication/server/machine.ts';
-import { runProgram } from '../mysql-bridge/replication/server/process/run-program.ts';
-import { treeLauncher } from '../tools/install/mysql-tree.ts';
+import { treeLauncher } from '../cli/find-mysql/mysql-tree.ts';
 import {
   fetchOnce,
   type PackageFetch,
   type PackageFetchOptions,
-} from '../tools/install/package-fetch.ts';
+} from '../cli/find-mysql/package-fetch.ts';
+import { type HostSystem, programsOnPath } from '../mysql-bridge/server/machine.ts';
+import { runProgram } from '../mysql-bridge/server/process/run-program.ts';
 import { BenchError } from './errors.ts';
 
 /** Programs the benchmark runs besides MySQL. */

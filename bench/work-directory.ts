@@ -1,6 +1,6 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isInMemory } from '../tools/bench/memory-disk.ts';
+import { isInMemory } from '../cli/bench/memory-disk.ts';
 import { BenchError } from './errors.ts';
 
 const prefix = 'run-';

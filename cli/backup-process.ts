@@ -5,11 +5,11 @@ import type { NodeConfig } from '../node/config/config-schema.ts';
 import { environment } from '../node/config/environment.ts';
 import { adminAddressOf } from '../node/config/own-node.ts';
 import { tuneHeapForCopying } from '../node/heap-growth.ts';
-import { openStore } from '../tools/backup/open-store.ts';
-import { runBackup } from '../tools/backup/run-backup.ts';
-import { Parent } from '../tools/node-process/parent.ts';
-import { proverOf } from './backup-arguments.ts';
-import { untilStopped } from './until-stopped.ts';
+import { runBackup } from './backup/run-backup.ts';
+import { openStore } from './client/open-store.ts';
+import { proverOf } from './commands/options/backup-arguments.ts';
+import { Parent } from './node/parent.ts';
+import { untilStopped } from './shell/until-stopped.ts';
 
 // The program that a node runs for the `backup` setting of its node.yaml: `binraft backup --follow`
 // with the cluster secret. It is a process of its own so that compressing, encrypting and

@@ -5,11 +5,11 @@ import { SystemClock } from '../base/clock.ts';
 import { checkDeadlineScale } from '../base/deadline.ts';
 import { enlargeThreadPool } from '../node/config/environment.ts';
 import { packageVersion } from '../node/version.ts';
-import type { CommandShell } from './command-shell.ts';
-import { loadCommands } from './commands.ts';
+import { loadCommands } from './command-list.ts';
 import { arrangeHelp } from './help.ts';
-import { reportError } from './report-error.ts';
-import { standardError, standardOutput as terminal } from './standard-streams.ts';
+import type { CommandShell } from './shell/command-shell.ts';
+import { reportError } from './shell/report-error.ts';
+import { standardError, standardOutput as terminal } from './shell/standard-streams.ts';
 
 const lingerMs = 1000;
 const commandsWithPublicReports: readonly string[] = ['check-history', 'fault-test'];

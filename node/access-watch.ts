@@ -1,5 +1,3 @@
-import type { PeerAccess } from '../admin/client/peer-request.ts';
-import { type AccessReport, requestAccess } from '../admin/consumer-routes.ts';
 import { assert } from '../base/assert.ts';
 import { backgroundTasks } from '../base/background-tasks.ts';
 import type { Clock } from '../base/clock.ts';
@@ -7,14 +5,16 @@ import { type CheckReporting, RepeatedCheck } from '../base/failing-checks.ts';
 import { endOnAssertion } from '../base/fatal.ts';
 import type { Logger } from '../base/logger.ts';
 import { schedule } from '../base/scheduler.ts';
-import type { ClusterWatch } from '../cluster/cluster-watch.ts';
-import { type ClusterStatus, reachedOf } from '../cluster/status/node-status.ts';
 import type {
   ConsumerAccess,
   ConsumerIdentity,
-} from '../mysql-bridge/replication/consumers/consumer-access.ts';
-import { ConsumerList } from '../mysql-bridge/replication/consumers/consumer-list.ts';
+} from '../mysql-bridge/consumers/consumer-access.ts';
+import { ConsumerList } from '../mysql-bridge/consumers/consumer-list.ts';
 import type { Raft } from '../raft/raft-api.ts';
+import type { PeerAccess } from './admin/client/peer-request.ts';
+import { type AccessReport, requestAccess } from './admin/consumer-routes.ts';
+import type { ClusterWatch } from './cluster/cluster-watch.ts';
+import { type ClusterStatus, reachedOf } from './cluster/status/node-status.ts';
 import type { AccountFiles, NamedAccounts } from './config/account-files.ts';
 import type { MemberConfig } from './config/config-schema.ts';
 import type { FlagFile } from './directory/flag-file.ts';

@@ -1,8 +1,8 @@
 import { codeOf, messageOf } from '../base/errors.ts';
-import type { MemberReport, MemberRequest } from '../cluster/member-change.ts';
 import { isWithoutState, type Membership } from '../raft/core/membership.ts';
 import { nodeId } from '../raft/core/types.ts';
 import type { MemberChange, Raft } from '../raft/index.ts';
+import type { MemberReport, MemberRequest } from './cluster/member-change.ts';
 import type { NodeConfig } from './config/config-schema.ts';
 
 type Settings = Pick<NodeConfig, 'members' | 'witnesses'>;

@@ -1,14 +1,14 @@
-import { waitingRole } from '../cluster/status/cluster-summary.ts';
-import {
-  type ClusterStatus,
-  type NodeStatus,
-  withoutRelays,
-} from '../cluster/status/node-status.ts';
-import type { OwnProblem } from '../cluster/status/problems.ts';
 import type { ProxyView } from '../proxy/index.ts';
 import { emptyMembership } from '../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../raft/core/types.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
+import { waitingRole } from './cluster/status/cluster-summary.ts';
+import {
+  type ClusterStatus,
+  type NodeStatus,
+  withoutRelays,
+} from './cluster/status/node-status.ts';
+import type { OwnProblem } from './cluster/status/problems.ts';
 import type { MemberConfig } from './config/config-schema.ts';
 import type { Lifetime } from './lifetime.ts';
 import { type ControlPlane, NodeShell, type ShellOptions } from './shell.ts';

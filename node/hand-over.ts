@@ -4,15 +4,15 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { poll } from '../base/poll.ts';
 import { withinDeadline } from '../base/within-deadline.ts';
-import type { HandOverCause } from '../cluster/drain.ts';
+import { takeOverMsMax } from '../mysql-bridge/replication/flow/backlog-limits.ts';
+import { writableTerm } from '../mysql-bridge/replication/role/core/role-machine.ts';
+import type { HandOverCause } from './cluster/drain.ts';
 import {
   type AwaitedSuccessor,
   awaitedSuccessor,
   chooseSuccessor,
-} from '../cluster/status/successor.ts';
-import { requestWarmUpMs } from '../cluster/warm-up.ts';
-import { takeOverMsMax } from '../mysql-bridge/replication/flow/backlog-limits.ts';
-import { writableTerm } from '../mysql-bridge/replication/role/core/role-machine.ts';
+} from './cluster/status/successor.ts';
+import { requestWarmUpMs } from './cluster/warm-up.ts';
 import type { NodeParts } from './parts.ts';
 
 /** How long a primary that is stopping waits for its last statements to be verified. */

@@ -1,9 +1,6 @@
 import type { Logger } from '../base/logger.ts';
-import type { StopObserver } from '../cluster/successor-wait.ts';
-import type {
-  MySqlServer,
-  ServerActivity,
-} from '../mysql-bridge/replication/server/mysql-server.ts';
+import type { MySqlServer, ServerActivity } from '../mysql-bridge/server/mysql-server.ts';
+import type { StopObserver } from './cluster/successor-wait.ts';
 
 export interface StopOptions {
   /** Do not hand over or drain first: the whole cluster stops, or this node has failed. */

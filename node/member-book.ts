@@ -1,11 +1,11 @@
 import { messageOf } from '../base/errors.ts';
 import type { ReadFile } from '../base/file-reader.ts';
 import type { Logger } from '../base/logger.ts';
-import type { NodeStatus } from '../cluster/status/node-status.ts';
 import type { MemberAddress } from '../raft/core/membership.ts';
 import { allMembers, isWithoutState, memberOf } from '../raft/core/membership.ts';
 import { nodeId } from '../raft/core/types.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
+import type { NodeStatus } from './cluster/status/node-status.ts';
 import type { MemberConfig, NodeConfig } from './config/config-schema.ts';
 import type { NodeRaft, NodeTransport, World } from './world.ts';
 

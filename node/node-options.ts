@@ -1,12 +1,12 @@
-import type { RetireOptions } from '../admin/retire-route.ts';
 import type { Logger } from '../base/logger.ts';
-import type { BootstrapGateOptions } from '../cluster/declared/bootstrap-gate.ts';
-import type { EventTimeline } from '../cluster/timeline/timeline.ts';
 import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
 import type { TransactionLedger } from '../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
-import type { MySqlInstallation } from '../mysql-bridge/replication/server/mysql-server.ts';
+import type { MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
+import type { RetireOptions } from './admin/retire-route.ts';
 import type { AuditLog } from './audit/audit-log.ts';
+import type { BootstrapGateOptions } from './cluster/declared/bootstrap-gate.ts';
+import type { EventTimeline } from './cluster/timeline/timeline.ts';
 import type { NodeConfig } from './config/config-schema.ts';
 import type { World } from './world.ts';
 

@@ -1,5 +1,5 @@
-import { RankWatch } from '../cluster/rank-watch.ts';
-import { warmUpMs } from '../cluster/warm-up.ts';
+import { RankWatch } from './cluster/rank-watch.ts';
+import { warmUpMs } from './cluster/warm-up.ts';
 import { handOver, successorToAwait } from './hand-over.ts';
 import type { Certificates } from './identity/own-certificates.ts';
 import type { PrimaryService } from './kubernetes/primary-service.ts';

@@ -1,30 +1,30 @@
 import { randomBytes } from 'node:crypto';
-import type { ConsumerHost } from '../admin/consumer-routes.ts';
 import { RepeatedCheck } from '../base/failing-checks.ts';
 import { directoryFormats } from '../base/new-formats.ts';
-import type { LocalMember, TransferReport } from '../cluster/local-member.ts';
-import { otherServers } from '../cluster/other-servers.ts';
-import { PromotionCheck } from '../cluster/promotion-check.ts';
-import { StatementWatch } from '../cluster/statement-watch.ts';
-import type { NodeStatus } from '../cluster/status/node-status.ts';
-import type { ZoneLag } from '../cluster/zones/zone-lag.ts';
 import { PausableFeed } from '../mysql-bridge/consistency/compare/pausable-feed.ts';
 import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
-import type { ConsumerLogins } from '../mysql-bridge/replication/consumers/consumer-logins.ts';
+import type { ConsumerLogins } from '../mysql-bridge/consumers/consumer-logins.ts';
 import { CommitFinder } from '../mysql-bridge/replication/ledger/commit-finder.ts';
 import { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../mysql-bridge/replication/role/core/role-servers.ts';
 import { Freshness } from '../mysql-bridge/replication/role/freshness.ts';
-import { SqlConnection } from '../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { SqlConnection } from '../mysql-bridge/server/connection/sql-connection.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
-} from '../mysql-bridge/replication/server/mysql-server.ts';
-import { newAddressKey } from '../mysql-bridge/replication/server/process/client-address.ts';
-import { LimitsManager } from '../mysql-bridge/replication/settings/limits-manager.ts';
+} from '../mysql-bridge/server/mysql-server.ts';
+import { newAddressKey } from '../mysql-bridge/server/process/client-address.ts';
+import { LimitsManager } from '../mysql-bridge/server-state/settings/limits-manager.ts';
 import type { NodeProxy } from '../proxy/index.ts';
+import type { ConsumerHost } from './admin/consumer-routes.ts';
 import { changeMembers } from './change-members.ts';
+import type { LocalMember, TransferReport } from './cluster/local-member.ts';
+import { otherServers } from './cluster/other-servers.ts';
+import { PromotionCheck } from './cluster/promotion-check.ts';
+import { StatementWatch } from './cluster/statement-watch.ts';
+import type { NodeStatus } from './cluster/status/node-status.ts';
+import type { ZoneLag } from './cluster/zones/zone-lag.ts';
 import { derivePassword, deriveServerId, deriveUuid } from './identity/secrets.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { ControlPlane, NodeShell, ProxyBackend } from './shell.ts';

@@ -1,14 +1,14 @@
 import { lookup } from 'node:dns/promises';
 import { z } from 'zod';
-import type { PeerAccess } from '../admin/client/peer-request.ts';
-import { requestPeer } from '../admin/client/peer-request.ts';
-import type { RetireRequest } from '../admin/retire-route.ts';
 import type { Clock } from '../base/clock.ts';
 import { scaledDeadline } from '../base/deadline.ts';
 import { dialPort } from '../base/dial-port.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import type { AdminPeer } from '../cluster/cluster-link.ts';
+import type { PeerAccess } from './admin/client/peer-request.ts';
+import { requestPeer } from './admin/client/peer-request.ts';
+import type { RetireRequest } from './admin/retire-route.ts';
+import type { AdminPeer } from './cluster/cluster-link.ts';
 import type { Predecessor } from './directory/predecessor-file.ts';
 import { peerAccess } from './identity/admin-access.ts';
 import { isRenewalDue } from './identity/certificate-life.ts';

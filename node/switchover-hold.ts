@@ -3,11 +3,11 @@ import { scaledDeadline } from '../base/deadline.ts';
 import { messageOf, OperationalError } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { poll } from '../base/poll.ts';
-import { type Blocker, blockersOf } from '../cluster/blockers.ts';
-import type { SqlConnection } from '../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { readRunningWriters } from '../mysql-bridge/replication/server/sessions/running-writers.ts';
+import type { SqlConnection } from '../mysql-bridge/server/connection/sql-connection.ts';
+import { readRunningWriters } from '../mysql-bridge/server/sessions/running-writers.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import type { HoldOptions, HoldOutcome } from '../proxy/proxy-api.ts';
+import { type Blocker, blockersOf } from './cluster/blockers.ts';
 import { internalUser } from './wiring/proxy-options.ts';
 
 const pollMs = 50;

@@ -2,14 +2,11 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { SqlConnection } from '../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type { OpenSqlSession } from '../mysql-bridge/replication/server/connection/sql-session.ts';
-import { timeZoneRows } from '../mysql-bridge/replication/server/control/time-zone-rows.ts';
-import type {
-  InternalAccount,
-  MySqlInstallation,
-} from '../mysql-bridge/replication/server/mysql-server.ts';
-import { failureOf, runProgram } from '../mysql-bridge/replication/server/process/run-program.ts';
+import { SqlConnection } from '../mysql-bridge/server/connection/sql-connection.ts';
+import type { OpenSqlSession } from '../mysql-bridge/server/connection/sql-session.ts';
+import { timeZoneRows } from '../mysql-bridge/server/control/time-zone-rows.ts';
+import type { InternalAccount, MySqlInstallation } from '../mysql-bridge/server/mysql-server.ts';
+import { failureOf, runProgram } from '../mysql-bridge/server/process/run-program.ts';
 
 const zoneDirectory = '/usr/share/zoneinfo';
 const printMs = 60_000;

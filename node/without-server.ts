@@ -1,8 +1,8 @@
-import type { LocalMember } from '../cluster/local-member.ts';
-import type { NodeStatus } from '../cluster/status/node-status.ts';
 import { CommitTimings } from '../mysql-bridge/replication/intake/commit-timings.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { logIndex } from '../raft/core/types.ts';
+import type { LocalMember } from './cluster/local-member.ts';
+import type { NodeStatus } from './cluster/status/node-status.ts';
 import type { NodeShell, ProxyBackend } from './shell.ts';
 
 // The substitutes for MySQL on a witness, and on a node in degraded mode.

@@ -1,11 +1,11 @@
 import { RepeatedCheck } from '../base/failing-checks.ts';
 import { endOnAssertion } from '../base/fatal.ts';
-import { witnessRole } from '../cluster/status/cluster-summary.ts';
-import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
-import { MemberHolds, witnessHold } from '../mysql-bridge/replication/snapshot/core/log-holds.ts';
-import type { LogHold } from '../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import { MemberHolds, witnessHold } from '../mysql-bridge/storage/snapshot/core/log-holds.ts';
+import type { LogHold } from '../mysql-bridge/storage/snapshot/core/snapshot-status.ts';
 import type { NodeProxy } from '../proxy/index.ts';
 import { logIndex } from '../raft/core/types.ts';
+import { witnessRole } from './cluster/status/cluster-summary.ts';
+import type { ClusterStatus, NodeStatus } from './cluster/status/node-status.ts';
 import { dataPath } from './directory/layout.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { NodeOptions } from './node-options.ts';

@@ -1,42 +1,38 @@
-import type { AdminServer, AdminServerOptions } from '../admin/admin-server.ts';
-import type { PeerAccess } from '../admin/client/peer-request.ts';
 import type { Clock } from '../base/clock.ts';
 import type { dialPort } from '../base/dial-port.ts';
 import type { ReadFile } from '../base/file-reader.ts';
 import type { HostResolver } from '../base/host-resolver.ts';
 import type { Random } from '../base/random.ts';
 import type { StateFile } from '../base/state-file.ts';
-import type { ClusterLink } from '../cluster/cluster-link.ts';
-import type { DrainMark } from '../cluster/drain.ts';
 import type { LevelLogStoreOptions } from '../log-store/index.ts';
 import type { LogRepairer } from '../log-store/log-repairer.ts';
 import type { ComparedNode } from '../mysql-bridge/consistency/compare/compare-protocol.ts';
 import type { TablespaceAges } from '../mysql-bridge/consistency/compare/tablespace-ages.ts';
 import type { ExaminerOptions } from '../mysql-bridge/consistency/examine/mysql-examiner.ts';
+import type { ServerExaminer } from '../mysql-bridge/consistency/repair/server-examiner.ts';
 import type { RowTransaction } from '../mysql-bridge/consistency/row-repair/row-transaction.ts';
 import type { BinlogFiles } from '../mysql-bridge/replication/cut/binlog-cut.ts';
-import type { EventManagerParts } from '../mysql-bridge/replication/events/event-manager.ts';
 import type { BinlogIntakeOptions } from '../mysql-bridge/replication/intake/binlog-intake.ts';
 import type { CheckpointFiles } from '../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
 import type { LedgerLimits } from '../mysql-bridge/replication/ledger/ledger-options.ts';
 import type { ReadableLog } from '../mysql-bridge/replication/ledger/log-reader.ts';
-import type { ServerExaminer } from '../mysql-bridge/replication/repair/server-examiner.ts';
 import type { Replay, ReplayOptions } from '../mysql-bridge/replication/replay/replay.ts';
 import type { ScheduledEvents } from '../mysql-bridge/replication/role/bridge-parts.ts';
-import type { AppAccount } from '../mysql-bridge/replication/server/accounts/app-account.ts';
-import type { OpenSqlSession } from '../mysql-bridge/replication/server/connection/sql-session.ts';
-import type { MySqlServer } from '../mysql-bridge/replication/server/mysql-server.ts';
-import type { MysqldOptions } from '../mysql-bridge/replication/server/options/mysqld-options.ts';
-import type { SettingsManagerOptions } from '../mysql-bridge/replication/settings/settings-manager.ts';
-import type { SnapshotDirectoryOptions } from '../mysql-bridge/replication/snapshot/snapshot-directory.ts';
-import type { SnapshotLimits } from '../mysql-bridge/replication/snapshot/snapshot-parts.ts';
-import type { SnapshotStorage } from '../mysql-bridge/replication/snapshot/snapshot-storage.ts';
 import type {
   SourceServer,
   SourceServerOptions,
 } from '../mysql-bridge/replication/source/source-server.ts';
-import type { SpaceGuardOptions } from '../mysql-bridge/replication/space/space-guard.ts';
-import type { WarmingSessions } from '../mysql-bridge/replication/warming/warming-sessions.ts';
+import type { AppAccount } from '../mysql-bridge/server/accounts/app-account.ts';
+import type { OpenSqlSession } from '../mysql-bridge/server/connection/sql-session.ts';
+import type { MySqlServer } from '../mysql-bridge/server/mysql-server.ts';
+import type { MysqldOptions } from '../mysql-bridge/server/options/mysqld-options.ts';
+import type { EventManagerParts } from '../mysql-bridge/server-state/events/event-manager.ts';
+import type { SettingsManagerOptions } from '../mysql-bridge/server-state/settings/settings-manager.ts';
+import type { WarmingSessions } from '../mysql-bridge/server-state/warming/warming-sessions.ts';
+import type { SnapshotDirectoryOptions } from '../mysql-bridge/storage/snapshot/snapshot-directory.ts';
+import type { SnapshotLimits } from '../mysql-bridge/storage/snapshot/snapshot-parts.ts';
+import type { SnapshotStorage } from '../mysql-bridge/storage/snapshot/snapshot-storage.ts';
+import type { SpaceGuardOptions } from '../mysql-bridge/storage/space/space-guard.ts';
 import type { ProxyPlatform } from '../proxy/node-proxy.ts';
 import type { TlsIdentity } from '../proxy/options.ts';
 import type { Disk } from '../raft/core/disk.ts';
@@ -49,6 +45,10 @@ import type {
   TcpTransportOptions,
   Transport,
 } from '../raft/index.ts';
+import type { AdminServer, AdminServerOptions } from './admin/admin-server.ts';
+import type { PeerAccess } from './admin/client/peer-request.ts';
+import type { ClusterLink } from './cluster/cluster-link.ts';
+import type { DrainMark } from './cluster/drain.ts';
 import type { AccountConfig, NodeConfig } from './config/config-schema.ts';
 import type { ClusterSecrets } from './config/secret-files.ts';
 import type { FlagFile } from './directory/flag-file.ts';

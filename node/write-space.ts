@@ -2,11 +2,11 @@ import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import { poll } from '../base/poll.ts';
-import type { ClusterStatus, SpaceStatus } from '../cluster/status/node-status.ts';
-import type { SpaceLevel } from '../mysql-bridge/replication/space/core/space-limits.ts';
+import type { SpaceLevel } from '../mysql-bridge/storage/space/core/space-limits.ts';
 import { voterSetsOf } from '../raft/core/membership.ts';
 import { hasQuorum } from '../raft/core/quorum.ts';
 import type { RaftStatus } from '../raft/raft-api.ts';
+import type { ClusterStatus, SpaceStatus } from './cluster/status/node-status.ts';
 
 const lowPollMs = 500;
 /** Full followers store this much in their reserves, so a short shortage stops no light load. */

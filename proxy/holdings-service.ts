@@ -4,7 +4,7 @@ import type {
   SessionEnvironment,
   SessionHoldings,
 } from '../mysql-bridge/formats/protocol/holdings.ts';
-import type { ServerHoldings } from '../mysql-bridge/replication/server/sessions/session-holdings.ts';
+import type { ServerHoldings } from '../mysql-bridge/server/sessions/session-holdings.ts';
 import { holdingsObstacle, lockObstacle, unreported } from './core/move/obstacles.ts';
 import type { ListedSession, SessionList } from './proxy-api.ts';
 

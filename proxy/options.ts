@@ -12,7 +12,7 @@ import type {
   CommitQuestion,
   CommitVerdict,
 } from '../mysql-bridge/replication/ledger/commit-search.ts';
-import type { ServerHoldings } from '../mysql-bridge/replication/server/sessions/session-holdings.ts';
+import type { ServerHoldings } from '../mysql-bridge/server/sessions/session-holdings.ts';
 import type { Confirming } from './core/transaction-steps.ts';
 import type { AdmissionBackend, ProxyHost } from './proxy-api.ts';
 

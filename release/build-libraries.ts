@@ -7,7 +7,7 @@ import {
   compileLibrary,
   libraryName,
   librarySource,
-} from '../mysql-bridge/replication/server/process/client-address.ts';
+} from '../mysql-bridge/server/process/client-address.ts';
 import { architectures, compilerFor } from './architectures.ts';
 
 const checkout = dirname(import.meta.dirname);

@@ -1,9 +1,9 @@
 import { relative } from 'node:path';
 import { Command, Option } from 'commander';
-import { reportError } from '../cli/report-error.ts';
-import { standardOutput as terminal } from '../cli/standard-streams.ts';
+import { reportError } from '../cli/shell/report-error.ts';
+import { standardOutput as terminal } from '../cli/shell/standard-streams.ts';
+import { renderTable } from '../cli/text/table.ts';
 import { packageVersion } from '../node/version.ts';
-import { renderTable } from '../tools/text/table.ts';
 import { architectures } from './architectures.ts';
 import { buildRelease } from './build.ts';
 import { type PackageFormat, packageFormats } from './host-packages.ts';

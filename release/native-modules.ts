@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { OperationalError } from '../base/errors.ts';
-import { libraryName } from '../mysql-bridge/replication/server/process/client-address.ts';
+import { libraryName } from '../mysql-bridge/server/process/client-address.ts';
 import { type Architecture, compilerFor } from './architectures.ts';
 import { run } from './programs.ts';
 
@@ -15,7 +15,7 @@ export function nativeFiles(architecture: Architecture): readonly string[] {
   const { node } = architecture;
   const level = node === 'arm64' ? 'classic-level.armv8.node' : 'classic-level.node';
   return [
-    `dist/mysql-bridge/replication/server/process/${libraryName(node)}`,
+    `dist/mysql-bridge/server/process/${libraryName(node)}`,
     `node_modules/classic-level/prebuilds/linux-${node}/${level}`,
     `node_modules/@node-rs/crc32-linux-${node}-gnu/crc32.linux-${node}-gnu.node`,
     mustBuildExtractor(architecture)

@@ -1,5 +1,5 @@
 import { OperationalError } from '../base/errors.ts';
-import { failureOf, runProgram } from '../mysql-bridge/replication/server/process/run-program.ts';
+import { failureOf, runProgram } from '../mysql-bridge/server/process/run-program.ts';
 
 // Runs the outside programs that build a release.
 

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { commandOf } from '../tools/text/own-command.ts';
+import { commandOf } from '../cli/text/own-command.ts';
 import { temporaryDirectory } from './support/temporary-directory.ts';
 
 // Checks the shipped systemd and container files, without running systemd or Docker.

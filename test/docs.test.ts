@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { FatalReason } from '../base/fatal.ts';
 import { logEvents } from '../base/log-events.ts';
-import { modelNames } from '../checker/models/registry.ts';
+import { modelNames } from '../cli/check-history/models/registry.ts';
 import { parseNodeConfig } from '../node/config/config.ts';
 import { codeBlock } from './support/code-block.ts';
 import { logEventsPage } from './support/log-events-page.ts';
@@ -91,7 +91,7 @@ test('docs/reference/check-history.md has every model', () => {
 
 test('docs/reference/admin-port.md has every route and every metric, and none that is gone', () => {
   const page = read('docs/reference/admin-port.md');
-  const source = textOf(['admin', 'cluster'].flatMap(sourceFiles));
+  const source = textOf(['node/admin', 'node/cluster'].flatMap(sourceFiles));
   const routes = namesOf(source, /'(\/[a-z-]+(?:\/[a-z-]+)?)'/g);
   const metrics = namesOf(source, /'(binraft_[a-z_]+)'/g);
   expect(namesOf(page, /`(?:GET|POST) (\/[a-z/-]+)`/g).sort()).toEqual(routes.sort());

@@ -6,9 +6,10 @@ import { expect, test } from 'vitest';
 // exist, and that every cited hazard is documented.
 
 const root = new URL('../', import.meta.url).pathname;
-const directories =
-  '{admin,base,bench,cli,cluster,fault-test,log-store,mysql-bridge,node,proxy,raft,test,tools}';
-const sources = globSync(`${directories}/**/*.ts`, { cwd: root });
+const directories = '{base,bench,cli,log-store,mysql-bridge,node,proxy,raft,test}';
+/** In the checkers of histories, T1 and T2 are transactions. */
+const exclude = ['cli/check-history/**'];
+const sources = globSync(`${directories}/**/*.ts`, { cwd: root, exclude });
 const hazards = readFileSync(`${root}docs/internals/hazards.md`, 'utf8');
 
 test.each(['docs/internals/hazards.md', 'docs/internals/mysql-facts.md'])(

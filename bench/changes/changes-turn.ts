@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { pooled } from '../../base/distribution.ts';
 import { unlessAborted } from '../../base/unless-aborted.ts';
+import { localPorts } from '../../cli/setup/local-cluster.ts';
 import { descendantsOf } from '../../test/support/processes.ts';
-import { localPorts } from '../../tools/local/local-cluster.ts';
 import { changesMeasures } from '../core/changes-measures.ts';
 import type { SysbenchReport } from '../core/sysbench-report.ts';
 import type { Turn } from '../environment.ts';

@@ -40,7 +40,7 @@ async function followGrpc({
   groupRows,
   after,
 }: Extract<ConsumerTask, { readonly kind: 'binraft' }>): Promise<void> {
-  const { GrpcClient } = await import('../../test/changes/grpc-client.ts');
+  const { GrpcClient } = await import('../../test/node/changes/grpc-client.ts');
   const client = new GrpcClient(directory, port);
   // The node starts its service at the first call.
   await client.status();

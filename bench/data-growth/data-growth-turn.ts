@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import type { RowDataPacket } from 'mysql2/promise';
 import { distributionOf } from '../../base/distribution.ts';
 import { unlessAborted } from '../../base/unless-aborted.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { connectApp } from '../../test/support/app-connection.ts';
 import type { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { fillTable } from '../../test/support/blob-table.ts';

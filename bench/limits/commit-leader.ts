@@ -9,11 +9,11 @@ import { decodeEventHeader } from '../../mysql-bridge/formats/binlog/event-heade
 import { EventType } from '../../mysql-bridge/formats/binlog/event-types.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { PacketCollector } from '../../mysql-bridge/formats/protocol/packet-framer.ts';
-import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
 import {
   decodeSemisyncHeader,
   semisyncHeaderBytes,
 } from '../../mysql-bridge/replication/semisync/semisync-header.ts';
+import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
 import { ByteQuorum } from './byte-quorum.ts';
 
 // `commit-leader.ts <settings as JSON>` reads a server's binlog, syncs it to the disks of a

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { connectApp } from '../../test/support/app-connection.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { eventually } from '../../test/support/eventually.ts';
@@ -10,7 +11,6 @@ import { runMySqlClient } from '../../test/support/mysql-client.ts';
 import { type Ended, runCommand } from '../../test/support/run-command.ts';
 import { StockMySql } from '../../test/support/stock-mysql.ts';
 import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // Backs up and restores the same rows with binraft, cp and mysqldump, each up to the disk. A first
 // backup copies the log if that has never been compacted, and otherwise a snapshot, whose time is

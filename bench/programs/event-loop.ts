@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { renderTable } from '../../cli/text/table.ts';
 import { connectApp } from '../../test/support/app-connection.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { type EventLoopDelay, fetchMetrics, sampleNode } from '../../test/support/node-metrics.ts';
@@ -9,7 +10,6 @@ import {
   type SysbenchResult,
   type SysbenchRun,
 } from '../../test/support/sysbench.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // A flood of queries never delays a heartbeat: 64 sessions of sysbench read through the leader's
 // read-write port, each answer held for a quorum round, while the delay of that node's main thread

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { silentLogger } from '../../base/logger.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { openLevelLogStore } from '../../log-store/index.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { restartWithOwnMounts, Volume } from '../../test/support/volume.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // Freezes the file system under a log store, before and after it has segments, and counts how often
 // that stops the main thread, which sends a node's heartbeats. Needs root and ext4.

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { SeededRandom } from '../../base/random.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { runMySqlClient } from '../../test/support/mysql-client.ts';
 import { runCommand } from '../../test/support/run-command.ts';
 import { StockMySql } from '../../test/support/stock-mysql.ts';
 import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // One dump, in turns: by `mysql` into a plain server, and by `binraft import` into three nodes. Its
 // table is that of sysbench. `node bench/programs/import.ts [--rows 1000000] [--rounds 3]`

@@ -4,12 +4,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { silentLogger } from '../../base/logger.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import type { LevelLogStore, openLevelLogStore } from '../../log-store/index.ts';
 import { EntryKind } from '../../raft/core/entry.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import { ReleasedProgram } from '../../test/support/released-program.ts';
 import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
-import { renderTable } from '../../tools/text/table.ts';
 import { lastRelease } from '../core/last-release.ts';
 import { spreadOf } from '../core/statistics.ts';
 

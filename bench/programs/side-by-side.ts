@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Connection } from 'mysql2/promise';
+import { renderTable } from '../../cli/text/table.ts';
 import { connectApp } from '../../test/support/app-connection.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { eventually } from '../../test/support/eventually.ts';
 import { kill } from '../../test/support/processes.ts';
 import { StockMySql } from '../../test/support/stock-mysql.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // Small commits beside one large transaction, at a plain server and at three nodes, whose leader
 // then dies.

@@ -1,5 +1,5 @@
+import { renderTable } from '../../cli/text/table.ts';
 import { SiteHosts } from '../../test/deploy/site-hosts.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // `node bench/programs/sites.ts`, as root: the latency of one session in each layout of
 // docs/operating/sites.md. Three voters and a read replica run in network namespaces, and only the

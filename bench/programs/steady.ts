@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { bytesOfTables } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
+import { renderTable } from '../../cli/text/table.ts';
+import { bytesOfTables } from '../../mysql-bridge/server/disk/data-directory.ts';
 import { connectApp, runAsApp } from '../../test/support/app-connection.ts';
 import { BinraftCluster } from '../../test/support/binraft-cluster.ts';
 import { eventually } from '../../test/support/eventually.ts';
 import { diskUseOf } from '../../test/support/node-metrics.ts';
 import { killAndAwait } from '../../test/support/processes.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // Inserts at a steady rate: what grows on disk, what a snapshot costs commits, and how long a node
 // then needs to start. Larger data is copied less often, so the log grows with it; with `--emptied`

@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Connection } from 'mysql2/promise';
 import { assert } from '../../base/assert.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { DurableMarker } from '../../log-store/durable-marker.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { connectApp } from '../../test/support/app-connection.ts';
@@ -15,7 +16,6 @@ import {
   runSysbench,
   type SysbenchRun,
 } from '../../test/support/sysbench.ts';
-import { renderTable } from '../../tools/text/table.ts';
 
 // The processor time of the leader's threads. A thread can use one core, so this also gives the
 // rate at which it is the limit on a host with many cores.

@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { countOf } from '../../base/distribution.ts';
 import { SeededRandom } from '../../base/random.ts';
-import { shuffled } from '../../fault-test/nemesis/topology.ts';
+import { shuffled } from '../../cli/fault-test/nemesis/topology.ts';
 import type { SliceContender } from '../comparisons/comparison.ts';
 import { loopback } from '../core/profiles.ts';
 import { idleMeasure, type TurnSample } from '../core/sample.ts';

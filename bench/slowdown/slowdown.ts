@@ -2,10 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import {
-  failureOf,
-  runProgram,
-} from '../../mysql-bridge/replication/server/process/run-program.ts';
+import { failureOf, runProgram } from '../../mysql-bridge/server/process/run-program.ts';
 import type { Profile } from '../core/profiles.ts';
 import { BenchError } from '../errors.ts';
 

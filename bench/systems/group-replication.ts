@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
+import { defaultTuning } from '../../mysql-bridge/server/config/server-config.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';

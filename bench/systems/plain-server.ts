@@ -4,18 +4,15 @@ import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { authorityCertificate, newAuthority, type Signer } from '../../base/x509.ts';
-import {
-  defaultTuning,
-  serverConfig,
-} from '../../mysql-bridge/replication/server/config/server-config.ts';
-import { createDataDirectory } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
-import { writeIdentity } from '../../mysql-bridge/replication/server/disk/identity-file.ts';
-import { parseVersion } from '../../mysql-bridge/replication/server/mysql-version.ts';
-import { dataDirectoryArgument } from '../../mysql-bridge/replication/server/process/left-behind.ts';
+import { defaultTuning, serverConfig } from '../../mysql-bridge/server/config/server-config.ts';
+import { createDataDirectory } from '../../mysql-bridge/server/disk/data-directory.ts';
+import { writeIdentity } from '../../mysql-bridge/server/disk/identity-file.ts';
+import { parseVersion } from '../../mysql-bridge/server/mysql-version.ts';
+import { dataDirectoryArgument } from '../../mysql-bridge/server/process/left-behind.ts';
 import {
   makeSocketDirectory,
   socketPathFor,
-} from '../../mysql-bridge/replication/server/process/socket-path.ts';
+} from '../../mysql-bridge/server/process/socket-path.ts';
 import { makeServerIdentity } from '../../node/identity/server-identity.ts';
 import type { Environment, Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';

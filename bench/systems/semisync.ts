@@ -1,4 +1,4 @@
-import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
+import { defaultTuning } from '../../mysql-bridge/server/config/server-config.ts';
 import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';

@@ -2,7 +2,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { ReadFile } from '../../base/file-reader.ts';
 import type { Logger } from '../../base/logger.ts';
 import { schedule } from '../../base/scheduler.ts';
-import type { AppAccount } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
+import type { AppAccount } from '../../mysql-bridge/server/accounts/app-account.ts';
 import type { World } from '../world.ts';
 import type { NodeConfig } from './config-schema.ts';
 import { exactPassword } from './secret-files.ts';

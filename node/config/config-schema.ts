@@ -3,9 +3,9 @@ import { z } from 'zod';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { isHost } from '../../base/host.ts';
 import { usableMemoryBytes } from '../../base/memory-limit.ts';
-import { defaultPriority } from '../../cluster/status/rank.ts';
 import { isNetwork } from '../../proxy/worker/networks.ts';
 import { isNodeId } from '../../raft/core/types.ts';
+import { defaultPriority } from '../cluster/status/rank.ts';
 import { membersMax } from './member-issues.ts';
 
 const proxyWorkersMax = 64;

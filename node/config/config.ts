@@ -5,7 +5,7 @@ import { counted } from '../../base/counted.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { type ReadFile, readBlocking } from '../../base/file-reader.ts';
-import type { AppAccount } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
+import type { AppAccount } from '../../mysql-bridge/server/accounts/app-account.ts';
 import { type NodeConfig, nodeSchema } from './config-schema.ts';
 import { environment } from './environment.ts';
 import { memberIssues } from './member-issues.ts';

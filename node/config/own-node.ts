@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import type { PeerAccess } from '../../admin/client/peer-request.ts';
 import { ownAddress } from '../../base/host.ts';
+import type { PeerAccess } from '../admin/client/peer-request.ts';
 import { peerAccess } from '../identity/admin-access.ts';
 import { makeNodeCredentials } from '../identity/node-credentials.ts';
 import { ownMember } from '../wiring/raft-wiring.ts';

@@ -1,7 +1,4 @@
-import {
-  plainName,
-  spelledName,
-} from '../../mysql-bridge/replication/server/options/option-names.ts';
+import { plainName, spelledName } from '../../mysql-bridge/server/options/option-names.ts';
 import { sharedOptions } from './shared-options.ts';
 
 /** The options that are known to have no effect on what a server makes of the log. */

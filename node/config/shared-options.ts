@@ -1,5 +1,5 @@
-import { isLoginOption } from '../../mysql-bridge/replication/server/config/login-policy.ts';
-import { initialOptionNames } from '../../mysql-bridge/replication/server/options/initial-options.ts';
+import { isLoginOption } from '../../mysql-bridge/server/config/login-policy.ts';
+import { initialOptionNames } from '../../mysql-bridge/server/options/initial-options.ts';
 
 /**
  * The `mysql.options` that affect how a server executes DDL or interprets replicated data. Nodes

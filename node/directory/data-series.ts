@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { FatalError } from '../../base/fatal.ts';
-import { versionOrder } from '../../cluster/status/version-order.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { incomingDirectoryOf } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import { incomingDirectoryOf } from '../../mysql-bridge/storage/snapshot/server-directory.ts';
+import { versionOrder } from '../cluster/status/version-order.ts';
 import { dataPath } from './layout.ts';
 
 /** MySQL records in its data directory which versions have opened it: since 8.4, and before. */

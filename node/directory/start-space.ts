@@ -1,5 +1,5 @@
 import { LogReserve } from '../../log-store/index.ts';
-import { removeTemporaryTables } from '../../mysql-bridge/replication/server/disk/temporary-files.ts';
+import { removeTemporaryTables } from '../../mysql-bridge/server/disk/temporary-files.ts';
 import { restartBytesMin } from './data-directory.ts';
 import { dataPath } from './layout.ts';
 

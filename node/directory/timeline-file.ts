@@ -1,7 +1,7 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { replaceFile } from '../../base/durable-files.ts';
-import { type EventTimeline, timelineEventsMax } from '../../cluster/timeline/timeline.ts';
-import { isTimelineEvent, type TimelineEvent } from '../../cluster/timeline/timeline-event.ts';
+import { type EventTimeline, timelineEventsMax } from '../cluster/timeline/timeline.ts';
+import { isTimelineEvent, type TimelineEvent } from '../cluster/timeline/timeline-event.ts';
 import { dataPath } from './layout.ts';
 
 /** The file is rewritten without the forgotten events when it has this many lines. */

@@ -1,7 +1,7 @@
-import type { AdminTls } from '../../admin/admin-tls.ts';
-import type { PeerAccess } from '../../admin/client/peer-request.ts';
-import type { AdminAccess } from '../../admin/request-guard.ts';
 import type { TlsIdentity } from '../../proxy/options.ts';
+import type { AdminTls } from '../admin/admin-tls.ts';
+import type { PeerAccess } from '../admin/client/peer-request.ts';
+import type { AdminAccess } from '../admin/request-guard.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import {
   acceptOptions,

@@ -2,8 +2,8 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { NodeDrain } from '../../cluster/drain.ts';
 import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
+import type { NodeDrain } from '../cluster/drain.ts';
 import type { SeenService } from './service-api.ts';
 
 const retryMs = 1000;

@@ -1,7 +1,7 @@
-import type { OwnProblem } from '../../cluster/status/problems.ts';
 import type { Drill } from '../../proxy/core/admission/account-settings.ts';
 import type { PortName } from '../../proxy/options.ts';
 import type { AccountStatus } from '../../proxy/proxy-api.ts';
+import type { OwnProblem } from '../cluster/status/problems.ts';
 
 const faultsMax = 5;
 

@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
-import type { AccountRow } from '../../mysql-bridge/replication/server/accounts/account-rows.ts';
+import type { AccountRow } from '../../mysql-bridge/server/accounts/account-rows.ts';
 import { isOutOfReach, type SeenAddresses } from '../../proxy/core/login/source-host.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { NodeConfig } from '../config/config-schema.ts';

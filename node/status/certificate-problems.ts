@@ -1,5 +1,5 @@
 import type { Validity } from '../../base/x509.ts';
-import type { OwnProblem } from '../../cluster/status/problems.ts';
+import type { OwnProblem } from '../cluster/status/problems.ts';
 
 const warningMsMax = 14 * 86_400_000;
 

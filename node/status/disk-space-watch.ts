@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts';
 import type { CheckReporting } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
-import type { DiskStatus } from '../../cluster/status/node-status.ts';
+import type { DiskStatus } from '../cluster/status/node-status.ts';
 import { DiskForecast } from './disk-forecast.ts';
 
 export interface DiskUse {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
-import type { DiskSyncTimes } from '../../cluster/status/node-status.ts';
+import type { DiskSyncTimes } from '../cluster/status/node-status.ts';
 
 const windowMs = 10_000;
 /** On a very slow disk the window grows until it has this many samples. */

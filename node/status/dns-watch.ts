@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { scaledDeadline } from '../../base/deadline.ts';
 import type { HostResolver } from '../../base/host-resolver.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { ClusterStatus, DnsFault } from '../../cluster/status/node-status.ts';
+import type { ClusterStatus, DnsFault } from '../cluster/status/node-status.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
 
 const answerMsMax = scaledDeadline(3000);

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
-import { readCounters } from '../../mysql-bridge/replication/server/process/activity-meter.ts';
+import { readCounters } from '../../mysql-bridge/server/process/activity-meter.ts';
 import type { DiskTraffic, SyncProbe } from './disk-sync-watch.ts';
 
 /** `O_TMPFILE` of open(2): a file without a name, of which nothing is left after a crash. */

@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import type { dialPort } from '../../base/dial-port.ts';
-import type { ForwardingFault } from '../../cluster/status/node-status.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import type { ForwardingFault } from '../cluster/status/node-status.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
 
 const dialTimeoutMs = scaledDeadline(1500);

@@ -1,4 +1,4 @@
-import { type ClusterStatus, reachedOf } from '../../cluster/status/node-status.ts';
+import { type ClusterStatus, reachedOf } from '../cluster/status/node-status.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
 
 /** See `findHalfOpenCallers`. */

@@ -1,11 +1,11 @@
 import { after, type Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
-import type { Peers } from '../../cluster/peers.ts';
-import { type ClusterStatus, reachedOf } from '../../cluster/status/node-status.ts';
 import type { LeaderLoss } from '../../proxy/proxy-api.ts';
 import { defaultRaftTimings } from '../../raft/core/config.ts';
 import { graceTimeoutsMax } from '../../raft/core/limits.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import type { Peers } from '../cluster/peers.ts';
+import { type ClusterStatus, reachedOf } from '../cluster/status/node-status.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 
 /** An election and a second attempt are over after this many of the longest election time-outs. */

@@ -1,7 +1,7 @@
 import type { HistogramSnapshot } from '../../base/histogram-snapshot.ts';
-import type { LatencyReport } from '../../cluster/status/latency-report.ts';
 import type { CommitTimingsSnapshot } from '../../mysql-bridge/replication/intake/commit-timings.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import type { LatencyReport } from '../cluster/status/latency-report.ts';
 
 export interface LatencyFacts {
   readonly node: string;

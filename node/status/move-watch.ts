@@ -5,20 +5,20 @@ import { messageOf } from '../../base/errors.ts';
 import type { CheckReporting } from '../../base/failing-checks.ts';
 import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import {
-  type DatabaseMove,
-  isMovePhase,
-  type WayBackStatus,
-} from '../../cluster/status/move-status.ts';
-import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { moveSchema } from '../../mysql-bridge/formats/protocol/move-phase.ts';
-import { driverTlsOptions } from '../../mysql-bridge/replication/client/ssl-mode.ts';
-import {
   parseWayBack,
   type WayBack,
   wayBackSql,
   wayBackUser,
-} from '../../mysql-bridge/replication/consumers/way-back.ts';
-import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+} from '../../mysql-bridge/consumers/way-back.ts';
+import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { moveSchema } from '../../mysql-bridge/formats/protocol/move-phase.ts';
+import { driverTlsOptions } from '../../mysql-bridge/server/client/ssl-mode.ts';
+import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import {
+  type DatabaseMove,
+  isMovePhase,
+  type WayBackStatus,
+} from '../cluster/status/move-status.ts';
 import { WayBackLag } from './way-back-lag.ts';
 
 export interface MoveWatchOptions extends CheckReporting {

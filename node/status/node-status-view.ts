@@ -1,5 +1,19 @@
 import type { Validity } from '../../base/x509.ts';
-import { type DatabaseMove, moveFault } from '../../cluster/status/move-status.ts';
+import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
+import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
+import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
+import type { Bridge, BridgeStatus } from '../../mysql-bridge/replication/role/bridge.ts';
+import { writableTerm } from '../../mysql-bridge/replication/role/core/role-machine.ts';
+import { isServerReady } from '../../mysql-bridge/replication/role/core/role-servers.ts';
+import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
+import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
+import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
+import type { WarmthStatus } from '../../mysql-bridge/server-state/warming/core/warmth.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/storage/snapshot/core/snapshot-status.ts';
+import type { NodeProxy } from '../../proxy/index.ts';
+import type { Member } from '../../raft/core/membership.ts';
+import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
+import { type DatabaseMove, moveFault } from '../cluster/status/move-status.ts';
 import type {
   CheckStatus,
   DiskStatus,
@@ -10,23 +24,9 @@ import type {
   SpaceStatus,
   WritesSeen,
   ZoneStatus,
-} from '../../cluster/status/node-status.ts';
-import { entriesToApply } from '../../cluster/status/server-progress.ts';
-import type { SuspectStatement } from '../../cluster/status/suspect-statement.ts';
-import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
-import type { FlowControlStatus } from '../../mysql-bridge/replication/flow/flow-status.ts';
-import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
-import type { Bridge, BridgeStatus } from '../../mysql-bridge/replication/role/bridge.ts';
-import { writableTerm } from '../../mysql-bridge/replication/role/core/role-machine.ts';
-import { isServerReady } from '../../mysql-bridge/replication/role/core/role-servers.ts';
-import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
-import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
-import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { WarmthStatus } from '../../mysql-bridge/replication/warming/core/warmth.ts';
-import type { NodeProxy } from '../../proxy/index.ts';
-import type { Member } from '../../raft/core/membership.ts';
-import type { Raft, RaftStatus } from '../../raft/raft-api.ts';
+} from '../cluster/status/node-status.ts';
+import { entriesToApply } from '../cluster/status/server-progress.ts';
+import type { SuspectStatement } from '../cluster/status/suspect-statement.ts';
 import type { MemberConfig, NodeConfig } from '../config/config-schema.ts';
 import { loginSettings } from '../config/login-settings.ts';
 import { recordedOptions } from '../config/recorded-options.ts';

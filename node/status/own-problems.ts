@@ -1,11 +1,11 @@
 import { sizeText } from '../../base/size-text.ts';
-import type { DiskStatus, SpaceStatus } from '../../cluster/status/node-status.ts';
-import type { OwnProblem, ProblemCode } from '../../cluster/status/problems.ts';
-import { transferKind, transferText } from '../../cluster/status/transfer-text.ts';
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
 import type { BridgeStatus } from '../../mysql-bridge/replication/role/bridge.ts';
 import { overdueMsMax } from '../../mysql-bridge/replication/role/freshness.ts';
-import type { SnapshotStatus } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
+import type { SnapshotStatus } from '../../mysql-bridge/storage/snapshot/core/snapshot-status.ts';
+import type { DiskStatus, SpaceStatus } from '../cluster/status/node-status.ts';
+import type { OwnProblem, ProblemCode } from '../cluster/status/problems.ts';
+import { transferKind, transferText } from '../cluster/status/transfer-text.ts';
 
 /** A MySQL that is back within this time needs no operator. */
 const passingMsMax = 5000;

@@ -1,11 +1,11 @@
-import type { ClusterStatus } from '../../cluster/status/node-status.ts';
-import { isFitForReads, serverHealthOf } from '../../cluster/status/server-health.ts';
-import { dataRules } from '../../mysql-bridge/replication/repair/core/data-states.ts';
+import { dataRules } from '../../mysql-bridge/consistency/repair/core/data-states.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
 import type { Raft } from '../../raft/raft-api.ts';
+import type { ClusterStatus } from '../cluster/status/node-status.ts';
+import { isFitForReads, serverHealthOf } from '../cluster/status/server-health.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';
 import { IsolationWatch } from './isolation-watch.ts';
 import { proxyView } from './proxy-view.ts';

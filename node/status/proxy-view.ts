@@ -1,10 +1,10 @@
-import { faultTowardsLeader, forwardingFaultText } from '../../cluster/status/forwarding-faults.ts';
-import type { ForwardingFault } from '../../cluster/status/node-status.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
 import type { LeaderLoss, ProxyTarget, ProxyView, ReplicaTarget } from '../../proxy/proxy-api.ts';
 import { isJoint } from '../../raft/core/membership.ts';
 import { isCutOffLeader } from '../../raft/core/status.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import { faultTowardsLeader, forwardingFaultText } from '../cluster/status/forwarding-faults.ts';
+import type { ForwardingFault } from '../cluster/status/node-status.ts';
 import type { MemberConfig } from '../config/config-schema.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { spanText } from '../../base/span-text.ts';
-import type { WayBackStatus } from '../../cluster/status/move-status.ts';
+import type { WayBack } from '../../mysql-bridge/consumers/way-back.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
-import type { WayBack } from '../../mysql-bridge/replication/consumers/way-back.ts';
+import type { WayBackStatus } from '../cluster/status/move-status.ts';
 
 export interface WayBackSample {
   readonly nowMs: number;

@@ -1,6 +1,7 @@
 import type { CheckReporting } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { NewFormats } from '../../base/new-formats.ts';
+import type { RepairRecords } from '../../mysql-bridge/consistency/repair/repair-records.ts';
 import { cutBinlog } from '../../mysql-bridge/replication/cut/binlog-cut.ts';
 import {
   BinlogIntake,
@@ -10,15 +11,14 @@ import { BinlogWriteBack } from '../../mysql-bridge/replication/intake/binlog-wr
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { LogWalk } from '../../mysql-bridge/replication/ledger/log-walk.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
-import type { RepairRecords } from '../../mysql-bridge/replication/repair/repair-records.ts';
 import type { BridgeParts, ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
-} from '../../mysql-bridge/replication/server/mysql-server.ts';
+} from '../../mysql-bridge/server/mysql-server.ts';
 import type { Raft } from '../../raft/raft-api.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';

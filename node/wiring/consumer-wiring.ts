@@ -1,18 +1,15 @@
 import { connect } from 'node:tls';
-import type { ConsumerHost } from '../../admin/consumer-routes.ts';
 import { lookupHost } from '../../base/host-resolver.ts';
 import { dialOptions } from '../../base/node-tls.ts';
-import type { MySqlEndpoint } from '../../mysql-bridge/replication/client/mysql-connection.ts';
-import type { ConsumerCaller } from '../../mysql-bridge/replication/consumers/consumer-access.ts';
-import { ConsumerLogins } from '../../mysql-bridge/replication/consumers/consumer-logins.ts';
-import {
-  isLockedOrDropped,
-  readAccess,
-} from '../../mysql-bridge/replication/consumers/read-access.ts';
+import type { ConsumerCaller } from '../../mysql-bridge/consumers/consumer-access.ts';
+import { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
+import { isLockedOrDropped, readAccess } from '../../mysql-bridge/consumers/read-access.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
-import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import type { MySqlEndpoint } from '../../mysql-bridge/server/client/mysql-connection.ts';
+import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { withCertificatePreamble } from '../../proxy/core/login/client-tls.ts';
 import { writeProxyHeader } from '../../proxy/core/login/proxy-header.ts';
+import type { ConsumerHost } from '../admin/consumer-routes.ts';
 import type { NodeShell } from '../shell.ts';
 import type { NodeRaft } from '../world.ts';
 import type { NodeGate } from './gate.ts';

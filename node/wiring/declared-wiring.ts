@@ -1,5 +1,5 @@
-import { BootstrapGate } from '../../cluster/declared/bootstrap-gate.ts';
-import { DeclaredMembers } from '../../cluster/declared/declared-members.ts';
+import { BootstrapGate } from '../cluster/declared/bootstrap-gate.ts';
+import { DeclaredMembers } from '../cluster/declared/declared-members.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';
 import type { NodeRaft } from '../world.ts';

@@ -1,14 +1,10 @@
-import { witnessRole } from '../../cluster/status/cluster-summary.ts';
-import {
-  type ClusterStatus,
-  type NodeStatus,
-  reachedOf,
-} from '../../cluster/status/node-status.ts';
-import { serverHealthOf } from '../../cluster/status/server-health.ts';
+import { dataRules } from '../../mysql-bridge/consistency/repair/core/data-states.ts';
 import { Backlog } from '../../mysql-bridge/replication/flow/backlog.ts';
 import { CommitFlowControl } from '../../mysql-bridge/replication/flow/flow-control.ts';
-import { dataRules } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import type { RoleState } from '../../mysql-bridge/replication/role/core/role-types.ts';
+import { witnessRole } from '../cluster/status/cluster-summary.ts';
+import { type ClusterStatus, type NodeStatus, reachedOf } from '../cluster/status/node-status.ts';
+import { serverHealthOf } from '../cluster/status/server-health.ts';
 import type { NodeShell } from '../shell.ts';
 import type { NodeStorage } from './storage-wiring.ts';
 

@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
-import { FormatSwitch } from '../../cluster/format-switch.ts';
 import type { LogStoreState } from '../../raft/log-store.ts';
+import { FormatSwitch } from '../cluster/format-switch.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import type { World } from '../world.ts';
 

@@ -1,7 +1,7 @@
-import type { Blocker } from '../../cluster/blockers.ts';
 import type { ClientGate } from '../../mysql-bridge/replication/role/bridge-parts.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { HoldOptions, HoldOutcome } from '../../proxy/proxy-api.ts';
+import type { Blocker } from '../cluster/blockers.ts';
 import type { SwitchoverHold } from '../switchover-hold.ts';
 
 /** Lets the bridge control the proxy, and remembers whether responses may leave this node. */

@@ -1,8 +1,5 @@
-import {
-  loginDelayMsMax,
-  requiresTls,
-} from '../../mysql-bridge/replication/server/config/login-policy.ts';
-import { chosenOptions } from '../../mysql-bridge/replication/server/options/option-names.ts';
+import { loginDelayMsMax, requiresTls } from '../../mysql-bridge/server/config/login-policy.ts';
+import { chosenOptions } from '../../mysql-bridge/server/options/option-names.ts';
 import { defaultProxyLimits, type ProxyOptions } from '../../proxy/index.ts';
 import { defaultRaftTimings } from '../../raft/core/config.ts';
 import type { NamedAccounts } from '../config/account-files.ts';

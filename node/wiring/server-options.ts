@@ -1,11 +1,11 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/logger.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
-import type { FormatSwitch } from '../../cluster/format-switch.ts';
-import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
-import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import type { MysqldOptions } from '../../mysql-bridge/replication/server/options/mysqld-options.ts';
+import { defaultTuning } from '../../mysql-bridge/server/config/server-config.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { MysqldOptions } from '../../mysql-bridge/server/options/mysqld-options.ts';
 import { abandonedStatementsMax } from '../../proxy/worker/abandoned-statements.ts';
+import type { FormatSwitch } from '../cluster/format-switch.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import type { ClusterSecrets } from '../config/secret-files.ts';
 import { dataPath } from '../directory/layout.ts';

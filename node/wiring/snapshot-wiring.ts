@@ -1,35 +1,35 @@
 import { EventEmitter, once } from 'node:events';
 import { join } from 'node:path';
-import type { CloneHost } from '../../admin/clone-routes.ts';
-import type { SnapshotLender } from '../../admin/snapshot-transfer.ts';
 import { assert } from '../../base/assert.ts';
 import { directoryFormats } from '../../base/new-formats.ts';
-import type { ClusterWatch } from '../../cluster/cluster-watch.ts';
-import type { FormatSwitch } from '../../cluster/format-switch.ts';
-import type { Peers } from '../../cluster/peers.ts';
-import type { ClusterStatus } from '../../cluster/status/node-status.ts';
-import { isFitForCopies, serverHealthOf } from '../../cluster/status/server-health.ts';
-import { hasSnapshotSpace } from '../../cluster/status/snapshot-space.ts';
+import type { CopySource } from '../../mysql-bridge/consistency/repair/copy-source.ts';
+import { distrustOf } from '../../mysql-bridge/consistency/repair/core/data-states.ts';
 import type { TransactionLedgerOptions } from '../../mysql-bridge/replication/ledger/ledger-options.ts';
-import type { CopySource } from '../../mysql-bridge/replication/repair/copy-source.ts';
-import { distrustOf } from '../../mysql-bridge/replication/repair/core/data-states.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import type {
   InternalAccount,
   MySqlInstallation,
   MySqlServer,
-} from '../../mysql-bridge/replication/server/mysql-server.ts';
-import type { SnapshotPeer } from '../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { LogStart } from '../../mysql-bridge/replication/snapshot/log-start.ts';
-import type { SnapshotDirectoryOptions } from '../../mysql-bridge/replication/snapshot/snapshot-directory.ts';
-import { SnapshotManager } from '../../mysql-bridge/replication/snapshot/snapshot-manager.ts';
+} from '../../mysql-bridge/server/mysql-server.ts';
+import type { SnapshotPeer } from '../../mysql-bridge/storage/snapshot/core/snapshot-status.ts';
+import type { LogStart } from '../../mysql-bridge/storage/snapshot/log-start.ts';
+import type { SnapshotDirectoryOptions } from '../../mysql-bridge/storage/snapshot/snapshot-directory.ts';
+import { SnapshotManager } from '../../mysql-bridge/storage/snapshot/snapshot-manager.ts';
 import type {
   SnapshotLimits,
   SnapshotParts,
-} from '../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
-import type { SnapshotStorage } from '../../mysql-bridge/replication/snapshot/snapshot-storage.ts';
+} from '../../mysql-bridge/storage/snapshot/snapshot-parts.ts';
+import type { SnapshotStorage } from '../../mysql-bridge/storage/snapshot/snapshot-storage.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
 import type { SnapshotStore } from '../../raft/snapshot-store.ts';
+import type { CloneHost } from '../admin/clone-routes.ts';
+import type { SnapshotLender } from '../admin/snapshot-transfer.ts';
+import type { ClusterWatch } from '../cluster/cluster-watch.ts';
+import type { FormatSwitch } from '../cluster/format-switch.ts';
+import type { Peers } from '../cluster/peers.ts';
+import type { ClusterStatus } from '../cluster/status/node-status.ts';
+import { isFitForCopies, serverHealthOf } from '../cluster/status/server-health.ts';
+import { hasSnapshotSpace } from '../cluster/status/snapshot-space.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { NodeOptions } from '../node-options.ts';

@@ -1,6 +1,6 @@
-import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { temporaryDirectories } from '../../mysql-bridge/replication/server/disk/temporary-files.ts';
-import type { MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import { temporaryDirectories } from '../../mysql-bridge/server/disk/temporary-files.ts';
+import type { MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';

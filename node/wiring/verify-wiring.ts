@@ -1,12 +1,12 @@
-import { otherServers } from '../../cluster/other-servers.ts';
-import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
-import { isFitForComparisons, serverHealthOf } from '../../cluster/status/server-health.ts';
+import { RebuildHistory } from '../../mysql-bridge/consistency/repair/rebuild-history.ts';
 import { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
 import type { VerificationParts } from '../../mysql-bridge/consistency/verify/verification-parts.ts';
 import { VerificationState } from '../../mysql-bridge/consistency/verify/verification-state.ts';
 import type { VerifiedPeer } from '../../mysql-bridge/consistency/verify/verification-status.ts';
-import { RebuildHistory } from '../../mysql-bridge/replication/repair/rebuild-history.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';
+import { otherServers } from '../cluster/other-servers.ts';
+import type { ClusterStatus, NodeStatus } from '../cluster/status/node-status.ts';
+import { isFitForComparisons, serverHealthOf } from '../cluster/status/server-health.ts';
 import { dataPath } from '../directory/layout.ts';
 import type { World } from '../world.ts';
 

@@ -1,19 +1,19 @@
 import { scaledDeadline } from '../../base/deadline.ts';
-import { isOutOfService } from '../../cluster/status/rank.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
 import { writableTerm } from '../../mysql-bridge/replication/role/core/role-machine.ts';
 import type { Freshness } from '../../mysql-bridge/replication/role/freshness.ts';
-import type { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type { MySqlExit, MySqlServer } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { PoolWatch } from '../../mysql-bridge/replication/warming/pool-watch.ts';
-import { ReadSupplier } from '../../mysql-bridge/replication/warming/read-supplier.ts';
+import type { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import type { MySqlExit, MySqlServer } from '../../mysql-bridge/server/mysql-server.ts';
+import { PoolWatch } from '../../mysql-bridge/server-state/warming/pool-watch.ts';
+import { ReadSupplier } from '../../mysql-bridge/server-state/warming/read-supplier.ts';
 import {
   ReplicaWarmer,
   type ReplicaWarmerParts,
-} from '../../mysql-bridge/replication/warming/replica-warmer.ts';
-import type { WarmingSessions } from '../../mysql-bridge/replication/warming/warming-sessions.ts';
+} from '../../mysql-bridge/server-state/warming/replica-warmer.ts';
+import type { WarmingSessions } from '../../mysql-bridge/server-state/warming/warming-sessions.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { Raft } from '../../raft/raft-api.ts';
+import { isOutOfService } from '../cluster/status/rank.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';
 import type { WriteSpace } from '../write-space.ts';
 

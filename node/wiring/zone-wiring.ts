@@ -1,4 +1,4 @@
-import { ZoneLag } from '../../cluster/zones/zone-lag.ts';
+import { ZoneLag } from '../cluster/zones/zone-lag.ts';
 import type { ControlPlane, NodeShell } from '../shell.ts';
 import type { NodeRaft, World } from '../world.ts';
 

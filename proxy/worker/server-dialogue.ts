@@ -9,12 +9,12 @@ import {
   PacketFramer,
 } from '../../mysql-bridge/formats/protocol/packet-framer.ts';
 import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
-import { MySqlConnectionError, serverError } from '../../mysql-bridge/replication/client/errors.ts';
+import { MySqlConnectionError, serverError } from '../../mysql-bridge/server/client/errors.ts';
 import {
   type LoginAccount,
   logIn,
   type SessionChoices,
-} from '../../mysql-bridge/replication/client/log-in.ts';
+} from '../../mysql-bridge/server/client/log-in.ts';
 import type { Dialogue } from '../core/move/system-variables.ts';
 import { payloadsOf, queryPacket, readOwnAnswer } from '../core/own-statements.ts';
 import { classifyCommand, type ResponseShape } from '../core/wire/command-table.ts';

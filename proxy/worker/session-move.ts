@@ -3,7 +3,7 @@ import { codeOf, messageOf } from '../../base/errors.ts';
 import { Capability } from '../../mysql-bridge/formats/protocol/constants.ts';
 import type { SessionEnvironment } from '../../mysql-bridge/formats/protocol/holdings.ts';
 import { messageWithoutValues } from '../../mysql-bridge/formats/sql/without-values.ts';
-import { MySqlConnectionError } from '../../mysql-bridge/replication/client/errors.ts';
+import { MySqlConnectionError } from '../../mysql-bridge/server/client/errors.ts';
 import { restoredBound } from '../core/admission/stale-choice.ts';
 import { movedAnswer } from '../core/login/moved-login.ts';
 import type { MoveQueue, QueuedMove } from '../core/move/move-queue.ts';

@@ -1,10 +1,7 @@
 import { hash } from 'node:crypto';
 import { latin1 } from '../../base/bytes.ts';
 import type { Account } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
-import {
-  isHashOf,
-  isNativeHashOf,
-} from '../../mysql-bridge/replication/server/accounts/stored-password.ts';
+import { isHashOf, isNativeHashOf } from '../../mysql-bridge/server/accounts/stored-password.ts';
 import type { LoginSecret } from '../core/login/password-capture.ts';
 
 /** A check is slow on purpose, and all sessions of a pool need the same one. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { standardError, standardOutput } from '../../cli/standard-streams.ts';
-import { defaultCacheDirectory } from '../../tools/install/find-mysql.ts';
+import { defaultCacheDirectory } from '../../cli/find-mysql/find-mysql.ts';
+import { standardError, standardOutput } from '../../cli/shell/standard-streams.ts';
 import { fetchedPackage, fetchPackages, installClients } from '../clients/install.ts';
 import { mysqldOfSeries } from '../run/other-mysql.ts';
 import { testInstallation } from '../support/mysql-server.ts';

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { standardOutput as terminal } from '../../cli/standard-streams.ts';
+import { standardOutput as terminal } from '../../cli/shell/standard-streams.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { allNodesBack, strikeLeader } from '../support/strike-leader.ts';

@@ -1,6 +1,6 @@
 import { SystemClock } from '../../base/clock.ts';
 import { queueStandardStreams } from '../../base/queued-output.ts';
-import { createLogger } from '../../tools/node-process/pino-logger.ts';
+import { createLogger } from '../../cli/node/pino-logger.ts';
 
 // Logs 3000 lines of 1 KB, tells its parent, and exits with status 7 when the parent answers.
 

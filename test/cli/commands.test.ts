@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { definitions } from '../../cli/commands.ts';
-import { standardOutput as terminal } from '../../cli/standard-streams.ts';
+import { definitions } from '../../cli/command-list.ts';
+import { standardOutput as terminal } from '../../cli/shell/standard-streams.ts';
 
 /** The URLs of the modules that a command line loads, among its output. */
 function loadedBy(...args: readonly string[]): string {
@@ -24,12 +24,12 @@ test('each definition adds exactly the commands that it is listed for', async ()
 
 test('--version loads no command, and no library but the parser of arguments', () => {
   const loaded = loadedBy('--version');
-  expect(loaded).not.toMatch(/-commands?\.ts/);
+  expect(loaded).not.toContain('/cli/commands/');
   expect(new Set(loaded.match(/(?<=node_modules\/)[^/]+/g))).toEqual(new Set(['commander']));
 });
 
 test('`binraft node` loads no other command', () => {
-  expect(loadedBy('node', '--help').match(/cli\/.*-commands?\.ts/g)).toEqual([
-    'cli/node-command.ts',
+  expect(loadedBy('node', '--help').match(/cli\/commands\/[^/]+\.ts$/gm)).toEqual([
+    'cli/commands/node.ts',
   ]);
 });

@@ -6,9 +6,9 @@ import { finished } from 'node:stream/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { paintOf } from '../../base/paint.ts';
-import { wrap } from '../../tools/text/status-text.ts';
-import { renderTable } from '../../tools/text/table.ts';
-import { createJsonOutput, createTerminal, type Terminal } from '../../tools/text/terminal.ts';
+import { wrap } from '../../cli/text/status-text.ts';
+import { renderTable } from '../../cli/text/table.ts';
+import { createJsonOutput, createTerminal, type Terminal } from '../../cli/text/terminal.ts';
 import { productFolders, sourceFiles } from '../support/source-files.ts';
 
 const root = new URL('../../', import.meta.url).pathname;
@@ -78,7 +78,7 @@ test('a stream of JSON lines keeps its values, also in lines of several megabyte
   expect(lines.map((line) => JSON.parse(line))).toEqual(values);
 });
 
-const logOneLine = `import('./tools/node-process/pino-logger.ts').then(({ createLogger }) =>
+const logOneLine = `import('./cli/node/pino-logger.ts').then(({ createLogger }) =>
   createLogger('info', {}, process.stdout).info('started', { name: process.argv[1] }))`;
 
 test.each([
@@ -105,7 +105,7 @@ test('only the files that clean their output can write to standard output or err
   });
   expect(writers.sort()).toEqual([
     'base/queued-output.ts',
-    'cli/standard-streams.ts',
-    'tools/node-process/pino-logger.ts',
+    'cli/node/pino-logger.ts',
+    'cli/shell/standard-streams.ts',
   ]);
 });

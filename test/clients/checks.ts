@@ -1,4 +1,4 @@
-import { onceObjects } from '../../tools/once/once-objects.ts';
+import { onceObjects } from '../../cli/install-once/once-objects.ts';
 import { ClientSession, type Login } from './session.ts';
 
 /** The login of a tool that changes tables and reads the binlog. */

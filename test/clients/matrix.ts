@@ -1,4 +1,4 @@
-import { type Cell, renderTable } from '../../tools/text/table.ts';
+import { type Cell, renderTable } from '../../cli/text/table.ts';
 import type { Answer } from './checks.ts';
 import { type KnownDifference, knownDifferences } from './known-differences.ts';
 

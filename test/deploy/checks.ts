@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createConnection } from 'mysql2/promise';
-import type { ClusterSummary } from '../../cluster/status/cluster-summary.ts';
-import { type ClusterStatus, reachedOf } from '../../cluster/status/node-status.ts';
-import { hasCaughtUp, isServing } from '../../cluster/status/readiness.ts';
+import type { ClusterSummary } from '../../node/cluster/status/cluster-summary.ts';
+import { type ClusterStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
+import { hasCaughtUp, isServing } from '../../node/cluster/status/readiness.ts';
 import { eventually } from '../support/eventually.ts';
 import { startLoad } from './load.ts';
 

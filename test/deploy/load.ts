@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import type { FaultTestResult } from '../../fault-test/report/result-text.ts';
+import type { FaultTestResult } from '../../cli/fault-test/report/result-text.ts';
 import { until } from '../support/eventually.ts';
 import { boxPaths } from './box.ts';
 

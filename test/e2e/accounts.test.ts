@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { type ConnectionOptions, createConnection, createPool } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
-import { checkHistory } from '../../checker/check-history.ts';
+import { checkHistory } from '../../cli/check-history/check-history.ts';
 import { scalarOf } from '../integration/proxy-support.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';

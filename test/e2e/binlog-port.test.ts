@@ -6,7 +6,7 @@ import { type Connection, createConnection, type RowDataPacket } from 'mysql2/pr
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
+import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster, type TestNode } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';

@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
-import { summarize } from '../../cluster/status/cluster-summary.ts';
-import { defaultBasePort, localPorts } from '../../tools/local/local-cluster.ts';
+import { defaultBasePort, localPorts } from '../../cli/setup/local-cluster.ts';
+import { summarize } from '../../node/cluster/status/cluster-summary.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';

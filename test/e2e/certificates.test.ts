@@ -4,10 +4,10 @@ import { type ConnectionOptions, connect, type PeerCertificate } from 'node:tls'
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parse, stringify } from 'yaml';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import { basicAuthorization } from '../../cli/client/administrator.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { dialOptions, makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
-import { basicAuthorization } from '../../tools/client/administrator.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';

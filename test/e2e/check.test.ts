@@ -2,10 +2,10 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type NodeStatus, reachedOf } from '../../cluster/status/node-status.ts';
+import { askNode } from '../../cli/client/admin-client.ts';
+import { requestTransfer } from '../../cli/transfer/request-transfer.ts';
 import { compareMethod } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
-import { askNode } from '../../tools/client/admin-client.ts';
-import { requestTransfer } from '../../tools/client/request-transfer.ts';
+import { type NodeStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { overwrite } from '../log-store/segment-site.ts';
 import { connectApp } from '../support/app-connection.ts';

@@ -16,13 +16,13 @@ import {
   pemOf,
   withoutEnd,
 } from '../../base/x509.ts';
-import type { FollowRequest } from '../../changes/grpc/contract.ts';
+import { Invitation } from '../../cli/init/invitation.ts';
+import { type LocalPorts, localPorts } from '../../cli/setup/local-cluster.ts';
+import type { FollowRequest } from '../../node/changes/grpc/contract.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import { portsOf } from '../../node/ports.ts';
-import { Invitation } from '../../tools/hosts/invitation.ts';
-import { type LocalPorts, localPorts } from '../../tools/local/local-cluster.ts';
-import { GrpcClient } from '../changes/grpc-client.ts';
+import { GrpcClient } from '../node/changes/grpc-client.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually, until } from '../support/eventually.ts';

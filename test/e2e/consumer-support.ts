@@ -5,10 +5,10 @@ import { connect as connectTls } from 'node:tls';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { basicAuthorization } from '../../cli/client/administrator.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
-import type { InternalAccount } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { basicAuthorization } from '../../tools/client/administrator.ts';
+import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
+import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';
 import { lastResortMs } from '../support/eventually.ts';
 
 // Clients of the binlog port and the gRPC port on loopback.

@@ -12,7 +12,7 @@ import {
   type LocalClusterOptions,
   planLocalCluster,
   writeLocalCluster,
-} from '../../tools/local/local-cluster.ts';
+} from '../../cli/setup/local-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { chosenMysqld } from '../support/mysql-server.ts';
 import { makeOtherHost } from '../support/other-host.ts';

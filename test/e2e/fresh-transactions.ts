@@ -1,5 +1,5 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import type { HistoryValue, Operation } from '../../checker/history.ts';
+import type { HistoryValue, Operation } from '../../cli/check-history/history.ts';
 
 // Every way in which a session begins a transaction, and a history of reads that begin so.
 

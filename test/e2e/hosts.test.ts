@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { keyBytes, writeInvitation } from '../../tools/hosts/invitation-text.ts';
+import { keyBytes, writeInvitation } from '../../cli/init/invitation-text.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { HostNetwork } from '../support/host-network.ts';
 import { chosenMysqld, testInstallation } from '../support/mysql-server.ts';

@@ -10,9 +10,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { visibleText } from '../../base/visible-text.ts';
-import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
-import type { ImportChoices } from '../../tools/import/import-plan.ts';
-import { runImport } from '../../tools/import/run-import.ts';
+import type { ImportTarget } from '../../cli/import/cluster-connection.ts';
+import type { ImportChoices } from '../../cli/import/import-plan.ts';
+import { runImport } from '../../cli/import/run-import.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
@@ -25,7 +25,7 @@ import '../support/property-seed.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 /** By mydumper 0.10.1 with `--triggers --events --routines --rows=2`, of a MySQL 9.7.4. */
-const mydumper = fileURLToPath(new URL('../tools/import/testdata/mydumper', import.meta.url));
+const mydumper = fileURLToPath(new URL('../cli/import/testdata/mydumper', import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), 'binraft-import-files-'));
 let stock: StockMySql;
 let cluster: BinraftCluster;

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
-import type { Follower } from '../../tools/import/follow/follower.ts';
+import type { ImportTarget } from '../../cli/import/cluster-connection.ts';
+import type { Follower } from '../../cli/import/follow/follower.ts';
 import { startRelay } from '../integration/cutting-relay.ts';
 import { inEmptySchema } from '../integration/fed-pair.ts';
 import { appliedCases, appliedSince8 } from '../integration/followed-cases.ts';

@@ -5,8 +5,8 @@ import {
   type ClusterLatency,
   commitStages,
   type LatencyReport,
-} from '../../cluster/status/latency-report.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+} from '../../node/cluster/status/latency-report.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { youngGenerationFlags } from '../../node/heap-growth.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { TimelineEvent } from '../../cluster/timeline/timeline-event.ts';
-import { requestHistory } from '../../tools/client/request-history.ts';
+import { requestHistory } from '../../cli/history/request-history.ts';
+import type { TimelineEvent } from '../../node/cluster/timeline/timeline-event.ts';
 import { runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import {

@@ -7,13 +7,13 @@ import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { newKeys, pemOf, serverCertificate, withoutEnd } from '../../base/x509.ts';
+import { joined } from '../../cli/setup/kept-settings.ts';
+import { localPorts } from '../../cli/setup/local-cluster.ts';
 import {
   addressAnnouncement,
   announcerAddress,
 } from '../../mysql-bridge/formats/protocol/address-announcement.ts';
-import { newAddressKey } from '../../mysql-bridge/replication/server/process/client-address.ts';
-import { joined } from '../../tools/local/kept-settings.ts';
-import { localPorts } from '../../tools/local/local-cluster.ts';
+import { newAddressKey } from '../../mysql-bridge/server/process/client-address.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';

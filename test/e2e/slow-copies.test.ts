@@ -2,7 +2,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { fillLog, fillLogUntil } from '../support/fill-log.ts';

@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import { isSettled } from '../../fault-test/checks/convergence.ts';
+import { isSettled } from '../../cli/fault-test/checks/convergence.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { patientTickMs } from '../support/deadline-scale.ts';
 import { eventually } from '../support/eventually.ts';

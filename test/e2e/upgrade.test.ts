@@ -1,6 +1,6 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
 import { fillLog } from '../support/fill-log.ts';

@@ -2,20 +2,25 @@ import { mkdirSync, mkdtempSync, realpathSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { unlessAborted } from '../../base/unless-aborted.ts';
-import { standardOutput as terminal } from '../../cli/standard-streams.ts';
-import { allChecksHeld } from '../../fault-test/checks/check.ts';
-import { checkRun, type RunRecord } from '../../fault-test/checks/check-run.ts';
-import { completenessChecks } from '../../fault-test/checks/completeness.ts';
-import type { ClientWorkload } from '../../fault-test/load/client-workload.ts';
-import { endpointsOf } from '../../fault-test/load/load.ts';
-import { shareRate } from '../../fault-test/load/rate.ts';
-import { startLoad } from '../../fault-test/load/start-load.ts';
-import { createTables } from '../../fault-test/load/tables.ts';
-import type { FaultEvent } from '../../fault-test/nemesis/site.ts';
-import { type PlannedFault, planFaults, plannedMsOf, planRounds } from '../../fault-test/plan.ts';
-import { recordRun } from '../../fault-test/record-run.ts';
-import { writeReport } from '../../fault-test/report/write-report.ts';
-import { lastResortMs } from '../../fault-test/write-meter.ts';
+import { allChecksHeld } from '../../cli/fault-test/checks/check.ts';
+import { checkRun, type RunRecord } from '../../cli/fault-test/checks/check-run.ts';
+import { completenessChecks } from '../../cli/fault-test/checks/completeness.ts';
+import type { ClientWorkload } from '../../cli/fault-test/load/client-workload.ts';
+import { endpointsOf } from '../../cli/fault-test/load/load.ts';
+import { shareRate } from '../../cli/fault-test/load/rate.ts';
+import { startLoad } from '../../cli/fault-test/load/start-load.ts';
+import { createTables } from '../../cli/fault-test/load/tables.ts';
+import type { FaultEvent } from '../../cli/fault-test/nemesis/site.ts';
+import {
+  type PlannedFault,
+  planFaults,
+  plannedMsOf,
+  planRounds,
+} from '../../cli/fault-test/plan.ts';
+import { recordRun } from '../../cli/fault-test/record-run.ts';
+import { writeReport } from '../../cli/fault-test/report/write-report.ts';
+import { lastResortMs } from '../../cli/fault-test/write-meter.ts';
+import { standardOutput as terminal } from '../../cli/shell/standard-streams.ts';
 import { BackupTrial } from './checks/backup-trial.ts';
 import { ChangesTrial } from './checks/changes-trial.ts';
 import type { ControlRun } from './checks/control-run.ts';

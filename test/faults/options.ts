@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import type { NemesisEntry } from '../../fault-test/nemesis/variants.ts';
+import type { NemesisEntry } from '../../cli/fault-test/nemesis/variants.ts';
 import { tickMsMax, tickMsMin } from '../../node/config/config-schema.ts';
 import { workloadNames } from './load/workloads/registry.ts';
 import { aimedNames, catalogue, killNemeses } from './nemesis/catalogue.ts';

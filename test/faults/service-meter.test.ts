@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { LoadCounts } from '../../fault-test/load/recorder.ts';
+import type { LoadCounts } from '../../cli/fault-test/load/recorder.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { ServiceMeter } from './service-meter.ts';
 

@@ -1,5 +1,5 @@
 import { type Clock, SystemClock } from '../../base/clock.ts';
-import type { LoadCounts } from '../../fault-test/load/recorder.ts';
+import type { LoadCounts } from '../../cli/fault-test/load/recorder.ts';
 import { isEnough, type Rates, serviceMs, serviceWithinMs } from './checks/minima.ts';
 
 interface Sample {

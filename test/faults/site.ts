@@ -1,4 +1,4 @@
-import type { OperatedSite } from '../../fault-test/nemesis/site.ts';
+import type { OperatedSite } from '../../cli/fault-test/nemesis/site.ts';
 
 /** A node of the cluster under test, as its clients and an operator on its machine reach it. */
 export interface FaultNode {

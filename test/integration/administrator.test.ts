@@ -1,7 +1,7 @@
 import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { startTestMySql, testAccount } from '../support/mysql-server.ts';
 import type { Ended } from '../support/run-command.ts';

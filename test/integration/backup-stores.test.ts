@@ -6,10 +6,6 @@ import { type IncomingHttpHeaders, request } from 'node:http';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { directoryStore } from '../../backup/store/directory-store.ts';
-import { withEncryption } from '../../backup/store/encrypted-store.ts';
-import { severalAtOnce } from '../../backup/store/object-store.ts';
-import { s3Store } from '../../backup/store/s3-store.ts';
 import { utf8 } from '../../base/bytes.ts';
 import {
   authorityCertificate,
@@ -19,13 +15,17 @@ import {
   serverCertificate,
   withoutEnd,
 } from '../../base/x509.ts';
+import { directoryStore } from '../../node/backup/store/directory-store.ts';
+import { withEncryption } from '../../node/backup/store/encrypted-store.ts';
+import { severalAtOnce } from '../../node/backup/store/object-store.ts';
+import { s3Store } from '../../node/backup/store/s3-store.ts';
 import {
   checkEveryStall,
   gatedStore,
   newBucket,
   successorPlans,
-} from '../backup/stalled-writer.ts';
-import { checkStore } from '../backup/store-contract.ts';
+} from '../node/backup/stalled-writer.ts';
+import { checkStore } from '../node/backup/store-contract.ts';
 import { eventually } from '../support/eventually.ts';
 import { lowPort } from '../support/low-port.ts';
 import { killAndAwait } from '../support/processes.ts';

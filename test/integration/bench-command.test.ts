@@ -3,7 +3,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { commitStages } from '../../cluster/status/latency-report.ts';
+import { commitStages } from '../../node/cluster/status/latency-report.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { processesNaming } from '../support/processes.ts';
 import { StockMySql } from '../support/stock-mysql.ts';

@@ -9,7 +9,7 @@ import { startEtcd } from '../../bench/systems/etcd.ts';
 import type { PutTurn, StartPutSystem } from '../../bench/systems/put-system.ts';
 import { startRaftGroup } from '../../bench/systems/raft-group.ts';
 import { findTools, type Tools } from '../../bench/tools.ts';
-import { deathLauncher } from '../../mysql-bridge/replication/server/process/launcher.ts';
+import { deathLauncher } from '../../mysql-bridge/server/process/launcher.ts';
 import { lowPorts } from '../support/low-port.ts';
 import { processesNaming } from '../support/processes.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

@@ -11,12 +11,12 @@ import { formatGtid, type Gtid } from '../../mysql-bridge/formats/binlog/gtid.ts
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { PayloadReader } from '../../mysql-bridge/formats/binlog/payload-reader.ts';
 import { TransactionAssembler } from '../../mysql-bridge/formats/binlog/transaction-assembler.ts';
-import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
 import type {
   LoggedContent,
   LoggedContents,
 } from '../../mysql-bridge/replication/cut/binlog-comparison.ts';
 import { type CutOutcome, cutBinlog } from '../../mysql-bridge/replication/cut/binlog-cut.ts';
+import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 
 // A real mysqld whose only semisync replica is this test: it acks what counts as committed, and

@@ -3,14 +3,14 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ChangeBatch } from '../../changes/batcher.ts';
-import type { ConsumerRequest } from '../../changes/change-stream.ts';
 import { textReaderOf } from '../../mysql-bridge/formats/charsets/character-sets.ts';
-import { type ChangeEvent, type EventRow, parseEvent } from '../changes/change-event.ts';
-import { type ColumnKind, columnKinds } from '../changes/column-arbitraries.ts';
-import { startPlainPrimary } from '../changes/plain-primary.ts';
-import { plainStream, portsOf } from '../changes/plain-stream.ts';
-import { characterSetsOf, charactersOf } from '../changes/server-characters.ts';
+import type { ChangeBatch } from '../../node/changes/batcher.ts';
+import type { ConsumerRequest } from '../../node/changes/change-stream.ts';
+import { type ChangeEvent, type EventRow, parseEvent } from '../node/changes/change-event.ts';
+import { type ColumnKind, columnKinds } from '../node/changes/column-arbitraries.ts';
+import { startPlainPrimary } from '../node/changes/plain-primary.ts';
+import { plainStream, portsOf } from '../node/changes/plain-stream.ts';
+import { characterSetsOf, charactersOf } from '../node/changes/server-characters.ts';
 import '../support/property-seed.ts';
 
 // Compares the change stream of a real server with the results of SELECT on that server.

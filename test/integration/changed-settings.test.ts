@@ -1,7 +1,7 @@
 import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../support/mysql-server.ts';
 
 // What somebody changes on a running server is set back, and the node's queries outlast locks and

@@ -11,7 +11,7 @@ import {
 import { CompareSession } from '../../mysql-bridge/consistency/compare/compare-session.ts';
 import type { RowPosition } from '../../mysql-bridge/consistency/compare/row-check.ts';
 import type { Key } from '../../mysql-bridge/formats/sql/table-sql.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { SchemaNode } from './schema-node.ts';
 

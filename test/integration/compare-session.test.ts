@@ -7,7 +7,7 @@ import { scopeOf } from '../../mysql-bridge/consistency/compare/core/statement-s
 import { checksumTable } from '../../mysql-bridge/consistency/compare/table-checksum.ts';
 import { TablespaceAges } from '../../mysql-bridge/consistency/compare/tablespace-ages.ts';
 import type { Key } from '../../mysql-bridge/formats/sql/table-sql.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql, testInstallation } from '../support/mysql-server.ts';
 

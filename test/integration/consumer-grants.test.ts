@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { quoteName } from '../../base/quote-name.ts';
-import { ConsumerLogins } from '../../mysql-bridge/replication/consumers/consumer-logins.ts';
-import { readAccess } from '../../mysql-bridge/replication/consumers/read-access.ts';
-import { testOfScope } from '../../mysql-bridge/replication/consumers/read-scope.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { ConsumerLogins } from '../../mysql-bridge/consumers/consumer-logins.ts';
+import { readAccess } from '../../mysql-bridge/consumers/read-access.ts';
+import { testOfScope } from '../../mysql-bridge/consumers/read-scope.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { lastResortMs } from '../support/eventually.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 

@@ -7,11 +7,11 @@ import { MySqlExaminer } from '../../mysql-bridge/consistency/examine/mysql-exam
 import {
   blamesHost,
   crashReportOf,
-} from '../../mysql-bridge/replication/repair/core/server-exit.ts';
-import type { TableReader } from '../../mysql-bridge/replication/repair/server-examiner.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type { SqlRow } from '../../mysql-bridge/replication/server/connection/sql-session.ts';
-import type { MySqlExit } from '../../mysql-bridge/replication/server/mysql-server.ts';
+} from '../../mysql-bridge/consistency/repair/core/server-exit.ts';
+import type { TableReader } from '../../mysql-bridge/consistency/repair/server-examiner.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import type { SqlRow } from '../../mysql-bridge/server/connection/sql-session.ts';
+import type { MySqlExit } from '../../mysql-bridge/server/mysql-server.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { kill } from '../support/processes.ts';
 

@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ChangeBatch } from '../../changes/batcher.ts';
-import type { ConsumerRequest } from '../../changes/change-stream.ts';
-import type { DebeziumOptions } from '../../changes/debezium/debezium-format.ts';
-import { type ChangeRecord, readRecordLines } from '../../changes/debezium/record-lines.ts';
-import { columnKinds } from '../changes/column-arbitraries.ts';
-import { startPlainPrimary } from '../changes/plain-primary.ts';
-import { plainStream } from '../changes/plain-stream.ts';
+import type { ChangeBatch } from '../../node/changes/batcher.ts';
+import type { ConsumerRequest } from '../../node/changes/change-stream.ts';
+import type { DebeziumOptions } from '../../node/changes/debezium/debezium-format.ts';
+import { type ChangeRecord, readRecordLines } from '../../node/changes/debezium/record-lines.ts';
+import { columnKinds } from '../node/changes/column-arbitraries.ts';
+import { startPlainPrimary } from '../node/changes/plain-primary.ts';
+import { plainStream } from '../node/changes/plain-stream.ts';
 import '../support/property-seed.ts';
 
 // Debezium's format, from one real server. In test/load/flink, a real consumer reads it.

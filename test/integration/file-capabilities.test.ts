@@ -9,7 +9,7 @@ const nobody = 65_534;
 const canSetCapabilities = process.getuid?.() === 0 && spawnSync('setcap').error === undefined;
 
 function commandOf(path: string): string[] {
-  const source = import.meta.resolve('../../tools/install/packaged-server.ts');
+  const source = import.meta.resolve('../../cli/find-mysql/packaged-server.ts');
   const script = `const { unprivilegedCommand } = await import(process.argv[1]);
     process.setuid(${nobody});
     console.log(JSON.stringify(await unprivilegedCommand(process.argv[2])));`;

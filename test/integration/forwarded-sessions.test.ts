@@ -8,7 +8,7 @@ import { SystemClock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { silentLogger } from '../../base/logger.ts';
 import type { NodeCredentials } from '../../base/node-tls.ts';
-import type { LocalMember } from '../../cluster/local-member.ts';
+import type { LocalMember } from '../../node/cluster/local-member.ts';
 import { parseNodeConfig } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { startDegradedMode } from '../../node/degraded-mode.ts';

@@ -1,11 +1,11 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { ensureAppAccount } from '../../mysql-bridge/replication/server/accounts/app-account.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { readClusterAccounts } from '../../tools/import/cluster-accounts.ts';
-import { planAccounts } from '../../tools/import/core/accounts.ts';
-import { readAccountStates } from '../../tools/import/move/login-check.ts';
-import { OldServer } from '../../tools/import/old-server.ts';
+import { readClusterAccounts } from '../../cli/import/cluster-accounts.ts';
+import { planAccounts } from '../../cli/import/core/accounts.ts';
+import { readAccountStates } from '../../cli/import/move/login-check.ts';
+import { OldServer } from '../../cli/import/old-server.ts';
+import { ensureAppAccount } from '../../mysql-bridge/server/accounts/app-account.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { runMySqlClient } from '../support/mysql-client.ts';
 import { addressOf, startSource } from '../support/source-server.ts';
 import { serve, startAppServer, startProxy } from './proxy-support.ts';

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import type { ImportTarget } from '../../tools/import/cluster-connection.ts';
-import { checkLoggedFully } from '../../tools/import/follow/check-source.ts';
-import type { Follower } from '../../tools/import/follow/follower.ts';
-import { cutoverActions } from '../../tools/import/move/cutover-actions.ts';
-import { readSourceState } from '../../tools/import/move/source-state.ts';
-import { OldServer } from '../../tools/import/old-server.ts';
-import { printSettingDifferences } from '../../tools/import/source-settings.ts';
+import type { ImportTarget } from '../../cli/import/cluster-connection.ts';
+import { checkLoggedFully } from '../../cli/import/follow/check-source.ts';
+import type { Follower } from '../../cli/import/follow/follower.ts';
+import { cutoverActions } from '../../cli/import/move/cutover-actions.ts';
+import { readSourceState } from '../../cli/import/move/source-state.ts';
+import { OldServer } from '../../cli/import/old-server.ts';
+import { printSettingDifferences } from '../../cli/import/source-settings.ts';
 import { database } from '../oracle/statement.ts';
 import { eventually } from '../support/eventually.ts';
 import {

@@ -1,19 +1,16 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { compareSnapshots } from '../../tools/import/compare/compare-snapshots.ts';
-import { FindingList, findingLines } from '../../tools/import/core/findings.ts';
-import { OldServer } from '../../tools/import/old-server.ts';
-import { dumpSnapshot } from '../../tools/import/snapshot/dump-snapshot.ts';
-import {
-  openPlainSnapshot,
-  openSourceSnapshot,
-} from '../../tools/import/snapshot/open-snapshot.ts';
+import { compareSnapshots } from '../../cli/import/compare/compare-snapshots.ts';
+import { FindingList, findingLines } from '../../cli/import/core/findings.ts';
+import { OldServer } from '../../cli/import/old-server.ts';
+import { dumpSnapshot } from '../../cli/import/snapshot/dump-snapshot.ts';
+import { openPlainSnapshot, openSourceSnapshot } from '../../cli/import/snapshot/open-snapshot.ts';
 import {
   checkPrivileges,
   checkRetention,
   copyBytesPerSecond,
-} from '../../tools/import/source-checks.ts';
+} from '../../cli/import/source-checks.ts';
 import { awkwardSchema } from '../support/awkward-schema.ts';
 import { eventually } from '../support/eventually.ts';
 import { addressOf, sourcePassword, startSource } from '../support/source-server.ts';

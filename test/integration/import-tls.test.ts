@@ -12,9 +12,9 @@ import {
   serverCertificate,
   withoutEnd,
 } from '../../base/x509.ts';
-import type { SslMode } from '../../mysql-bridge/replication/client/ssl-mode.ts';
-import { openDump } from '../../tools/import/follow/source-link.ts';
-import { OldServer, type OldServerAddress } from '../../tools/import/old-server.ts';
+import { openDump } from '../../cli/import/follow/source-link.ts';
+import { OldServer, type OldServerAddress } from '../../cli/import/old-server.ts';
+import type { SslMode } from '../../mysql-bridge/server/client/ssl-mode.ts';
 import { addressOf, sourcePassword } from '../support/source-server.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

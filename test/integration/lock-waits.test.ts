@@ -1,7 +1,7 @@
 import type { Connection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { LockWait } from '../../mysql-bridge/formats/protocol/holdings.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { clock, makeWritable } from './source-support.ts';

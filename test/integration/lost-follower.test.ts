@@ -4,7 +4,7 @@ import type { Connection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';
 import { LinkRelay } from './link-relay.ts';
 import { scalarOf, startAppServer } from './proxy-support.ts';

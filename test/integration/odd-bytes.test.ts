@@ -1,11 +1,11 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { CopySession } from '../../changes/copy/copy-session.ts';
-import { beginSnapshot } from '../../changes/copy/snapshot-point.ts';
-import { EventCatalog } from '../../mysql-bridge/replication/events/event-catalog.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
-import { readRunningWriters } from '../../mysql-bridge/replication/server/sessions/running-writers.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
+import { readRunningWriters } from '../../mysql-bridge/server/sessions/running-writers.ts';
+import { EventCatalog } from '../../mysql-bridge/server-state/events/event-catalog.ts';
+import { CopySession } from '../../node/changes/copy/copy-session.ts';
+import { beginSnapshot } from '../../node/changes/copy/snapshot-point.ts';
 import { eventually } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { sleepWithOddBytes } from '../support/odd-bytes.ts';

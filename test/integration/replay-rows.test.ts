@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parseDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
-import { columnKinds } from '../changes/column-arbitraries.ts';
+import { columnKinds } from '../node/changes/column-arbitraries.ts';
 import { database } from '../oracle/statement.ts';
 import { casesBySubject } from '../replay/cases.ts';
 import { inEmptySchema, startFedPair } from './fed-pair.ts';

@@ -4,7 +4,7 @@ import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../mysql-bridge/formats/binlog/position.ts';
-import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
+import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
 import { until } from './source-support.ts';
 

@@ -4,7 +4,7 @@ import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { BinlogIntake } from '../../mysql-bridge/replication/intake/binlog-intake.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { term } from '../../raft/core/types.ts';
 import { ArrayRaft } from '../support/array-raft.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';

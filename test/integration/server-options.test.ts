@@ -2,14 +2,11 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
-import { initialOptionFaults } from '../../mysql-bridge/replication/server/options/initial-options.ts';
-import {
-  tryAllOptions,
-  tryOptions,
-} from '../../mysql-bridge/replication/server/options/option-trial.ts';
-import { cloneServer } from '../../mysql-bridge/replication/snapshot/clone-server.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
+import { initialOptionFaults } from '../../mysql-bridge/server/options/initial-options.ts';
+import { tryAllOptions, tryOptions } from '../../mysql-bridge/server/options/option-trial.ts';
+import { cloneServer } from '../../mysql-bridge/storage/snapshot/clone-server.ts';
 import { startTestMySql, testAccount, testInstallation } from '../support/mysql-server.ts';
 import { unusualOptions } from '../support/unusual-options.ts';
 

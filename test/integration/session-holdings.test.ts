@@ -1,6 +1,6 @@
 import { createConnection } from 'mysql2/promise';
 import { expect, test } from 'vitest';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { holdingsObstacle, unreported } from '../../proxy/core/move/obstacles.ts';
 import { HoldingsService } from '../../proxy/holdings-service.ts';
 import { eventually } from '../support/eventually.ts';

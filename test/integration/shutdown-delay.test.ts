@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { DumpClient } from '../../mysql-bridge/replication/client/dump-client.ts';
 import { trustedMs } from '../../mysql-bridge/replication/role/server-monitor.ts';
-import { MySqlAdmin } from '../../mysql-bridge/replication/server/control/mysql-admin.ts';
+import { DumpClient } from '../../mysql-bridge/server/client/dump-client.ts';
+import { MySqlAdmin } from '../../mysql-bridge/server/control/mysql-admin.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { kill } from '../support/processes.ts';
 import { clock, until } from './source-support.ts';

@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { runProgram } from '../../mysql-bridge/replication/server/process/run-program.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import { runProgram } from '../../mysql-bridge/server/process/run-program.ts';
 import { startTestMySql, testAccount } from '../support/mysql-server.ts';
 import { pause } from '../support/processes.ts';
 import { until } from './source-support.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type { SqlRow } from '../../mysql-bridge/replication/server/connection/sql-session.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import type { SqlRow } from '../../mysql-bridge/server/connection/sql-session.ts';
 import { collectGarbage } from '../support/live-memory.ts';
 import { startTestMySql, testAccount } from '../support/mysql-server.ts';
 

@@ -1,6 +1,6 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { healthyReplica } from '../mysql-bridge/replication/repair/repair-peers.ts';
+import { healthyReplica } from '../mysql-bridge/consistency/repair/repair-peers.ts';
 import { eventually } from '../support/eventually.ts';
 import { hangThread } from '../support/hang-thread.ts';
 import { RealBridge } from './real-bridge.ts';

@@ -4,7 +4,7 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
 import { SwitchoverHold, type SwitchoverHoldParts } from '../../node/switchover-hold.ts';
 import type { ListedSession } from '../../proxy/proxy-api.ts';
 import { eventually } from '../support/eventually.ts';

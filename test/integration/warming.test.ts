@@ -3,16 +3,16 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { readMsMax, type SampledRead } from '../../mysql-bridge/formats/protocol/sampled-read.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type { MySqlExit } from '../../mysql-bridge/replication/server/mysql-server.ts';
-import { ReadStock } from '../../mysql-bridge/replication/warming/core/read-stock.ts';
-import { PoolWatch } from '../../mysql-bridge/replication/warming/pool-watch.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import type { MySqlExit } from '../../mysql-bridge/server/mysql-server.ts';
+import { ReadStock } from '../../mysql-bridge/server-state/warming/core/read-stock.ts';
+import { PoolWatch } from '../../mysql-bridge/server-state/warming/pool-watch.ts';
 import {
   type ReplicaFacts,
   ReplicaWarmer,
-} from '../../mysql-bridge/replication/warming/replica-warmer.ts';
-import { runRound } from '../../mysql-bridge/replication/warming/warming-round.ts';
-import { WarmingSessions } from '../../mysql-bridge/replication/warming/warming-sessions.ts';
+} from '../../mysql-bridge/server-state/warming/replica-warmer.ts';
+import { runRound } from '../../mysql-bridge/server-state/warming/warming-round.ts';
+import { WarmingSessions } from '../../mysql-bridge/server-state/warming/warming-sessions.ts';
 import { eventually, until } from '../support/eventually.ts';
 import { startTestMySql, type TestMySql } from '../support/mysql-server.ts';
 import { kill } from '../support/processes.ts';

@@ -3,11 +3,11 @@ import { dirname, join } from 'node:path';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { SystemClock } from '../../base/clock.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { PageDamagedError } from '../../mysql-bridge/replication/server/copy/file-sum.ts';
-import type { ManifestHead } from '../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import { rootPasswordName } from '../../mysql-bridge/replication/server/disk/data-directory.ts';
-import { ServerDirectory } from '../../mysql-bridge/replication/snapshot/server-directory.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import { PageDamagedError } from '../../mysql-bridge/server/copy/file-sum.ts';
+import type { ManifestHead } from '../../mysql-bridge/server/copy/snapshot-manifest.ts';
+import { rootPasswordName } from '../../mysql-bridge/server/disk/data-directory.ts';
+import { ServerDirectory } from '../../mysql-bridge/storage/snapshot/server-directory.ts';
 import { StockMySql } from '../support/stock-mysql.ts';
 
 // Goal: a copy that lacks a table or a page in use is refused, and a healthy one never is (G11).

@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { assert } from '../../base/assert.ts';
-import { renderTable } from '../../tools/text/table.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { connectApp, runAsApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { mustSucceed } from '../support/run-command.ts';

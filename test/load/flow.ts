@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import { isSettled } from '../../fault-test/checks/convergence.ts';
-import { renderTable } from '../../tools/text/table.ts';
+import { isSettled } from '../../cli/fault-test/checks/convergence.ts';
+import { renderTable } from '../../cli/text/table.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
 import { releases } from '../support/released-data.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '../../base/random.ts';
-import { renderTable } from '../../tools/text/table.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { checkLog, emptyLog, runUntilCrash } from '../integration/log-store-crashes.ts';
 import { restartWithOwnMounts, Volume } from '../support/volume.ts';
 

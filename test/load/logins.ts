@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { createConnection } from 'mysql2/promise';
 import { parseProcessWork } from '../../bench/core/process-text.ts';
-import { renderTable } from '../../tools/text/table.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { kill } from '../support/processes.ts';
 

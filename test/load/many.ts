@@ -1,9 +1,9 @@
 import { parseArgs } from 'node:util';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
-import type { TransferReport } from '../../cluster/local-member.ts';
-import { answerOf, askNode } from '../../tools/client/admin-client.ts';
-import { renderTable } from '../../tools/text/table.ts';
+import { answerOf, askNode } from '../../cli/client/admin-client.ts';
+import { renderTable } from '../../cli/text/table.ts';
+import type { TransferReport } from '../../node/cluster/local-member.ts';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
-import { allNodesBack } from '../../fault-test/nemesis/recovery.ts';
-import { renderTable } from '../../tools/text/table.ts';
+import { allNodesBack } from '../../cli/fault-test/nemesis/recovery.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { cutOff, primaryOf, startPlainSite } from '../faults/site/plain-site.ts';
 import { type ClientOutcome, OutcomeLoad, type OutcomeReport } from '../support/outcome-load.ts';
 

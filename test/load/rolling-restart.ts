@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createPool, type Pool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
-import { renderTable } from '../../tools/text/table.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { balancerMs, startBalancer } from '../support/balancer.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { renderTable } from '../../tools/text/table.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { MixedLoad } from '../support/mixed-load.ts';

@@ -1,7 +1,7 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RowDataPacket } from 'mysql2/promise';
-import { isSettled } from '../../fault-test/checks/convergence.ts';
+import { isSettled } from '../../cli/fault-test/checks/convergence.ts';
 import { clusterReport } from '../support/cluster-report.ts';
 import { eventually } from '../support/eventually.ts';
 import { fillLog, fillLogUntil } from '../support/fill-log.ts';

@@ -3,18 +3,7 @@ import { expect, test } from 'vitest';
 import { sourceFiles } from '../support/source-files.ts';
 
 const root = new URL('../../', import.meta.url);
-const folders = [
-  'admin',
-  'base',
-  'changes',
-  'cluster',
-  'log-store',
-  'mysql-bridge',
-  'node',
-  'proxy',
-  'raft',
-  'tools/node-process',
-];
+const folders = ['base', 'log-store', 'mysql-bridge', 'node', 'proxy', 'raft', 'cli/node'];
 const blockingImport =
   /import \{[^}]*(?:Sync|makeDirectory|readBlocking)\b[^}]*\} from '(?:node:fs|node:child_process|\.[^']*)'/;
 
@@ -23,9 +12,9 @@ const allowed = {
   'for /proc, which is on no disk': [
     'base/descriptors.ts',
     'base/memory-limit.ts',
-    'mysql-bridge/replication/server/process/activity-meter.ts',
-    'mysql-bridge/replication/server/process/is-ending.ts',
-    'mysql-bridge/replication/space/server-inspection.ts',
+    'mysql-bridge/server/process/activity-meter.ts',
+    'mysql-bridge/server/process/is-ending.ts',
+    'mysql-bridge/storage/space/server-inspection.ts',
     'node/ports.ts',
   ],
   'for a descriptor that does not block, or at the exit': [
@@ -36,7 +25,8 @@ const allowed = {
     'base/durable-files.ts',
     'base/file-reader.ts',
     'base/make-directory.ts',
-    'mysql-bridge/replication/server/options/plugin-options.ts',
+    'mysql-bridge/server/options/plugin-options.ts',
+    'node/backup/store/directory-store.ts',
     'node/config/config.ts',
     'node/config/members-file.ts',
     'node/config/own-node.ts',

@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { RetireRequest } from '../../admin/retire-route.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
-import type { LocalMember } from '../../cluster/local-member.ts';
+import type { RetireRequest } from '../../node/admin/retire-route.ts';
+import type { LocalMember } from '../../node/cluster/local-member.ts';
 import {
   type Predecessor,
   readPredecessor,

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
-import { socketPathFor } from '../../mysql-bridge/replication/server/process/socket-path.ts';
+import { socketPathFor } from '../../mysql-bridge/server/process/socket-path.ts';
 import type { BinraftCluster } from '../support/binraft-cluster.ts';
 import { mustSucceed, whileRunning } from '../support/run-command.ts';
 import { type Contents, firstMismatch, readContents } from './contents.ts';

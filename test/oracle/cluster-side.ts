@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../base/errors.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { BinraftCluster, type TestClusterOptions } from '../support/binraft-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { killAndAwait } from '../support/processes.ts';

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../base/errors.ts';
-import { renderTable } from '../../tools/text/table.ts';
-import { createTerminal } from '../../tools/text/terminal.ts';
+import { renderTable } from '../../cli/text/table.ts';
+import { createTerminal } from '../../cli/text/terminal.ts';
 import { chooseMysql } from '../run/other-mysql.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { ReleasedProgram } from '../support/released-program.ts';

@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path';
-import { findPresentMySql } from '../../tools/install/locate-mysql.ts';
+import { findPresentMySql } from '../../cli/find-mysql/locate-mysql.ts';
 import { condaEnvironment } from '../support/conda.ts';
 
 /** Makes this process and its children test a series such as 8.4, or the mysqld at a path. */

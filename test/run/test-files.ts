@@ -21,7 +21,7 @@ export const toolFiles: readonly string[] = [
   'test/deploy/chart.test.ts',
   'test/monitoring/alert-rules.test.ts',
   'test/run/workflow.test.ts',
-  'test/tools/import/input.test.ts',
+  'test/cli/import/input.test.ts',
 ];
 
 /** These are slow, and few changes can break them. They are part of `test:long`. */

@@ -1,8 +1,8 @@
-import { AdminServer, type AdminServerOptions } from '../../admin/admin-server.ts';
-import { HttpClusterLink } from '../../admin/client/http-cluster-link.ts';
 import { SystemClock } from '../../base/clock.ts';
-import { Operations } from '../../cluster/operations.ts';
-import { Peers } from '../../cluster/peers.ts';
+import { AdminServer, type AdminServerOptions } from '../../node/admin/admin-server.ts';
+import { HttpClusterLink } from '../../node/admin/client/http-cluster-link.ts';
+import { Operations } from '../../node/cluster/operations.ts';
+import { Peers } from '../../node/cluster/peers.ts';
 
 /** An admin port with the real control plane behind it, for a node that the test plays. */
 export function adminServer(

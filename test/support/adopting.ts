@@ -9,7 +9,7 @@ import {
   makeClusterDirectory,
   planLocalCluster,
   writeLocalCluster,
-} from '../../tools/local/local-cluster.ts';
+} from '../../cli/setup/local-cluster.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { runAt } from './followed-source.ts';

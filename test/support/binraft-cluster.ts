@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parse, stringify } from 'yaml';
-import type { ClusterStatus, NodeStatus } from '../../cluster/status/node-status.ts';
-import { isSettled } from '../../fault-test/checks/convergence.ts';
-import { fetchCluster } from '../../tools/client/admin-client.ts';
-import { basicAuthorization } from '../../tools/client/administrator.ts';
-import { requestTransfer } from '../../tools/client/request-transfer.ts';
-import { localPorts } from '../../tools/local/local-cluster.ts';
+import { fetchCluster } from '../../cli/client/admin-client.ts';
+import { basicAuthorization } from '../../cli/client/administrator.ts';
+import { isSettled } from '../../cli/fault-test/checks/convergence.ts';
+import { localPorts } from '../../cli/setup/local-cluster.ts';
+import { requestTransfer } from '../../cli/transfer/request-transfer.ts';
+import type { ClusterStatus, NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { reportOn } from './cluster-report.ts';
 import { combined, productionOptions, testSettings } from './cluster-settings.ts';
 import {

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { SystemClock } from '../../base/clock.ts';
-import { pathExists } from '../../mysql-bridge/replication/server/machine.ts';
-import { withLockFile } from '../../tools/install/lock-file.ts';
+import { withLockFile } from '../../cli/find-mysql/lock-file.ts';
+import { pathExists } from '../../mysql-bridge/server/machine.ts';
 
 /** Returns the directory of this name, which the first test on a machine lets `fill` fill. */
 export async function cachedDirectory(

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 
 // What a failed test prints about its clusters: the status and the end of the log of each node.
 

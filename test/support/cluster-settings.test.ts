@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { usableMemoryBytes } from '../../base/memory-limit.ts';
+import { writeScratchFiles } from '../../cli/scratch/scratch-files.ts';
 import { readNodeConfig } from '../../node/config/config.ts';
-import { writeScratchFiles } from '../../tools/scratch/scratch-files.ts';
 import { differencesFromInit, type Settings, testSettings } from './cluster-settings.ts';
 import { LoneNodes } from './lone-nodes.ts';
 import { temporaryDirectory } from './temporary-directory.ts';

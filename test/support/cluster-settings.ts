@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
+import { firstSettings } from '../../cli/setup/first-settings.ts';
+import { hostSettings, withFirstSizes } from '../../cli/setup/host-settings.ts';
+import { joined } from '../../cli/setup/kept-settings.ts';
+import { sizesForMemory } from '../../cli/setup/sizing.ts';
 import { configOf } from '../../node/config/config.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
-import { firstSettings } from '../../tools/hosts/first-settings.ts';
-import { hostSettings, withFirstSizes } from '../../tools/hosts/host-settings.ts';
-import { sizesForMemory } from '../../tools/hosts/sizing.ts';
-import { joined } from '../../tools/local/kept-settings.ts';
 import { testInstallation } from './mysql-server.ts';
 
 // The settings of test clusters, and how they may differ from those of a user's cluster.

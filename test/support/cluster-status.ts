@@ -1,4 +1,8 @@
-import type { ClusterStatus, MemberStatus, NodeStatus } from '../../cluster/status/node-status.ts';
+import type {
+  ClusterStatus,
+  MemberStatus,
+  NodeStatus,
+} from '../../node/cluster/status/node-status.ts';
 import { membershipOfVoters } from '../../raft/core/membership.ts';
 import { logIndex, nodeId } from '../../raft/core/types.ts';
 import { nodeStatus } from './node-status.ts';

@@ -1,10 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import {
-  type DamagedPage,
-  PageScanner,
-} from '../../mysql-bridge/replication/server/innodb/page-check.ts';
+import { type DamagedPage, PageScanner } from '../../mysql-bridge/formats/innodb/page-check.ts';
 
 /** No server may be writing in `directory`, because a half-written page looks damaged. */
 export async function findDamagedPages(directory: string, options: { signal: AbortSignal }) {

@@ -1,5 +1,5 @@
+import type { DataState } from '../../mysql-bridge/consistency/repair/core/data-states.ts';
 import type { VerificationStatus } from '../../mysql-bridge/consistency/verify/verification-status.ts';
-import type { DataState } from '../../mysql-bridge/replication/repair/core/data-states.ts';
 import type { NodeChange } from './cluster-status.ts';
 
 export function verifying(change: Partial<VerificationStatus>): NodeChange {

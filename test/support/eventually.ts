@@ -1,4 +1,4 @@
-import { pauseMsMin, eventually as poll, withLastError } from '../../tools/scratch/eventually.ts';
+import { pauseMsMin, eventually as poll, withLastError } from '../../cli/scratch/eventually.ts';
 import { deadlineScale } from './deadline-scale.ts';
 
 /** After this time a wait prints what it is for, so that a run that hangs explains itself. */

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { openBackup } from '../../backup/open-backup.ts';
-import { directoryStore } from '../../backup/store/directory-store.ts';
+import { openBackup } from '../../node/backup/open-backup.ts';
+import { directoryStore } from '../../node/backup/store/directory-store.ts';
 import { WriteHistory } from './workload.ts';
 
 const main = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));

@@ -3,8 +3,8 @@ import { EventType } from '../../mysql-bridge/formats/binlog/event-types.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { PacketCollector } from '../../mysql-bridge/formats/protocol/packet-framer.ts';
 import type { PacketPiece } from '../../mysql-bridge/formats/protocol/packet-piece.ts';
-import { DumpClient, type DumpOptions } from '../../mysql-bridge/replication/client/dump-client.ts';
-import { MySqlConnectionError } from '../../mysql-bridge/replication/client/errors.ts';
+import { DumpClient, type DumpOptions } from '../../mysql-bridge/server/client/dump-client.ts';
+import { MySqlConnectionError } from '../../mysql-bridge/server/client/errors.ts';
 
 /** A dump begins with a ROTATE and a FORMAT_DESCRIPTION; both are some hundred bytes. */
 const packetBytesMax = 64 * 1024;

@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
 import type { TestNode } from './binraft-cluster.ts';
 import { whilePaused } from './processes.ts';

@@ -11,7 +11,7 @@ const held = `    while (await (await import('node:fs/promises')).stat(join(this
 
 plantOnLoad([
   {
-    file: 'mysql-bridge/replication/server/process/mysqld-process.ts',
+    file: 'mysql-bridge/server/process/mysqld-process.ts',
     find: rebuilding,
     replace: held + rebuilding,
   },

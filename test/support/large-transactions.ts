@@ -1,5 +1,5 @@
 import type { RowDataPacket } from 'mysql2/promise';
-import { renderTable } from '../../tools/text/table.ts';
+import { renderTable } from '../../cli/text/table.ts';
 import { connectApp } from './app-connection.ts';
 import type { BinraftCluster, ServingNode } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';

@@ -1,5 +1,5 @@
 import type { HistogramSnapshot } from '../../base/histogram-snapshot.ts';
-import type { LatencyReport } from '../../cluster/status/latency-report.ts';
+import type { LatencyReport } from '../../node/cluster/status/latency-report.ts';
 
 export const nothingCounted: HistogramSnapshot = { count: 0, sumUs: 0, buckets: [] };
 

@@ -6,14 +6,14 @@ import { fileURLToPath } from 'node:url';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { parse, stringify } from 'yaml';
 import { addressText } from '../../base/host.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import { joined } from '../../tools/local/kept-settings.ts';
+import { joined } from '../../cli/setup/kept-settings.ts';
 import {
   type LocalClusterOptions,
   localPorts,
   planLocalCluster,
   writeLocalCluster,
-} from '../../tools/local/local-cluster.ts';
+} from '../../cli/setup/local-cluster.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { reportOn } from './cluster-report.ts';
 import { testSettings } from './cluster-settings.ts';
 import { deadlineScale, patientDeadlines, patientTickMs } from './deadline-scale.ts';

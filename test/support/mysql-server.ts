@@ -7,26 +7,20 @@ import { type Connection, createConnection } from 'mysql2/promise';
 import { SystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
-import {
-  type AccountRow,
-  readAccounts,
-} from '../../mysql-bridge/replication/server/accounts/account-rows.ts';
-import { readPasswordKey } from '../../mysql-bridge/replication/server/accounts/password-key.ts';
+import { defaultCacheDirectory, findMySql } from '../../cli/find-mysql/find-mysql.ts';
+import { type AccountRow, readAccounts } from '../../mysql-bridge/server/accounts/account-rows.ts';
+import { readPasswordKey } from '../../mysql-bridge/server/accounts/password-key.ts';
 import {
   defaultTuning,
   type ServerTuning,
-} from '../../mysql-bridge/replication/server/config/server-config.ts';
-import { SqlConnection } from '../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import type {
-  InternalAccount,
-  MySqlInstallation,
-} from '../../mysql-bridge/replication/server/mysql-server.ts';
-import type { EarlySessions } from '../../mysql-bridge/replication/server/options/mysqld-options.ts';
-import { MysqldProcess } from '../../mysql-bridge/replication/server/process/mysqld-process.ts';
+} from '../../mysql-bridge/server/config/server-config.ts';
+import { SqlConnection } from '../../mysql-bridge/server/connection/sql-connection.ts';
+import type { InternalAccount, MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
+import type { EarlySessions } from '../../mysql-bridge/server/options/mysqld-options.ts';
+import { MysqldProcess } from '../../mysql-bridge/server/process/mysqld-process.ts';
 import { derivePassword } from '../../node/identity/secrets.ts';
 import { makeServerIdentity, type ServerIdentity } from '../../node/identity/server-identity.ts';
 import { internalUser } from '../../node/wiring/proxy-options.ts';
-import { defaultCacheDirectory, findMySql } from '../../tools/install/find-mysql.ts';
 import { cachedDirectory } from './cached-directory.ts';
 import { lowPort } from './low-port.ts';
 
@@ -200,7 +194,7 @@ async function newServer(
  */
 async function initialisedTemplate(installation: MySqlInstallation): Promise<string> {
   const recipe = await readFile(
-    new URL('../../mysql-bridge/replication/server/disk/data-directory.ts', import.meta.url),
+    new URL('../../mysql-bridge/server/disk/data-directory.ts', import.meta.url),
   );
   const digest = hash('sha256', `${testAccount.password} ${recipe}`).slice(0, 12);
   return await cachedDirectory(`mysql-${installation.version}-${digest}`, async (directory) => {

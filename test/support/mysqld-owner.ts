@@ -1,7 +1,7 @@
 import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
-import { defaultTuning } from '../../mysql-bridge/replication/server/config/server-config.ts';
-import { MysqldProcess } from '../../mysql-bridge/replication/server/process/mysqld-process.ts';
+import { defaultTuning } from '../../mysql-bridge/server/config/server-config.ts';
+import { MysqldProcess } from '../../mysql-bridge/server/process/mysqld-process.ts';
 import { testAccount, testInstallation } from './mysql-server.ts';
 
 // A process that owns a mysqld, for tests that kill it: `node mysqld-owner.ts DIRECTORY PORT

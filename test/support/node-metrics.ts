@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { memoryOf, openHandlesOf } from './process-memory.ts';
 
 /** A sample of a running node's resource usage and event-loop delay, taken from outside. */

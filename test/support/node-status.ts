@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { emptyMembership } from '../../raft/core/membership.ts';
 import { logIndex, nodeId, term } from '../../raft/core/types.ts';
 import type { RaftStatus } from '../../raft/raft-api.ts';

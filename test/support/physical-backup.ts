@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { readFile } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { crc32c } from '../../base/crc32c.ts';
-import { PageScanner } from '../../mysql-bridge/replication/server/innodb/page-check.ts';
+import { PageScanner } from '../../mysql-bridge/formats/innodb/page-check.ts';
 import { mysqldOfSeries } from '../run/other-mysql.ts';
 import { rowsOf } from './followed-source.ts';
 import type { StockMySql } from './stock-mysql.ts';

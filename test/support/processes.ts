@@ -5,7 +5,7 @@ import {
   lifeOf,
   readdirProc,
   statOf,
-} from '../../tools/scratch/processes.ts';
+} from '../../cli/scratch/processes.ts';
 import { eventually } from './eventually.ts';
 
 export {
@@ -16,7 +16,7 @@ export {
   lifeOf,
   type ProcessLife,
   processesNaming,
-} from '../../tools/scratch/processes.ts';
+} from '../../cli/scratch/processes.ts';
 
 export function childrenByParent(): ReadonlyMap<number, readonly number[]> {
   return Map.groupBy(readdirProc(), (pid) => Number(statOf(`/proc/${pid}/stat`)?.[parentField]));

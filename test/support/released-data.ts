@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import { versionOrder } from '../../cluster/status/version-order.ts';
+import { versionOrder } from '../../node/cluster/status/version-order.ts';
 import { connectApp } from './app-connection.ts';
 import { BinraftCluster } from './binraft-cluster.ts';
 import { testInstallation } from './mysql-server.ts';

@@ -1,5 +1,5 @@
-import type { MemberReport, MemberRequest } from '../../cluster/member-change.ts';
-import { bodyOfRequest } from '../../cluster/member-change.ts';
+import type { MemberReport, MemberRequest } from '../../node/cluster/member-change.ts';
+import { bodyOfRequest } from '../../node/cluster/member-change.ts';
 
 const timeoutMs = 90_000;
 

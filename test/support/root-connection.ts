@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
-import { socketPathFor } from '../../mysql-bridge/replication/server/process/socket-path.ts';
+import { socketPathFor } from '../../mysql-bridge/server/process/socket-path.ts';
 import type { TestNode } from './binraft-cluster.ts';
 
 /** Connects as root directly to a node's MySQL, bypassing the proxy. */

@@ -1,6 +1,6 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { createConnection } from 'mysql2/promise';
-import { definiteFailure } from '../../fault-test/load/outcome.ts';
+import { definiteFailure } from '../../cli/fault-test/load/outcome.ts';
 import type { BinraftCluster, TestNode } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { connectRoot } from './root-connection.ts';

@@ -8,16 +8,9 @@ export const productFolders: readonly string[] = [
   'raft',
   'log-store',
   'mysql-bridge',
-  'backup',
   'proxy',
-  'cluster',
-  'admin',
-  'changes',
   'node',
-  'tools',
-  'fault-test',
   'cli',
-  'checker',
 ];
 
 /** Lists the source files under a directory, relative to the project's root. */

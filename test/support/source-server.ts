@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
-import type { OldServerAddress } from '../../tools/import/old-server.ts';
+import type { OldServerAddress } from '../../cli/import/old-server.ts';
 import { mysqldOfSeries } from '../run/other-mysql.ts';
 import { StockMySql } from './stock-mysql.ts';
 

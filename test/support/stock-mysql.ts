@@ -3,7 +3,7 @@ import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
-import type { MySqlInstallation } from '../../mysql-bridge/replication/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { eventually } from './eventually.ts';
 import { lowPort } from './low-port.ts';
 import { testInstallation } from './mysql-server.ts';

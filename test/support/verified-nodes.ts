@@ -1,4 +1,4 @@
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { eventually } from './eventually.ts';
 import { connectRoot } from './root-connection.ts';

@@ -1,8 +1,8 @@
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../base/assert.ts';
 import { codeOf } from '../../base/errors.ts';
-import type { NodeStatus } from '../../cluster/status/node-status.ts';
-import { statusDifferences } from '../../fault-test/checks/convergence.ts';
+import { statusDifferences } from '../../cli/fault-test/checks/convergence.ts';
+import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { anyTls } from './cluster-settings.ts';
 import { eventually } from './eventually.ts';
 import type { WriteHistory } from './workload.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type TableName, textSql } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import { textOf } from '../../server/control/server-facts.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type { SqlAsk } from './table-shape.ts';
 
 const pollMs = 100;

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type { CheckPass, CheckRecord } from './check-record.ts';
 import {
   type CheckProgress,

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import { repairOutvoted } from '../row-repair/replica-repairs.ts';
 import {
   type CheckDifference,

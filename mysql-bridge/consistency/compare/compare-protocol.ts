@@ -1,8 +1,8 @@
 import { currentRowFormat, type RowFormat } from '../../formats/sql/row-text.ts';
 import type { Key, RowRange, TableName } from '../../formats/sql/table-sql.ts';
-import { CompareError, type CompareFaultKind } from '../../replication/repair/compare-error.ts';
-import type { ReseedRequest } from '../../replication/repair/core/repair-types.ts';
 import type { ZoneQuestion } from '../../replication/replay/settings/index-lookups.ts';
+import { CompareError, type CompareFaultKind } from '../repair/compare-error.ts';
+import type { ReseedRequest } from '../repair/core/repair-types.ts';
 import type { ChosenRows } from './chosen-rows.ts';
 import type { TableEstimate } from './core/compared-name.ts';
 import type { ObjectKind } from './core/definition-text.ts';

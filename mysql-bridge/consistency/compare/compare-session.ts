@@ -20,11 +20,11 @@ import {
   type TablePlan,
 } from '../../formats/sql/table-sql.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
-import { MySqlServerError } from '../../replication/server/errors.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
+import { MySqlServerError } from '../../server/errors.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type {
   CompareAnswers,
   ComparedTable,

@@ -4,7 +4,7 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { whileProgressing } from '../../../base/progress-deadline.ts';
 import { unlessAborted } from '../../../base/unless-aborted.ts';
-import { CompareError, type CompareFaultKind } from '../../replication/repair/compare-error.ts';
+import { CompareError, type CompareFaultKind } from '../repair/compare-error.ts';
 import {
   type CheckTicket,
   type CompareAnswers,

@@ -3,9 +3,9 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import type { RowFormat } from '../../formats/sql/row-text.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { RoleState } from '../../replication/role/core/role-types.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import { awaitWriters } from './await-writers.ts';
 import { hashChosenRows } from './chosen-rows.ts';
 import {

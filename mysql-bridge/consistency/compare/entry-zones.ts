@@ -3,9 +3,9 @@ import { scaledDeadline } from '../../../base/deadline.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { type LogIndex, logIndex } from '../../../raft/core/types.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
 import { zoneOfEntries } from '../../replication/replay/settings/index-lookups.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type { CompareAnswers, ComparedNode, CompareRequest } from './compare-protocol.ts';
 import { compareFaultOf } from './compare-session.ts';
 

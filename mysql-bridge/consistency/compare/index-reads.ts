@@ -11,9 +11,9 @@ import {
   type TableIndex,
 } from '../../formats/sql/index-sql.ts';
 import { isTableSql, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
-import { MySqlServerError } from '../../replication/server/errors.ts';
+import { textOf } from '../../server/control/server-facts.ts';
+import { MySqlServerError } from '../../server/errors.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type { IndexRead } from './compare-protocol.ts';
 import { checksumOf, type TableChecksum } from './table-checksum.ts';
 import { readColumns, type SqlAsk } from './table-shape.ts';

@@ -1,5 +1,5 @@
 import { OperationalError } from '../../../base/errors.ts';
-import type { CopySource } from '../../replication/repair/copy-source.ts';
+import type { CopySource } from '../repair/copy-source.ts';
 import { ReplicaRepairs } from '../row-repair/replica-repairs.ts';
 import { type CheckReport, isBrokenOff } from './check-report.ts';
 import { type CheckRunOptions, runCheck } from './check-run.ts';

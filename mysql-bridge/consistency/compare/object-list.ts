@@ -1,6 +1,6 @@
 import { isTableSql, type TableName, textSql } from '../../formats/sql/table-sql.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 import type { ListedObject } from './compare-protocol.ts';
 import { compareNames } from './core/compared-name.ts';
 import type { ObjectKind } from './core/definition-text.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Key, nameOf, type RowRange } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import { type CheckDifference, foundRanges } from './check-report.ts';
 import type { ComparedTable } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';

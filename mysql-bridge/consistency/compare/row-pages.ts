@@ -10,9 +10,9 @@ import {
   tableSql,
 } from '../../formats/sql/table-sql.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type { RowPage } from './compare-protocol.ts';
 import { readWrittenColumns, type SqlAsk } from './table-shape.ts';
 

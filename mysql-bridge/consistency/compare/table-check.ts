@@ -1,4 +1,4 @@
-import { CompareError } from '../../replication/repair/compare-error.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type { CompareAnswers, IndexRead } from './compare-protocol.ts';
 import { RowCheck, type RowCheckOptions, type RowFindings } from './row-check.ts';
 

@@ -1,7 +1,7 @@
 import { currentRowFormat, type RowFormat, rowTextSql } from '../../formats/sql/row-text.ts';
 import { type Column, hashSql, type TableName, tableSql } from '../../formats/sql/table-sql.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 import { readColumns, type SqlAsk } from './table-shape.ts';
 
 /** Two tables hold the same rows if their checksums have the same `text`. */

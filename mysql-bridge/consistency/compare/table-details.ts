@@ -1,6 +1,6 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { isTableSql, type TableName } from '../../formats/sql/table-sql.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 import type { SqlAsk } from './table-shape.ts';
 
 export interface TableDetail {

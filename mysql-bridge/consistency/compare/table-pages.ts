@@ -2,14 +2,14 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
-import { PageDamagedError } from '../../replication/server/copy/file-sum.ts';
 import {
   isDamagedPage,
   isUnwritten,
   pageBytesMin,
   pageFormatOf,
-} from '../../replication/server/innodb/innodb-page.ts';
+} from '../../formats/innodb/innodb-page.ts';
+import { textOf } from '../../server/control/server-facts.ts';
+import { PageDamagedError } from '../../server/copy/file-sum.ts';
 import type { CompareAnswers, CompareRequest } from './compare-protocol.ts';
 import type { SqlAsk } from './table-shape.ts';
 import { isTablespaceOfSql } from './tablespace-ages.ts';

@@ -6,8 +6,8 @@ import {
   type TableShape,
   type UniqueIndex,
 } from '../../formats/sql/table-sql.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 
 /** Runs one statement on any connection whose character set is utf8mb4. */
 export type SqlAsk = (sql: string) => Promise<readonly SqlRow[]>;

@@ -1,9 +1,9 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { isTableSql, type TableName, textSql } from '../../formats/sql/table-sql.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 import type { Rewritten } from './compare-protocol.ts';
 import type { SqlAsk } from './table-shape.ts';
 

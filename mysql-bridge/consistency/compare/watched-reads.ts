@@ -2,9 +2,9 @@ import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { type TableName, textSql } from '../../formats/sql/table-sql.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 
 const timeoutMs = scaledDeadline(10_000);
 /** The longest delay that a timer takes. The node that asked ends a statement that has stalled. */

@@ -3,11 +3,11 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { type StateFile, stateFile } from '../../../base/state-file.ts';
-import type { ServerExaminer, TableReader } from '../../replication/repair/server-examiner.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
-import type { MySqlInstallation, MySqlServer } from '../../replication/server/mysql-server.ts';
-import { tryOptions } from '../../replication/server/options/option-trial.ts';
-import { followErrorLog } from '../../replication/server/process/error-log.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import type { MySqlInstallation, MySqlServer } from '../../server/mysql-server.ts';
+import { tryOptions } from '../../server/options/option-trial.ts';
+import { followErrorLog } from '../../server/process/error-log.ts';
+import type { ServerExaminer, TableReader } from '../repair/server-examiner.ts';
 import { openTableReader } from './table-reader.ts';
 
 export interface ExaminerOptions {

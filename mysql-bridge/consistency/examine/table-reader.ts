@@ -5,12 +5,12 @@ import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { isTableSql, type TableName, tableSql } from '../../formats/sql/table-sql.ts';
-import type { ReadDepth } from '../../replication/repair/core/damage-types.ts';
-import type { TableReader } from '../../replication/repair/server-examiner.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
-import type { SqlRow } from '../../replication/server/connection/sql-session.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 import { WatchedReads } from '../compare/watched-reads.ts';
+import type { ReadDepth } from '../repair/core/damage-types.ts';
+import type { TableReader } from '../repair/server-examiner.ts';
 
 // Reads tables with statements that every intact server can run. They evaluate no expression of a
 // user, so no table's definition can make them fail.

@@ -1,10 +1,10 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Key, nameOf, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { FoundRanges } from '../compare/check-report.ts';
 import type { ComparedViews } from '../compare/compared-views.ts';
 import { classifyByMajority, classifyByPrimary } from '../compare/core/divergence.ts';
 import { RangeSize } from '../compare/core/range-size.ts';
+import { CompareError } from '../repair/compare-error.ts';
 
 /** The most rows that one repair replaces. A failover to the replica waits for their rollback. */
 export const repairedRowsMax = 250_000;

@@ -1,7 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { grantSchema, grantTables } from '../../formats/sql/grant-tables.ts';
 import { nameOf } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
 import {
   type CheckDifference,
   type CheckProgress,
@@ -11,6 +10,7 @@ import {
 import { type ComparedNode, type RowRepairStep, rowFormatOf } from '../compare/compare-protocol.ts';
 import { ComparedViews } from '../compare/compared-views.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import {
   type DifferingRange,
   type DifferingTable,

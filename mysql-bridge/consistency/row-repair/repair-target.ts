@@ -8,11 +8,11 @@ import { precondition } from '../../../base/precondition.ts';
 import type { RaftStatus } from '../../../raft/raft-api.ts';
 import { nameOf, type RowRange, type TableName } from '../../formats/sql/table-sql.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
-import type { CopySource } from '../../replication/repair/copy-source.ts';
-import type { RebuildHistory } from '../../replication/repair/rebuild-history.ts';
-import type { ServerAdmin } from '../../replication/server/control/server-admin.ts';
+import type { ServerAdmin } from '../../server/control/server-admin.ts';
 import type { CompareAnswers, CompareRequest, RowRepairStep } from '../compare/compare-protocol.ts';
+import { CompareError } from '../repair/compare-error.ts';
+import type { CopySource } from '../repair/copy-source.ts';
+import type { RebuildHistory } from '../repair/rebuild-history.ts';
 import type { RowTransaction } from './row-transaction.ts';
 
 type Admin = Pick<ServerAdmin, 'setSuperReadOnly' | 'syncToDisk'>;

@@ -15,14 +15,14 @@ import {
   tableSql,
   textSql,
 } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
-import { textOf } from '../../replication/server/control/server-facts.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 import type { RowPage } from '../compare/compare-protocol.ts';
 import { compareFaultOf } from '../compare/compare-session.ts';
 import { insertSql, readPage } from '../compare/row-pages.ts';
 import { checksumOf } from '../compare/table-checksum.ts';
 import { readTableShape, type SqlAsk } from '../compare/table-shape.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import { SavedRows } from './saved-rows.ts';
 
 /** The one transaction in which a repair changes a replica. It has no GTID, and is in no binlog. */

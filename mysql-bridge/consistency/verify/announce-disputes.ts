@@ -1,5 +1,5 @@
-import { mayReseed } from '../../replication/repair/core/verdict.ts';
 import { type ComparedNode, faultOf } from '../compare/compare-protocol.ts';
+import { mayReseed } from '../repair/core/verdict.ts';
 import type { Round } from './round.ts';
 import type { Dispute } from './verification-status.ts';
 

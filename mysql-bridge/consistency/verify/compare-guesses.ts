@@ -1,7 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { nameOf } from '../../formats/sql/table-sql.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
 import { lookupsMax } from '../../replication/replay/settings/index-lookups.ts';
 import { isBrokenOff } from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
@@ -10,6 +9,7 @@ import type { ComparedNode } from '../compare/compare-protocol.ts';
 import { ComparedViews } from '../compare/compared-views.ts';
 import { noMentions } from '../compare/core/mentions.ts';
 import { Pacer } from '../compare/pacer.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import type { PendingTable } from './pending-guesses.ts';
 import { mentionsOf } from './statement-causes.ts';
 

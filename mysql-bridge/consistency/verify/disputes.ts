@@ -1,5 +1,5 @@
-import { mayReseed, ruleOn } from '../../replication/repair/core/verdict.ts';
 import { type CheckDifference, type CheckReport, detailOf } from '../compare/check-report.ts';
+import { mayReseed, ruleOn } from '../repair/core/verdict.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
 import { canHaveCaused, isTouched } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';

@@ -2,11 +2,11 @@ import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
 import { takeOverMsMax } from '../../replication/flow/backlog-limits.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
 import type { RowGuess } from '../../replication/replay/row-guess.ts';
 import type { ZoneQuestion } from '../../replication/replay/settings/index-lookups.ts';
 import type { ComparedNode } from '../compare/compare-protocol.ts';
 import { askEntryZone } from '../compare/entry-zones.ts';
+import { CompareError } from '../repair/compare-error.ts';
 import { areGuessesRight } from './compare-guesses.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
 import {

@@ -1,8 +1,8 @@
 import { messageOf } from '../../../base/errors.ts';
-import { CompareError } from '../../replication/repair/compare-error.ts';
-import { hasKnownFault } from '../../replication/repair/core/data-states.ts';
-import type { RepairPeer } from '../../replication/repair/core/repair-types.ts';
 import type { CompareRequest } from '../compare/compare-protocol.ts';
+import { CompareError } from '../repair/compare-error.ts';
+import { hasKnownFault } from '../repair/core/data-states.ts';
+import type { RepairPeer } from '../repair/core/repair-types.ts';
 import type { VerificationParts } from './verification-parts.ts';
 
 const pollMs = 500;

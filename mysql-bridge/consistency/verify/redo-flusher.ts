@@ -1,7 +1,7 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import type { VerificationParts } from './verification-parts.ts';
 
 const timeoutMs = scaledDeadline(5000);

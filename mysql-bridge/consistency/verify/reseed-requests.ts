@@ -1,9 +1,9 @@
 import { precondition } from '../../../base/precondition.ts';
-import type { ReplayBarrier } from '../../replication/repair/core/repair-types.ts';
-import { mayReseed } from '../../replication/repair/core/verdict.ts';
 import type { CheckProgress, CheckReport } from '../compare/check-report.ts';
 import { faultOf } from '../compare/compare-protocol.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';
+import type { ReplayBarrier } from '../repair/core/repair-types.ts';
+import { mayReseed } from '../repair/core/verdict.ts';
 import { type RowRepairResult, repairRows, rowTablesOf } from '../row-repair/repair-rows.ts';
 import type { VerificationParts } from './verification-parts.ts';
 import type { Dispute, VerificationFinding } from './verification-status.ts';

@@ -4,12 +4,12 @@ import type { Logger } from '../../../base/logger.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
 import type { ReadableLog } from '../../replication/ledger/log-reader.ts';
 import type { TransactionLedger } from '../../replication/ledger/transaction-ledger.ts';
-import type { CopySource } from '../../replication/repair/copy-source.ts';
-import type { RepairPeer } from '../../replication/repair/core/repair-types.ts';
-import type { RebuildHistory } from '../../replication/repair/rebuild-history.ts';
 import type { Bridge } from '../../replication/role/bridge.ts';
-import type { SqlConnection } from '../../replication/server/connection/sql-connection.ts';
+import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import type { ComparedNode } from '../compare/compare-protocol.ts';
+import type { CopySource } from '../repair/copy-source.ts';
+import type { RepairPeer } from '../repair/core/repair-types.ts';
+import type { RebuildHistory } from '../repair/rebuild-history.ts';
 import type { VerificationState } from './verification-state.ts';
 import type { VerifiedPeer } from './verification-status.ts';
 

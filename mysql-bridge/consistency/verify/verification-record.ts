@@ -1,5 +1,5 @@
 import { assertNever } from '../../../base/assert.ts';
-import type { PendingReseed } from '../../replication/repair/core/repair-types.ts';
+import type { PendingReseed } from '../repair/core/repair-types.ts';
 import { type Doubt, nextDoubt } from './core/doubts.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';
 import type { GuessedTable } from './pending-guesses.ts';

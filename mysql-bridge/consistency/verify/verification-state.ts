@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { StateFile } from '../../../base/state-file.ts';
-import { rulings } from '../../replication/repair/core/verdict.ts';
+import { rulings } from '../repair/core/verdict.ts';
 import {
   emptyRecord,
   nextRecord,

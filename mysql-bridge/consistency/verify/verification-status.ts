@@ -1,6 +1,6 @@
-import type { PendingReseed } from '../../replication/repair/core/repair-types.ts';
-import type { Ruling } from '../../replication/repair/core/verdict.ts';
 import type { CheckProgress } from '../compare/check-report.ts';
+import type { PendingReseed } from '../repair/core/repair-types.ts';
+import type { Ruling } from '../repair/core/verdict.ts';
 import type { Doubt } from './core/doubts.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
 import type { GuessedTable } from './pending-guesses.ts';

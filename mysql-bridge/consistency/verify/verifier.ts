@@ -1,6 +1,4 @@
 import { logIndex } from '../../../raft/core/types.ts';
-import type { ReplayBarrier } from '../../replication/repair/core/repair-types.ts';
-import { mayReseed } from '../../replication/repair/core/verdict.ts';
 import { type CheckProgress, type CheckReport, isBrokenOff } from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
 import { faultOf } from '../compare/compare-protocol.ts';
@@ -8,6 +6,8 @@ import { isEmptyMentions, joinMentions, mentionTest } from '../compare/core/ment
 import { joinScopes, type StatementScope, wholeScope } from '../compare/core/statement-scope.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';
 import { Pacer } from '../compare/pacer.ts';
+import type { ReplayBarrier } from '../repair/core/repair-types.ts';
+import { mayReseed } from '../repair/core/verdict.ts';
 import { announceDisputes } from './announce-disputes.ts';
 import { type Doubt, settlesDoubts } from './core/doubts.ts';
 import { joinRetriedRows, type RetriedRows } from './core/retried-rows.ts';

@@ -1,7 +1,7 @@
 // How a client's session asks its own node for work that needs the node's privileges, and how it
 // learns that the work is done. Both sides hold named locks, which need no privilege, work on a
 // read-only server, and end with their connection.
-// See mysql-bridge/replication/settings/DESIGN.md.
+// See mysql-bridge/server-state/settings/DESIGN.md.
 
 /** Some session holds this lock while any request waits. */
 export const bellLock = 'binraft-bell';

@@ -4,7 +4,7 @@ import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { tableIdOf } from '../../formats/rows/rows-event.ts';
 import { parseTableMap, type TableMap } from '../../formats/rows/table-map.ts';
 import type { TableName } from '../../formats/sql/table-sql.ts';
-import { textOf } from '../server/control/server-facts.ts';
+import { textOf } from '../../server/control/server-facts.ts';
 import { type AppliedTable, parseAppliedTable } from './applied-table.ts';
 import { type ApplierSql, isRefusal } from './applier-sql.ts';
 import { bodyOf } from './built-events.ts';

@@ -1,6 +1,6 @@
+import type { SqlRow } from '../../server/connection/sql-session.ts';
+import { MySqlServerError } from '../../server/errors.ts';
 import { classifyApplierError } from '../role/core/applier-errors.ts';
-import type { SqlRow } from '../server/connection/sql-session.ts';
-import { MySqlServerError } from '../server/errors.ts';
 
 /** Runs a statement on the server that is being fed. `?` stands for a value. */
 export type ApplierSql = (

@@ -1,8 +1,8 @@
 import { after, type Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/logger.ts';
-import type { AppAccount } from '../server/accounts/app-account.ts';
-import type { ServerAdmin } from '../server/control/server-admin.ts';
+import type { AppAccount } from '../../server/accounts/app-account.ts';
+import type { ServerAdmin } from '../../server/control/server-admin.ts';
 import type { BridgeOptions } from './bridge-parts.ts';
 
 const retryMs = 5000;

@@ -1,11 +1,11 @@
 import { messageOf } from '../../../base/errors.ts';
 import { RepeatedCheck } from '../../../base/failing-checks.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
+import type { Repairs } from '../../consistency/repair/repairs.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import type { Repairs } from '../repair/repairs.ts';
-import { isApplierError } from '../server/control/replica-status.ts';
-import type { ServerAdmin } from '../server/control/server-admin.ts';
+import { isApplierError } from '../../server/control/replica-status.ts';
+import type { ServerAdmin } from '../../server/control/server-admin.ts';
 import type { BridgeParts } from './bridge-parts.ts';
 import {
   type ApplierFailure,

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Logger } from '../../../base/logger.ts';
+import type { ServerAdmin } from '../../server/control/server-admin.ts';
 import { ApplierPace } from '../flow/core/applier-pace.ts';
-import type { ServerAdmin } from '../server/control/server-admin.ts';
 import type { BridgeParts, ClientGate } from './bridge-parts.ts';
 import { ReaderHolds } from './core/reader-holds.ts';
 

@@ -1,9 +1,9 @@
 import type { NewFormats } from '../../../base/new-formats.ts';
+import type { RepairParts } from '../../consistency/repair/repair-parts.ts';
+import type { AppAccount } from '../../server/accounts/app-account.ts';
+import type { SourceAddress } from '../../server/control/server-admin.ts';
 import type { Backlog } from '../flow/backlog.ts';
 import type { Intake } from '../intake/intake.ts';
-import type { RepairParts } from '../repair/repair-parts.ts';
-import type { AppAccount } from '../server/accounts/app-account.ts';
-import type { SourceAddress } from '../server/control/server-admin.ts';
 import type { ApplierFailure } from './core/applier-errors.ts';
 
 // The interfaces of the bridge's dependencies. Each is small enough for the simulation to replace.

@@ -1,8 +1,8 @@
 import type { LogIndex } from '../../../raft/core/types.ts';
-import type { DataState } from '../repair/core/data-states.ts';
-import type { RebuildStage } from '../repair/core/rebuild-turn.ts';
-import type { RepairStatus } from '../repair/core/repair-types.ts';
-import type { ServerDiskFault } from '../server/mysql-server.ts';
+import type { DataState } from '../../consistency/repair/core/data-states.ts';
+import type { RebuildStage } from '../../consistency/repair/core/rebuild-turn.ts';
+import type { RepairStatus } from '../../consistency/repair/core/repair-types.ts';
+import type { ServerDiskFault } from '../../server/mysql-server.ts';
 import type { ReplicationStop } from './core/applier-policy.ts';
 import type { ServerCondition } from './core/reaction-policy.ts';
 import type { RoleState } from './core/role-types.ts';

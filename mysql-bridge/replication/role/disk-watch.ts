@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
-import type { ServerDiskFault } from '../server/mysql-server.ts';
+import type { ServerDiskFault } from '../../server/mysql-server.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 
 /**

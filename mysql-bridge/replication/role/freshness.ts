@@ -4,8 +4,8 @@ import { endOnAssertion } from '../../../base/fatal.ts';
 import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
 import type { Raft } from '../../../raft/raft-api.ts';
+import type { ServerAdmin } from '../../server/control/server-admin.ts';
 import type { Ledger } from '../ledger/ledger.ts';
-import type { ServerAdmin } from '../server/control/server-admin.ts';
 import { isServerUp } from './core/role-servers.ts';
 import type { RoleState } from './core/role-types.ts';
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { messageOf, OperationalError } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import type { Logger } from '../../../base/logger.ts';
-import type { MySqlServer, RebuildMark } from '../server/mysql-server.ts';
+import type { MySqlServer, RebuildMark } from '../../server/mysql-server.ts';
 import type { RebuildCause, RoleState } from './core/role-types.ts';
 import { rebuildCauseOf } from './core/role-types.ts';
 

@@ -1,5 +1,5 @@
+import type { RepairStatus } from '../../consistency/repair/core/repair-types.ts';
 import { messageWithoutValues, statementWithoutValues } from '../../formats/sql/without-values.ts';
-import type { RepairStatus } from '../repair/core/repair-types.ts';
 import { classifyApplierError, diskSpace, isCuredByCopy } from './core/applier-errors.ts';
 import type { ReplicationStop } from './core/applier-policy.ts';
 

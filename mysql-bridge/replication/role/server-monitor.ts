@@ -3,7 +3,7 @@ import { after, type Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import { announce, type ScheduledTask, schedule } from '../../../base/scheduler.ts';
-import type { ServerAdmin } from '../server/control/server-admin.ts';
+import type { ServerAdmin } from '../../server/control/server-admin.ts';
 import { askUnpaused } from './ask-unpaused.ts';
 import type { ServerFinding } from './core/reaction-policy.ts';
 import {

@@ -1,11 +1,11 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { IdleBackoff } from '../../../base/idle-backoff.ts';
 import { announce, type ScheduledTask } from '../../../base/scheduler.ts';
+import type { Repairs } from '../../consistency/repair/repairs.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
-import type { Repairs } from '../repair/repairs.ts';
-import { isApplierError } from '../server/control/replica-status.ts';
-import type { ServerDiskFault } from '../server/mysql-server.ts';
+import { isApplierError } from '../../server/control/replica-status.ts';
+import type { ServerDiskFault } from '../../server/mysql-server.ts';
 import { ApplierManager, type FollowingServer } from './applier-manager.ts';
 import type { BridgeOptions, BridgeParts } from './bridge-parts.ts';
 import { CommitWatch } from './commit-watch.ts';

@@ -6,6 +6,7 @@ import { messageOf } from '../../../base/errors.ts';
 import { endOnAssertion } from '../../../base/fatal.ts';
 import type { Logger } from '../../../base/logger.ts';
 import type { TlsAcceptor } from '../../../base/tls-acceptor.ts';
+import { type ConnectionFacts, connectionFacts } from '../../consumers/connection-facts.ts';
 import { writeAuthMoreData } from '../../formats/protocol/auth-packets.ts';
 import { ServerStatus } from '../../formats/protocol/constants.ts';
 import { writeEof } from '../../formats/protocol/eof-packet.ts';
@@ -14,7 +15,6 @@ import { MalformedPacketError, PacketTooLargeError } from '../../formats/protoco
 import { PacketCollector, PacketFramer } from '../../formats/protocol/packet-framer.ts';
 import { encodePacket, PacketWriter } from '../../formats/protocol/packet-writer.ts';
 import { asksForTls, tlsRequestWireBytes } from '../../formats/protocol/tls-request.ts';
-import { type ConnectionFacts, connectionFacts } from '../consumers/connection-facts.ts';
 import type { DumpEnd, DumpStream, DumpStreamOptions } from './dump-stream.ts';
 import { PrimaryRelay } from './primary-relay.ts';
 import {

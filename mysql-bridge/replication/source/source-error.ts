@@ -1,6 +1,6 @@
+import type { ConsumerRefusal } from '../../consumers/consumer-access.ts';
 import { ErrorNumber } from '../../formats/protocol/constants.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
-import type { ConsumerRefusal } from '../consumers/consumer-access.ts';
 
 // The errors of the binlog port. They have MySQL's numbers, because a replica stops permanently at
 // 1236 and reconnects after any other (`rpl_replica.cc`, `handle_slave_io`).

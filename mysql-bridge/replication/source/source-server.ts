@@ -17,6 +17,11 @@ import {
   TlsAcceptor,
 } from '../../../base/tls-acceptor.ts';
 import type { LogIndex } from '../../../raft/core/types.ts';
+import { type ConnectionFacts, connectionFacts } from '../../consumers/connection-facts.ts';
+import type { AdmittedAccount, ConsumerCaller } from '../../consumers/consumer-access.ts';
+import type { ConsumerList } from '../../consumers/consumer-list.ts';
+import { type ConsumerLogins, wrongPassword } from '../../consumers/consumer-logins.ts';
+import type { WayBack } from '../../consumers/way-back.ts';
 import type { GtidSet } from '../../formats/binlog/gtid-set.ts';
 import { passwordDigest } from '../../formats/protocol/auth/caching-sha2-password.ts';
 import { firstBinlogOffset, isOneShot } from '../../formats/protocol/commands.ts';
@@ -24,14 +29,9 @@ import { type ErrPacket, writeErr } from '../../formats/protocol/err-packet.ts';
 import { nonceBytes } from '../../formats/protocol/handshake.ts';
 import { encodePacket } from '../../formats/protocol/packet-writer.ts';
 import { tlsRequired } from '../../formats/protocol/tls-request.ts';
-import { MySqlConnection, type MySqlEndpoint } from '../client/mysql-connection.ts';
-import { type ConnectionFacts, connectionFacts } from '../consumers/connection-facts.ts';
-import type { AdmittedAccount, ConsumerCaller } from '../consumers/consumer-access.ts';
-import type { ConsumerList } from '../consumers/consumer-list.ts';
-import { type ConsumerLogins, wrongPassword } from '../consumers/consumer-logins.ts';
-import type { WayBack } from '../consumers/way-back.ts';
+import { MySqlConnection, type MySqlEndpoint } from '../../server/client/mysql-connection.ts';
+import type { InternalAccount } from '../../server/mysql-server.ts';
 import type { ReadableLog } from '../ledger/log-reader.ts';
-import type { InternalAccount } from '../server/mysql-server.ts';
 import { withinApplierWindow } from './applier-window.ts';
 import { type DumpLedger, DumpStream } from './dump-stream.ts';
 import { DumpTimeline } from './dump-timeline.ts';

@@ -28,7 +28,7 @@ import { writeGreeting } from '../../formats/protocol/handshake.ts';
 import { plainOk, writeOk } from '../../formats/protocol/ok-packet.ts';
 import type { Packet } from '../../formats/protocol/packet-framer.ts';
 import { writeTextResultSet } from '../../formats/protocol/result-set.ts';
-import type { SessionChoices } from '../client/log-in.ts';
+import type { SessionChoices } from '../../server/client/log-in.ts';
 import { isConsumerName } from './consumer-position.ts';
 import { indexOfFile, type LogFilePosition, startOfLog } from './log-file-position.ts';
 import { routeOf } from './query-route.ts';

@@ -14,7 +14,7 @@ const wrongValue = 1231;
 
 /**
  * Runs instead of `SET GLOBAL`: stores the values with a replicated statement, and waits until the
- * primary has applied them. See mysql-bridge/replication/settings/DESIGN.md.
+ * primary has applied them. See mysql-bridge/server-state/settings/DESIGN.md.
  */
 export function* settingScript(changes: readonly SettingChange[], inTransaction: boolean): Script {
   if (inTransaction)

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { assert } from '../../../base/assert.ts';
-import { summarize } from '../../../cluster/status/cluster-summary.ts';
-import { fetchCluster } from '../../../tools/client/admin-client.ts';
+import { fetchCluster } from '../../../cli/client/admin-client.ts';
+import { summarize } from '../../../node/cluster/status/cluster-summary.ts';
 import { eventually, until } from '../../support/eventually.ts';
 import { cachedMebibytes, HotTable } from '../../support/hot-table.ts';
 import { kill, killAndAwait } from '../../support/processes.ts';

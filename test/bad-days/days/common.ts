@@ -1,11 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
-import {
-  leaderAmong,
-  type ServingLeader,
-  statuses,
-} from '../../../tools/scratch/serving-leader.ts';
+import { leaderAmong, type ServingLeader, statuses } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { descendantsOf } from '../../support/processes.ts';
 import { mustSucceed } from '../../support/run-command.ts';

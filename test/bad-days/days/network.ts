@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { assert } from '../../../base/assert.ts';
-import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { FaultyLink } from '../../../cli/fault-test/nemesis/site.ts';
+import { servingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { SlowedProcesses } from '../../support/slowed-processes.ts';
 import type { Day } from '../day.ts';
 import type { Scene } from '../scene.ts';

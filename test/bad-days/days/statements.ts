@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.ts';
-import { statuses } from '../../../tools/scratch/serving-leader.ts';
+import { statuses } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fillLogUntil } from '../../support/fill-log.ts';
 import { memoryOf } from '../../support/process-memory.ts';

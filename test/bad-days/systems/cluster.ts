@@ -2,14 +2,14 @@ import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../../base/assert.ts';
-import { summarize } from '../../../cluster/status/cluster-summary.ts';
-import { fetchCluster } from '../../../tools/client/admin-client.ts';
-import { ScratchCluster } from '../../../tools/scratch/scratch-cluster.ts';
+import { fetchCluster } from '../../../cli/client/admin-client.ts';
+import { ScratchCluster } from '../../../cli/scratch/scratch-cluster.ts';
 import {
   type ScratchFiles,
   scratchNode,
   writeScratchFiles,
-} from '../../../tools/scratch/scratch-files.ts';
+} from '../../../cli/scratch/scratch-files.ts';
+import { summarize } from '../../../node/cluster/status/cluster-summary.ts';
 import { Clocks } from '../../faults/site/clocks.ts';
 import type { SiteNode } from '../../faults/site/cluster-files.ts';
 import { NamespaceNetwork, Namespaces } from '../../faults/site/namespaces.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { reachedOf } from '../../../cluster/status/node-status.ts';
+import { reachedOf } from '../../../node/cluster/status/node-status.ts';
 import { codeBlock } from '../../support/code-block.ts';
 import { eventually } from '../../support/eventually.ts';
 import { boxAddress, run } from '../box.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import type { ClusterSummary } from '../../../cluster/status/cluster-summary.ts';
-import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
+import type { ClusterSummary } from '../../../node/cluster/status/cluster-summary.ts';
+import type { ClusterStatus } from '../../../node/cluster/status/node-status.ts';
 import { eventually } from '../../support/eventually.ts';
 import { boxPaths, run } from '../box.ts';
 import { fieldOf, kubectl } from './kubectl.ts';

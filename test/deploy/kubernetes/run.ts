@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
 import { parse } from 'yaml';
 import { messageOf } from '../../../base/errors.ts';
-import { renderTable } from '../../../tools/text/table.ts';
+import { renderTable } from '../../../cli/text/table.ts';
 import { eventually } from '../../support/eventually.ts';
 import { enterBox } from '../box.ts';
 import { startLoad } from '../load.ts';

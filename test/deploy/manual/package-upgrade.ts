@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
-import { reachedOf } from '../../../cluster/status/node-status.ts';
+import { reachedOf } from '../../../node/cluster/status/node-status.ts';
 import { packageVersion } from '../../../node/version.ts';
 import { codeBlock } from '../../support/code-block.ts';
 import { eventually } from '../../support/eventually.ts';

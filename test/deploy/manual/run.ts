@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../../../base/errors.ts';
 import { lastRelease } from '../../../bench/core/last-release.ts';
-import { reachedOf } from '../../../cluster/status/node-status.ts';
+import { reachedOf } from '../../../node/cluster/status/node-status.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { codeBlock } from '../../support/code-block.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -3,8 +3,8 @@ import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
-import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import { type Check, simpleCheck } from '../../../cli/fault-test/checks/check.ts';
+import { servingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import {
   behindMsMax,

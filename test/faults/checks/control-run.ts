@@ -1,12 +1,12 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { checkHistory } from '../../../checker/check-history.ts';
-import type { Operation } from '../../../checker/history.ts';
-import { readStream } from '../../../fault-test/checks/stream-checks.ts';
-import { startLoad } from '../../../fault-test/load/start-load.ts';
-import { createTables } from '../../../fault-test/load/tables.ts';
-import type { Terminal } from '../../../tools/text/terminal.ts';
+import { checkHistory } from '../../../cli/check-history/check-history.ts';
+import type { Operation } from '../../../cli/check-history/history.ts';
+import { readStream } from '../../../cli/fault-test/checks/stream-checks.ts';
+import { startLoad } from '../../../cli/fault-test/load/start-load.ts';
+import { createTables } from '../../../cli/fault-test/load/tables.ts';
+import type { Terminal } from '../../../cli/text/terminal.ts';
 import { startTestMySql, type TestMySql, testAccount } from '../../support/mysql-server.ts';
 import { allWorkloadsProgram, listAppendRepeatableRead } from '../load/workloads/registry.ts';
 

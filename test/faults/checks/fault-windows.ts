@@ -1,4 +1,4 @@
-import type { SeenFault } from '../../../fault-test/checks/faults.ts';
+import type { SeenFault } from '../../../cli/fault-test/checks/faults.ts';
 import { serviceMs } from './minima.ts';
 
 // Computes the time windows of a run in which availability is checked. Times are in milliseconds

@@ -1,6 +1,6 @@
-import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
-import type { FaultEvent } from '../../../fault-test/nemesis/site.ts';
-import { countEvents, type NodeEventName } from '../../../fault-test/node-events.ts';
+import { type Check, simpleCheck } from '../../../cli/fault-test/checks/check.ts';
+import type { FaultEvent } from '../../../cli/fault-test/nemesis/site.ts';
+import { countEvents, type NodeEventName } from '../../../cli/fault-test/node-events.ts';
 import { aimedNames } from '../nemesis/catalogue.ts';
 
 const countedEvents: readonly NodeEventName[] = [

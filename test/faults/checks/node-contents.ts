@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
-import type { Check } from '../../../fault-test/checks/check.ts';
-import { simpleCheck } from '../../../fault-test/checks/check.ts';
+import type { Check } from '../../../cli/fault-test/checks/check.ts';
+import { simpleCheck } from '../../../cli/fault-test/checks/check.ts';
 import { connectRoot } from '../../support/root-connection.ts';
 import type { FaultNode } from '../site.ts';
 

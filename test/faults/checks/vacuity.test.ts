@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { completenessChecks } from '../../../fault-test/checks/completeness.ts';
-import { faultsOf } from '../../../fault-test/checks/faults.ts';
-import type { EndedOperation } from '../../../fault-test/checks/operation-times.ts';
-import type { FaultEvent } from '../../../fault-test/nemesis/site.ts';
+import { completenessChecks } from '../../../cli/fault-test/checks/completeness.ts';
+import { faultsOf } from '../../../cli/fault-test/checks/faults.ts';
+import type { EndedOperation } from '../../../cli/fault-test/checks/operation-times.ts';
+import type { FaultEvent } from '../../../cli/fault-test/nemesis/site.ts';
 import type { Minima } from './minima.ts';
 import { type VacuityInput, vacuityChecks } from './vacuity.ts';
 

@@ -1,13 +1,13 @@
-import { type Check, simpleCheck } from '../../../fault-test/checks/check.ts';
-import type { CompletenessInput } from '../../../fault-test/checks/completeness.ts';
+import { type Check, simpleCheck } from '../../../cli/fault-test/checks/check.ts';
+import type { CompletenessInput } from '../../../cli/fault-test/checks/completeness.ts';
 import {
   confirmationCheck,
   countOk,
   percent,
   shortened,
-} from '../../../fault-test/checks/completeness.ts';
-import type { EndedOperation } from '../../../fault-test/checks/operation-times.ts';
-import { firstAtLeast, secondsText } from '../../../fault-test/checks/operation-times.ts';
+} from '../../../cli/fault-test/checks/completeness.ts';
+import type { EndedOperation } from '../../../cli/fault-test/checks/operation-times.ts';
+import { firstAtLeast, secondsText } from '../../../cli/fault-test/checks/operation-times.ts';
 import { type FaultWindow, faultWindows } from './fault-windows.ts';
 import { isEnough, type Minima, type Rates, serviceMs, serviceWithinMs } from './minima.ts';
 

@@ -1,14 +1,14 @@
 import type { Style } from '../../../base/paint.ts';
-import type { Check } from '../../../fault-test/checks/check.ts';
-import type { CheckedRun } from '../../../fault-test/checks/check-run.ts';
-import type { SeenFault } from '../../../fault-test/checks/faults.ts';
+import type { Check } from '../../../cli/fault-test/checks/check.ts';
+import type { CheckedRun } from '../../../cli/fault-test/checks/check-run.ts';
+import type { SeenFault } from '../../../cli/fault-test/checks/faults.ts';
 import {
   gapsText,
   outcomeWord,
   type RunSummary,
   summaryOf,
-} from '../../../fault-test/report/summary.ts';
-import { renderTable } from '../../../tools/text/table.ts';
+} from '../../../cli/fault-test/report/summary.ts';
+import { renderTable } from '../../../cli/text/table.ts';
 
 const violationsShownMax = 5;
 const styles: Readonly<Record<Check['outcome'], Style>> = {

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Browser, Page } from 'playwright-core';
-import { type ClusterSummary, summarize } from '../../../cluster/status/cluster-summary.ts';
-import { type NodeStatus, reachedOf } from '../../../cluster/status/node-status.ts';
-import { fetchCluster } from '../../../tools/client/admin-client.ts';
+import { fetchCluster } from '../../../cli/client/admin-client.ts';
+import { type ClusterSummary, summarize } from '../../../node/cluster/status/cluster-summary.ts';
+import { type NodeStatus, reachedOf } from '../../../node/cluster/status/node-status.ts';
 import { runCommand } from '../../support/run-command.ts';
 import type { FaultNode } from '../site.ts';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { renderTable } from '../../../tools/text/table.ts';
+import { renderTable } from '../../../cli/text/table.ts';
 import { steadyLoad } from '../../monitoring/steady-load.ts';
 import { chromiumPath, launchBrowser, noChromium } from '../../support/browser.ts';
 import { prepareServers } from '../../support/prepare-servers.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { assert } from '../../../base/assert.ts';
 import { quoteForShell } from '../../../base/shell-quote.ts';
-import type { Problem } from '../../../cluster/status/problems.ts';
+import type { Problem } from '../../../node/cluster/status/problems.ts';
 import type { RunningSite } from '../site/start-site.ts';
 
 const main = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));

@@ -1,6 +1,6 @@
 import type { Browser } from 'playwright-core';
 import { messageOf } from '../../../base/errors.ts';
-import type { Problem } from '../../../cluster/status/problems.ts';
+import type { Problem } from '../../../node/cluster/status/problems.ts';
 import type { SteadyLoad } from '../../monitoring/steady-load.ts';
 import { alertRules, type Prometheus } from '../../support/prometheus.ts';
 import type { RunningSite } from '../site/start-site.ts';

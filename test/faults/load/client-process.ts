@@ -1,4 +1,4 @@
-import { runClient } from '../../../fault-test/load/run-client.ts';
+import { runClient } from '../../../cli/fault-test/load/run-client.ts';
 import { allWorkloads } from './workloads/registry.ts';
 
 // The client program of `npm run test:faults`.

@@ -1,13 +1,13 @@
-import { aimedAt, type Disruption } from '../../../fault-test/nemesis/aimed.ts';
+import { aimedAt, type Disruption } from '../../../cli/fault-test/nemesis/aimed.ts';
 import {
   compactedAfterMiB,
   compactLogs,
   leaveBehind,
   provokeClone,
-} from '../../../fault-test/nemesis/clone.ts';
-import { disruptions, killNode, processesOf } from '../../../fault-test/nemesis/disruptions.ts';
-import type { Nemesis } from '../../../fault-test/nemesis/nemesis.ts';
-import { statuses } from '../../../tools/scratch/serving-leader.ts';
+} from '../../../cli/fault-test/nemesis/clone.ts';
+import { disruptions, killNode, processesOf } from '../../../cli/fault-test/nemesis/disruptions.ts';
+import type { Nemesis } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { statuses } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { foreignGtidSql } from '../../support/hidden-write.ts';
 import { pause } from '../../support/processes.ts';

@@ -1,5 +1,9 @@
-import type { NemesisEntry } from '../../../fault-test/nemesis/variants.ts';
-import { partitionVariants, processParts, victims } from '../../../fault-test/nemesis/variants.ts';
+import type { NemesisEntry } from '../../../cli/fault-test/nemesis/variants.ts';
+import {
+  partitionVariants,
+  processParts,
+  victims,
+} from '../../../cli/fault-test/nemesis/variants.ts';
 
 // The catalogue of faults. Both the fault plan and the command's options are derived from it.
 

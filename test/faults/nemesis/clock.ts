@@ -1,5 +1,5 @@
-import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { servingLeader } from '../../../cli/scratch/serving-leader.ts';
 import type { ClockFault, FaultSite } from '../site.ts';
 import { clockFaults } from './catalogue.ts';
 

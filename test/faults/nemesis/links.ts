@@ -1,7 +1,7 @@
-import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { strikeLinks } from '../../../fault-test/nemesis/network.ts';
-import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
-import { pairs } from '../../../fault-test/nemesis/topology.ts';
+import type { Nemesis, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { strikeLinks } from '../../../cli/fault-test/nemesis/network.ts';
+import type { FaultyLink } from '../../../cli/fault-test/nemesis/site.ts';
+import { pairs } from '../../../cli/fault-test/nemesis/topology.ts';
 
 /** Drops a share of the packets between nodes. */
 export const loss: Nemesis = {

@@ -1,9 +1,9 @@
 import { assert } from '../../../base/assert.ts';
 import { readAddress } from '../../../base/host.ts';
-import type { MemberRequest } from '../../../cluster/member-change.ts';
-import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
-import { servingLeader, statuses } from '../../../tools/scratch/serving-leader.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
+import { servingLeader, statuses } from '../../../cli/scratch/serving-leader.ts';
+import type { MemberRequest } from '../../../node/cluster/member-change.ts';
 import { eventually } from '../../support/eventually.ts';
 import { requestMemberChange } from '../../support/request-member-change.ts';
 import type { FaultSite } from '../site.ts';

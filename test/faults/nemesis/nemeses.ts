@@ -1,7 +1,7 @@
-import { deposed } from '../../../fault-test/nemesis/deposed.ts';
-import type { Nemesis } from '../../../fault-test/nemesis/nemesis.ts';
-import { partition } from '../../../fault-test/nemesis/network.ts';
-import { kill, pause, terminate } from '../../../fault-test/nemesis/processes.ts';
+import { deposed } from '../../../cli/fault-test/nemesis/deposed.ts';
+import type { Nemesis } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { partition } from '../../../cli/fault-test/nemesis/network.ts';
+import { kill, pause, terminate } from '../../../cli/fault-test/nemesis/processes.ts';
 import { emptyDataDirectory } from '../site/cluster-files.ts';
 import type { FaultSite } from '../site.ts';
 import { aimedNemeses } from './aimed.ts';

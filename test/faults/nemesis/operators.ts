@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { Nemesis, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
+import { servingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { emptyDataDirectory } from '../site/cluster-files.ts';
 import type { FaultNode, FaultSite } from '../site.ts';

@@ -1,10 +1,10 @@
 import { ok } from 'node:assert/strict';
 import type { RowDataPacket } from 'mysql2/promise';
-import type { Provocation, ProvokedWork } from '../../../fault-test/nemesis/aimed.ts';
-import { runOnPrimary } from '../../../fault-test/nemesis/clone.ts';
-import { killNode } from '../../../fault-test/nemesis/disruptions.ts';
-import { watchEvents } from '../../../fault-test/node-events.ts';
-import { servingLeader, statuses } from '../../../tools/scratch/serving-leader.ts';
+import type { Provocation, ProvokedWork } from '../../../cli/fault-test/nemesis/aimed.ts';
+import { runOnPrimary } from '../../../cli/fault-test/nemesis/clone.ts';
+import { killNode } from '../../../cli/fault-test/nemesis/disruptions.ts';
+import { watchEvents } from '../../../cli/fault-test/node-events.ts';
+import { servingLeader, statuses } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { writeHidden } from '../../support/hidden-write.ts';
 import { connectRoot } from '../../support/root-connection.ts';

@@ -1,7 +1,7 @@
 import { messageOf } from '../../../base/errors.ts';
-import type { Nemesis, Observation, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { Nemesis, Observation, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
+import { servingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fillLog, LogFlood } from '../../support/fill-log.ts';
 import { kill } from '../../support/processes.ts';

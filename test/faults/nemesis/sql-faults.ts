@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
-import { loginTimeoutMs } from '../../../fault-test/nemesis/clone.ts';
-import type { Observation, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
-import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
+import { loginTimeoutMs } from '../../../cli/fault-test/nemesis/clone.ts';
+import type { Observation, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
+import type { ServingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { FaultNode, FaultSite } from '../site.ts';
 

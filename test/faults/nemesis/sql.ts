@@ -1,7 +1,7 @@
 import type { Connection, RowDataPacket } from 'mysql2/promise';
-import type { Nemesis, Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
-import { type ServingLeader, servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { Nemesis, Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
+import { type ServingLeader, servingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Nemesis, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { requestTransfer } from '../../../tools/client/request-transfer.ts';
-import { servingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { Nemesis, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { servingLeader } from '../../../cli/scratch/serving-leader.ts';
+import { requestTransfer } from '../../../cli/transfer/request-transfer.ts';
 import type { FaultSite } from '../site.ts';
 
 const pauseMs = 700;

@@ -1,7 +1,7 @@
 import type { Connection } from 'mysql2/promise';
-import type { Strike, StruckFault } from '../../../fault-test/nemesis/nemesis.ts';
-import { allNodesBack } from '../../../fault-test/nemesis/recovery.ts';
-import type { ServingLeader } from '../../../tools/scratch/serving-leader.ts';
+import type { Strike, StruckFault } from '../../../cli/fault-test/nemesis/nemesis.ts';
+import { allNodesBack } from '../../../cli/fault-test/nemesis/recovery.ts';
+import type { ServingLeader } from '../../../cli/scratch/serving-leader.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isDead, lifeOf } from '../../support/processes.ts';
 import { connectRoot } from '../../support/root-connection.ts';

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import type { FaultyLink } from '../../../fault-test/nemesis/site.ts';
+import type { FaultyLink } from '../../../cli/fault-test/nemesis/site.ts';
 import { until } from '../../support/eventually.ts';
 import type { Namespaces } from './namespaces.ts';
 import { needTool, runTool } from './run-tool.ts';

@@ -1,4 +1,4 @@
-import type { FaultNetwork, FaultyLink, LinkProof } from '../../../fault-test/nemesis/site.ts';
+import type { FaultNetwork, FaultyLink, LinkProof } from '../../../cli/fault-test/nemesis/site.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { SiteNode } from './cluster-files.ts';
 import { DelayLines } from './delay-lines.ts';

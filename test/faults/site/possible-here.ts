@@ -1,4 +1,4 @@
-import type { NemesisEntry } from '../../../fault-test/nemesis/variants.ts';
+import type { NemesisEntry } from '../../../cli/fault-test/nemesis/variants.ts';
 import { isPowerCut, needsDisks } from '../nemesis/catalogue.ts';
 import type { FaultOptions } from '../options.ts';
 import { canUseClocks } from './clocks.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { RowDataPacket } from 'mysql2/promise';
-import { RunningProgram } from '../../changes/running-program.ts';
+import { RunningProgram } from '../../node/changes/running-program.ts';
 import { connectApp } from '../../support/app-connection.ts';
 import { BinraftCluster } from '../../support/binraft-cluster.ts';
 import { flinkColumns } from './columns.ts';

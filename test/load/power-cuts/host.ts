@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { crc32 } from 'node:zlib';
 import type { Random } from '../../../base/random.ts';
-import type { NodeStatus } from '../../../cluster/status/node-status.ts';
+import type { NodeStatus } from '../../../node/cluster/status/node-status.ts';
 import type { SiteNode } from '../../faults/site/cluster-files.ts';
 import { descendantsOf, kill, killAndAwait, pause } from '../../support/processes.ts';
 import type { Volume } from '../../support/volume.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '../../../base/random.ts';
-import { requestTransfer } from '../../../tools/client/request-transfer.ts';
+import { requestTransfer } from '../../../cli/transfer/request-transfer.ts';
 import { eventually, until } from '../../support/eventually.ts';
 import { fillLogUntil } from '../../support/fill-log.ts';
 import { restartWithOwnMounts } from '../../support/volume.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { SystemClock } from '../../../base/clock.ts';
+import { runNode } from '../../../cli/node/run-node.ts';
 import { readNodeConfig } from '../../../node/config/config.ts';
-import { runNode } from '../../../tools/node-process/run-node.ts';
 
 // `binraft node`, but it loads its code first and touches its data directory only after a line on
 // standard input. Loading is most of a start, and so it can happen before the power cut.

@@ -8,7 +8,7 @@ export const clusterMutations: readonly Mutation[] = [
     breaks: 'A switchover whose leader did not answer is reported as refused, not as unknown.',
     edits: [
       {
-        file: 'cluster/operations.ts',
+        file: 'node/cluster/operations.ts',
         find: "reply.kind === 'rejected' ? 'refused' : 'unknown'",
         replace: "'refused'",
       },
@@ -25,7 +25,7 @@ export const clusterMutations: readonly Mutation[] = [
     breaks: 'A switchover is reported as complete before the new primary accepts writes.',
     edits: [
       {
-        file: 'cluster/transfer.ts',
+        file: 'node/cluster/transfer.ts',
         find: 'later.find(({ proxy }) => proxy.isGateOpen)',
         replace: 'later[0]',
       },

@@ -1,7 +1,7 @@
 import type { Mutation } from '../mutation.ts';
 
-const machine = 'mysql-bridge/replication/repair/core/damage-machine.ts';
-const plan = 'mysql-bridge/replication/repair/core/repair-plan.ts';
+const machine = 'mysql-bridge/consistency/repair/core/damage-machine.ts';
+const plan = 'mysql-bridge/consistency/repair/core/repair-plan.ts';
 
 function withFault(kind: string): Pick<Mutation, 'scenario' | 'emphasis'> {
   const faults = { kinds: [kind], everyMs: 15_000 };

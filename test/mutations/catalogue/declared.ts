@@ -1,6 +1,6 @@
 import type { Emphasis, Mutation } from '../mutation.ts';
 
-const plan = 'cluster/declared/member-plan.ts';
+const plan = 'node/cluster/declared/member-plan.ts';
 const only = (kind: string, nodeCount: number): Emphasis => ({
   nodeCount,
   faults: { kinds: [kind], everyMs: 8000 },
@@ -72,7 +72,7 @@ export const declaredMutations: readonly Mutation[] = [
       'A node with a damaged log discards its data as soon as some node claims to be the primary.',
     edits: [
       {
-        file: 'cluster/declared/discard.ts',
+        file: 'node/cluster/declared/discard.ts',
         find: 'view.quorum(hasCopy).spare >= 0',
         replace: 'true',
       },

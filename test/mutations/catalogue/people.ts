@@ -134,7 +134,7 @@ export const peopleMutations: readonly Mutation[] = [
     breaks: 'A server whose data does not fit the log is never rebuilt.',
     edits: [
       {
-        file: 'mysql-bridge/replication/repair/core/repair-plan.ts',
+        file: 'mysql-bridge/consistency/repair/core/repair-plan.ts',
         find: "kind !== 'data' || isReplayed",
         replace: "kind !== 'data' || !isReplayed",
       },

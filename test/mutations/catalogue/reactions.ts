@@ -22,7 +22,7 @@ export const reactionMutations: readonly Mutation[] = [
     id: 'failover-to-unwell-node',
     rule: 'C20',
     breaks: 'A node counts as better off until its own probe has timed out.',
-    edits: [{ file: 'cluster/status/server-health.ts', find: '&& !isUnwell', replace: '' }],
+    edits: [{ file: 'node/cluster/status/server-health.ts', find: '&& !isUnwell', replace: '' }],
     scenario: 'reactions',
   },
   {

@@ -1,7 +1,7 @@
 import type { Mutation } from '../mutation.ts';
 
 const roleTasks = 'mysql-bridge/replication/role/role-tasks.ts';
-const mysqlAdmin = 'mysql-bridge/replication/server/control/mysql-admin.ts';
+const mysqlAdmin = 'mysql-bridge/server/control/mysql-admin.ts';
 
 /** Clients are busy, so that a power cut finds writes that are not on disk. */
 const losingWrites: Pick<Mutation, 'scenario' | 'emphasis'> = {

@@ -1,9 +1,9 @@
 import type { Mutation } from '../mutation.ts';
 
-const machine = 'mysql-bridge/replication/repair/core/repair-machine.ts';
-const plan = 'mysql-bridge/replication/repair/core/repair-plan.ts';
-const held = 'mysql-bridge/replication/repair/held-gtids.ts';
-const keep = 'mysql-bridge/replication/repair/keep-marked-data.ts';
+const machine = 'mysql-bridge/consistency/repair/core/repair-machine.ts';
+const plan = 'mysql-bridge/consistency/repair/core/repair-plan.ts';
+const held = 'mysql-bridge/consistency/repair/held-gtids.ts';
+const keep = 'mysql-bridge/consistency/repair/keep-marked-data.ts';
 
 function onAllNodes(kind: string): Pick<Mutation, 'scenario' | 'emphasis'> {
   const faults = { kinds: [kind], everyMs: 12_000 };
@@ -22,7 +22,7 @@ export const repairMutations: readonly Mutation[] = [
     breaks: 'Replicas are reseeded for a difference that no statement can have caused.',
     edits: [
       {
-        file: 'mysql-bridge/replication/repair/core/verdict.ts',
+        file: 'mysql-bridge/consistency/repair/core/verdict.ts',
         find: 'evidence.isFromStatement || isFromRetry',
         replace: 'true',
       },

@@ -1,6 +1,6 @@
 import type { Emphasis, Mutation } from '../mutation.ts';
 
-const directory = 'mysql-bridge/replication/snapshot';
+const directory = 'mysql-bridge/storage/snapshot';
 
 /** The log is compacted every second or two, and kept for nobody who is away. */
 function compacting(
@@ -130,7 +130,7 @@ export const snapshotMutations: readonly Mutation[] = [
     breaks: 'A server whose data differs is rebuilt from a copy of that data.',
     edits: [
       {
-        file: 'mysql-bridge/replication/repair/core/repair-machine.ts',
+        file: 'mysql-bridge/consistency/repair/core/repair-machine.ts',
         find: "{ kind: 'distrust-copies' }, ",
         replace: '',
       },

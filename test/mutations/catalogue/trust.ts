@@ -2,7 +2,7 @@ import type { Mutation } from '../mutation.ts';
 
 const monitor = 'mysql-bridge/replication/role/server-monitor.ts';
 const serverTrust = 'mysql-bridge/replication/role/core/server-trust.ts';
-const keeper = 'mysql-bridge/replication/server/config/settings-keeper.ts';
+const keeper = 'mysql-bridge/server/config/settings-keeper.ts';
 const rechecks = 'mysql-bridge/consistency/verify/recheck-schedule.ts';
 const verifier = 'mysql-bridge/consistency/verify/verifier.ts';
 const policy = 'mysql-bridge/replication/role/core/reaction-policy.ts';

@@ -1,6 +1,6 @@
 import type { Mutation } from '../mutation.ts';
 
-const admin = 'mysql-bridge/replication/server/control/mysql-admin.ts';
+const admin = 'mysql-bridge/server/control/mysql-admin.ts';
 
 /** How the parts of a node are put together, and what a change of roles says to its server. */
 export const wiringMutations: readonly Mutation[] = [

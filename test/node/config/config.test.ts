@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fineSpanText } from '../../../base/span-text.ts';
+import { renderTable } from '../../../cli/text/table.ts';
 import {
   clusterFingerprint,
   configOf,
@@ -8,7 +9,6 @@ import {
   parseNodeConfig,
 } from '../../../node/config/config.ts';
 import { proxyWorkersOf } from '../../../node/config/config-schema.ts';
-import { renderTable } from '../../../tools/text/table.ts';
 
 const member = {
   id: 'n1',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { FailingChecks } from '../../../base/failing-checks.ts';
 import { silentLogger } from '../../../base/logger.ts';
-import type { DrainState } from '../../../cluster/status/node-status.ts';
+import type { DrainState } from '../../../node/cluster/status/node-status.ts';
 import { PrimaryService, podToSelect } from '../../../node/kubernetes/primary-service.ts';
 import type { SeenService } from '../../../node/kubernetes/service-api.ts';
 import { logIndex, nodeId } from '../../../raft/core/types.ts';

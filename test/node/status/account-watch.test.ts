@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { AccountRow } from '../../../mysql-bridge/replication/server/accounts/account-rows.ts';
+import type { AccountRow } from '../../../mysql-bridge/server/accounts/account-rows.ts';
 import { type AccountNeeds, lostAccounts } from '../../../node/status/account-watch.ts';
 
 const options = { addresses: ['10.0.0.1'], takesCertificates: false };

@@ -1,7 +1,7 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../base/logger.ts';
-import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
+import type { ClusterStatus } from '../../../node/cluster/status/node-status.ts';
 import { nodeSchema } from '../../../node/config/config-schema.ts';
 import { IsolationWatch } from '../../../node/status/isolation-watch.ts';
 import { nodeId, term } from '../../../raft/core/types.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ForwardingFault } from '../../../cluster/status/node-status.ts';
 import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
+import type { ForwardingFault } from '../../../node/cluster/status/node-status.ts';
 import { proxyView } from '../../../node/status/proxy-view.ts';
 import type { ProxyView } from '../../../proxy/proxy-api.ts';
 import { type MemberKind, voterMember } from '../../../raft/core/membership.ts';

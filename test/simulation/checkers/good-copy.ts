@@ -1,5 +1,5 @@
-import { isUntrusted } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
-import { decodeMemory } from '../../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
+import { isUntrusted } from '../../../mysql-bridge/storage/snapshot/core/snapshot-trust.ts';
+import { decodeMemory } from '../../../mysql-bridge/storage/snapshot/snapshot-memory.ts';
 import type { Machine } from '../node/machine.ts';
 import type { SimCluster } from '../node/sim-cluster.ts';
 import { contentOf } from '../node/sim-copy.ts';

@@ -1,9 +1,9 @@
-import type { History } from '../../../checker/history.ts';
-import { createListAppendModel } from '../../../checker/list-append/list-append-model.ts';
-import { createBank } from '../../../checker/models/bank.ts';
-import { createCasRegister } from '../../../checker/models/register.ts';
-import { createSetFull } from '../../../checker/models/set-full.ts';
-import type { CheckLimits, Model, Verdict } from '../../../checker/verdict.ts';
+import type { History } from '../../../cli/check-history/history.ts';
+import { createListAppendModel } from '../../../cli/check-history/list-append/list-append-model.ts';
+import { createBank } from '../../../cli/check-history/models/bank.ts';
+import { createCasRegister } from '../../../cli/check-history/models/register.ts';
+import { createSetFull } from '../../../cli/check-history/models/set-full.ts';
+import type { CheckLimits, Model, Verdict } from '../../../cli/check-history/verdict.ts';
 import { accountBalance, accounts } from '../clients/workloads.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { Histories } from '../node/cluster-apps.ts';

@@ -1,6 +1,6 @@
 import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import type { SnapshotManifest } from '../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/server/copy/snapshot-manifest.ts';
 import type { RaftNode } from '../../../raft/node.ts';
 import type { Simulation } from '../kernel/simulation.ts';
 import type { CommittedLog } from '../node/committed-log.ts';

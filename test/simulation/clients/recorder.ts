@@ -1,4 +1,9 @@
-import type { History, HistoryValue, Operation, Outcome } from '../../../checker/history.ts';
+import type {
+  History,
+  HistoryValue,
+  Operation,
+  Outcome,
+} from '../../../cli/check-history/history.ts';
 
 /** An operation that was called and has not ended. */
 export interface OpenOperation {

@@ -1,4 +1,4 @@
-import type { HistoryValue } from '../../../checker/history.ts';
+import type { HistoryValue } from '../../../cli/check-history/history.ts';
 import { pickFrom } from '../kernel/random-streams.ts';
 import type { SimStatement } from '../mysql/statements.ts';
 import { type App, type Fate, fateOfRead, fateOfWrite } from './app.ts';

@@ -4,7 +4,7 @@ import type { Gtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
 import { TransactionAssembler } from '../../../mysql-bridge/formats/binlog/transaction-assembler.ts';
-import { DumpClient } from '../../../mysql-bridge/replication/client/dump-client.ts';
+import { DumpClient } from '../../../mysql-bridge/server/client/dump-client.ts';
 import type { TestMySql } from '../../support/mysql-server.ts';
 import type { DumpUnderTest, Received } from './cases/mysql-under-test.ts';
 

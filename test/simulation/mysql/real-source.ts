@@ -1,5 +1,5 @@
 import { TransactionAssembler } from '../../../mysql-bridge/formats/binlog/transaction-assembler.ts';
-import { channelStatements } from '../../../mysql-bridge/replication/server/control/replica-channel.ts';
+import { channelStatements } from '../../../mysql-bridge/server/control/replica-channel.ts';
 import { term } from '../../../raft/core/types.ts';
 import {
   replicationAccount,

@@ -1,7 +1,7 @@
 import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise';
 import { assert } from '../../../base/assert.ts';
 import { formatGtid } from '../../../mysql-bridge/formats/binlog/gtid.ts';
-import { startStatement } from '../../../mysql-bridge/replication/server/control/replica-channel.ts';
+import { startStatement } from '../../../mysql-bridge/server/control/replica-channel.ts';
 import { replicationAccount } from '../../integration/source-support.ts';
 import { schemaChangeText } from './sql-text.ts';
 import {

@@ -3,7 +3,7 @@ import type {
   OpenSqlSession,
   SqlRow,
   SqlSession,
-} from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
+} from '../../../mysql-bridge/server/connection/sql-session.ts';
 import type { Connections, SimSocket } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { SimAnswer, SimStatement } from '../mysql/statements.ts';

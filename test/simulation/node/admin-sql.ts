@@ -1,7 +1,7 @@
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { requiredSettings } from '../../../mysql-bridge/replication/server/config/required-settings.ts';
-import type { SqlRow } from '../../../mysql-bridge/replication/server/connection/sql-session.ts';
-import { parseVersion } from '../../../mysql-bridge/replication/server/mysql-version.ts';
+import { requiredSettings } from '../../../mysql-bridge/server/config/required-settings.ts';
+import type { SqlRow } from '../../../mysql-bridge/server/connection/sql-session.ts';
+import { parseVersion } from '../../../mysql-bridge/server/mysql-version.ts';
 import { limitedAccount } from '../clients/fresh-reads.ts';
 import {
   type GlobalSettings,

@@ -1,5 +1,5 @@
 import type { Random } from '../../../base/random.ts';
-import { shuffled } from '../../../fault-test/nemesis/topology.ts';
+import { shuffled } from '../../../cli/fault-test/nemesis/topology.ts';
 import type { Direction } from '../kernel/network.ts';
 import { emptyDirectory } from './directory-faults.ts';
 import type { Machine } from './machine.ts';

@@ -1,4 +1,4 @@
-import { summarize } from '../../../cluster/status/cluster-summary.ts';
+import { summarize } from '../../../node/cluster/status/cluster-summary.ts';
 import type { SimCluster } from './sim-cluster.ts';
 
 const visitUs = 2_000_000;

@@ -1,6 +1,6 @@
-import type { SnapshotManifest } from '../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import { isUntrusted } from '../../../mysql-bridge/replication/snapshot/core/snapshot-trust.ts';
-import { decodeMemory } from '../../../mysql-bridge/replication/snapshot/snapshot-memory.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/server/copy/snapshot-manifest.ts';
+import { isUntrusted } from '../../../mysql-bridge/storage/snapshot/core/snapshot-trust.ts';
+import { decodeMemory } from '../../../mysql-bridge/storage/snapshot/snapshot-memory.ts';
 import type { Machine } from './machine.ts';
 import type { SimCluster } from './sim-cluster.ts';
 

@@ -1,5 +1,5 @@
 import type { Random } from '../../../base/random.ts';
-import type { RebuildMark } from '../../../mysql-bridge/replication/server/mysql-server.ts';
+import type { RebuildMark } from '../../../mysql-bridge/server/mysql-server.ts';
 import { happens } from '../kernel/random-streams.ts';
 
 /** The file that marks a server for rebuild. Unsynced, a power cut may lose or damage it. */

@@ -2,7 +2,7 @@ import { assert, assertNever } from '../../../base/assert.ts';
 import type { Random } from '../../../base/random.ts';
 import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-piece.ts';
-import type { SnapshotOrigin } from '../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
+import type { SnapshotOrigin } from '../../../mysql-bridge/server/copy/install-snapshot.ts';
 import { happens } from '../kernel/random-streams.ts';
 import type { SimHost } from '../kernel/sim-host.ts';
 import type { Processes, SimProcess } from '../kernel/sim-process.ts';

@@ -1,6 +1,6 @@
 import type { Random } from '../../../base/random.ts';
+import { runBootstrap } from '../../../cli/bootstrap/bootstrap.ts';
 import { isVoting, type Member } from '../../../raft/core/membership.ts';
-import { runBootstrap } from '../../../tools/members/bootstrap.ts';
 import { happens } from '../kernel/random-streams.ts';
 import { SimHost } from '../kernel/sim-host.ts';
 import type { CommittedLog } from './committed-log.ts';

@@ -1,4 +1,4 @@
-import type { MySqlExit } from '../../../mysql-bridge/replication/server/mysql-server.ts';
+import type { MySqlExit } from '../../../mysql-bridge/server/mysql-server.ts';
 
 /** Why a server crashes or cannot start. Copies inherit none of it. */
 export interface Ailments {

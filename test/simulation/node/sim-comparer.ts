@@ -1,4 +1,3 @@
-import type { AdminServerOptions } from '../../../admin/admin-server.ts';
 import {
   type CompareReply,
   type CompareRequest,
@@ -11,6 +10,7 @@ import {
 } from '../../../mysql-bridge/consistency/compare/core/mentions.ts';
 import { isWanted } from '../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
+import type { AdminServerOptions } from '../../../node/admin/admin-server.ts';
 import { tables } from '../clients/workloads.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { simSchema } from '../mysql/sql-text.ts';

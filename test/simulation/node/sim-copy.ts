@@ -1,11 +1,11 @@
 import type { Duplex } from 'node:stream';
-import { PageDamagedError } from '../../../mysql-bridge/replication/server/copy/file-sum.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
-import type { SnapshotManifest } from '../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
+import { PageDamagedError } from '../../../mysql-bridge/server/copy/file-sum.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/server/copy/snapshot-manifest.ts';
 import type {
   CopyTask,
   PeerSource,
-} from '../../../mysql-bridge/replication/snapshot/snapshot-storage.ts';
+} from '../../../mysql-bridge/storage/snapshot/snapshot-storage.ts';
 import { SnapshotDamagedError } from '../../../raft/errors.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost, ServerClone } from './mysqld-host.ts';

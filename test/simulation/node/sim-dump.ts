@@ -1,9 +1,9 @@
 import { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
 import type { PacketPiece } from '../../../mysql-bridge/formats/protocol/packet-piece.ts';
-import type { DumpListener } from '../../../mysql-bridge/replication/client/dump-client.ts';
-import { MySqlConnectionError } from '../../../mysql-bridge/replication/client/errors.ts';
 import type { Dump } from '../../../mysql-bridge/replication/intake/binlog-intake.ts';
+import type { DumpListener } from '../../../mysql-bridge/server/client/dump-client.ts';
+import { MySqlConnectionError } from '../../../mysql-bridge/server/client/errors.ts';
 import type { Connections, SimSocket } from '../kernel/connections.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { SimDumpRequest } from '../mysql/inputs.ts';

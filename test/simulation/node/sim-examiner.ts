@@ -1,5 +1,5 @@
 import type { StateFile } from '../../../base/state-file.ts';
-import type { ServerExaminer } from '../../../mysql-bridge/replication/repair/server-examiner.ts';
+import type { ServerExaminer } from '../../../mysql-bridge/consistency/repair/server-examiner.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost } from './mysqld-host.ts';
 import { crashIn } from './server-ailments.ts';

@@ -1,9 +1,9 @@
 import { codeOf, messageOf } from '../../../base/errors.ts';
-import { awaitSafeDiscard } from '../../../cluster/declared/discard.ts';
 import type { Verification } from '../../../mysql-bridge/consistency/verify/verification.ts';
 import type { Bridge, TransferOutcome } from '../../../mysql-bridge/replication/role/bridge.ts';
 import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
-import type { MySqlInstallation } from '../../../mysql-bridge/replication/server/mysql-server.ts';
+import type { MySqlInstallation } from '../../../mysql-bridge/server/mysql-server.ts';
+import { awaitSafeDiscard } from '../../../node/cluster/declared/discard.ts';
 import {
   type MemberConfig,
   type NodeConfig,

@@ -1,7 +1,7 @@
 import type { Random } from '../../../base/random.ts';
 import type { RowPage } from '../../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { CompareError } from '../../../mysql-bridge/consistency/repair/compare-error.ts';
 import type { RowTransaction } from '../../../mysql-bridge/consistency/row-repair/row-transaction.ts';
-import { CompareError } from '../../../mysql-bridge/replication/repair/compare-error.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost } from './mysqld-host.ts';
 

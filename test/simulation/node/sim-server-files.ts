@@ -1,9 +1,9 @@
-import type { SnapshotOrigin } from '../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
+import type { SnapshotOrigin } from '../../../mysql-bridge/server/copy/install-snapshot.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/server/copy/snapshot-files.ts';
 import type {
   CopyTask,
   ServerFiles,
-} from '../../../mysql-bridge/replication/snapshot/snapshot-storage.ts';
+} from '../../../mysql-bridge/storage/snapshot/snapshot-storage.ts';
 import { copyServer, pieces, writeDurably } from './sim-copy.ts';
 import type { SimSnapshotStorageOptions } from './sim-snapshot-storage.ts';
 

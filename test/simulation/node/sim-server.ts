@@ -1,17 +1,17 @@
 import { assert } from '../../../base/assert.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { SqlConnection } from '../../../mysql-bridge/replication/server/connection/sql-connection.ts';
-import { readVariables } from '../../../mysql-bridge/replication/server/control/server-facts.ts';
-import { originFrom } from '../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
-import { MySqlServerError } from '../../../mysql-bridge/replication/server/errors.ts';
+import { SqlConnection } from '../../../mysql-bridge/server/connection/sql-connection.ts';
+import { readVariables } from '../../../mysql-bridge/server/control/server-facts.ts';
+import { originFrom } from '../../../mysql-bridge/server/copy/install-snapshot.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/server/copy/snapshot-files.ts';
+import { MySqlServerError } from '../../../mysql-bridge/server/errors.ts';
 import type {
   MySqlExit,
   MySqlServer,
   MySqlServerState,
   RebuildMark,
   ServerDiskFault,
-} from '../../../mysql-bridge/replication/server/mysql-server.ts';
+} from '../../../mysql-bridge/server/mysql-server.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import { type AdminConnections, adminSessions } from './admin-port.ts';
 import type { MysqldHost } from './mysqld-host.ts';

@@ -1,13 +1,10 @@
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
-import type { SnapshotManifest } from '../../../mysql-bridge/replication/server/copy/snapshot-manifest.ts';
-import {
-  type LogStart,
-  withLogStart,
-} from '../../../mysql-bridge/replication/snapshot/log-start.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/server/copy/snapshot-files.ts';
+import type { SnapshotManifest } from '../../../mysql-bridge/server/copy/snapshot-manifest.ts';
+import { type LogStart, withLogStart } from '../../../mysql-bridge/storage/snapshot/log-start.ts';
 import type {
   CopyTask,
   SnapshotStorage,
-} from '../../../mysql-bridge/replication/snapshot/snapshot-storage.ts';
+} from '../../../mysql-bridge/storage/snapshot/snapshot-storage.ts';
 import { SnapshotDamagedError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { SimProcess } from '../kernel/sim-process.ts';
 import type { MysqldHost, ServerClone } from './mysqld-host.ts';

@@ -1,7 +1,7 @@
 import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
 import type { StateFile } from '../../../base/state-file.ts';
 import type { CheckpointFiles } from '../../../mysql-bridge/replication/ledger/ledger-checkpoint.ts';
-import type { SnapshotLimits } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+import type { SnapshotLimits } from '../../../mysql-bridge/storage/snapshot/snapshot-parts.ts';
 import type { NodeConfig } from '../../../node/config/config-schema.ts';
 import { checkMembers } from '../../../node/config/known-members.ts';
 import { dataLayout } from '../../../node/directory/layout.ts';

@@ -1,5 +1,5 @@
 import type { Random } from '../../../base/random.ts';
-import type { ZoneTransferEnd } from '../../../cluster/zones/zone-transfer.ts';
+import type { ZoneTransferEnd } from '../../../node/cluster/zones/zone-transfer.ts';
 import { isVoting } from '../../../raft/core/membership.ts';
 import { happens } from '../kernel/random-streams.ts';
 import { type FaultTable, strikeOf } from './fault-table.ts';

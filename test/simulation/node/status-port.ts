@@ -1,8 +1,18 @@
 import type { Readable } from 'node:stream';
-import type { AdminServerOptions } from '../../../admin/admin-server.ts';
-import { answerOf } from '../../../admin/compare-peer.ts';
 import { assertNever } from '../../../base/assert.ts';
 import { after } from '../../../base/clock.ts';
+import type {
+  CompareAnswers,
+  ComparedNode,
+  CompareReply,
+  CompareRequest,
+} from '../../../mysql-bridge/consistency/compare/compare-protocol.ts';
+import { CompareError } from '../../../mysql-bridge/consistency/repair/compare-error.ts';
+import type { SnapshotCopy } from '../../../mysql-bridge/server/copy/snapshot-files.ts';
+import type { SnapshotLabel } from '../../../mysql-bridge/storage/snapshot/core/snapshot-status.ts';
+import type { TunnelRequest } from '../../../mysql-bridge/storage/snapshot/snapshot-parts.ts';
+import type { AdminServerOptions } from '../../../node/admin/admin-server.ts';
+import { answerOf } from '../../../node/admin/compare-peer.ts';
 import type {
   AdminPeer,
   ClusterLink,
@@ -10,25 +20,15 @@ import type {
   NodeRequest,
   PeerReply,
   SendOptions,
-} from '../../../cluster/cluster-link.ts';
-import type { TransferReport } from '../../../cluster/local-member.ts';
-import { lendEntry } from '../../../cluster/member-logs.ts';
-import type { ClusterStatus } from '../../../cluster/status/node-status.ts';
+} from '../../../node/cluster/cluster-link.ts';
+import type { TransferReport } from '../../../node/cluster/local-member.ts';
+import { lendEntry } from '../../../node/cluster/member-logs.ts';
+import type { ClusterStatus } from '../../../node/cluster/status/node-status.ts';
 import {
   transferToZone,
   type ZoneAdmin,
   type ZoneTransferEnd,
-} from '../../../cluster/zones/zone-transfer.ts';
-import type {
-  CompareAnswers,
-  ComparedNode,
-  CompareReply,
-  CompareRequest,
-} from '../../../mysql-bridge/consistency/compare/compare-protocol.ts';
-import { CompareError } from '../../../mysql-bridge/replication/repair/compare-error.ts';
-import type { SnapshotCopy } from '../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
-import type { SnapshotLabel } from '../../../mysql-bridge/replication/snapshot/core/snapshot-status.ts';
-import type { TunnelRequest } from '../../../mysql-bridge/replication/snapshot/snapshot-parts.ts';
+} from '../../../node/cluster/zones/zone-transfer.ts';
 import type { NodeAdmin } from '../../../node/world.ts';
 import { SnapshotFetchError, SnapshotGoneError } from '../../../raft/errors.ts';
 import type { Connections } from '../kernel/connections.ts';

@@ -1,5 +1,5 @@
 import { type TableName, tableSql } from '../../../formats/sql/table-sql.ts';
-import { textOf } from '../../server/control/server-facts.ts';
+import { textOf } from '../../../server/control/server-facts.ts';
 import type { ApplierSql } from '../applier-sql.ts';
 
 // No query can select the values of a functional index. But a query can compute a row's value in

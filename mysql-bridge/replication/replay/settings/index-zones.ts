@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../base/clock.ts';
 import { EventType } from '../../../formats/binlog/event-types.ts';
 import type { EventRows } from '../../../formats/rows/rows-event.ts';
-import { MySqlServerError } from '../../server/errors.ts';
+import { MySqlServerError } from '../../../server/errors.ts';
 import { columnsIn } from '../applied-table.ts';
 import { type ApplierSql, isRefusal } from '../applier-sql.ts';
 import type { FedTable, RowsHead } from '../fed-table.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../base/clock.ts';
 import type { EventRows } from '../../../formats/rows/rows-event.ts';
-import { textOf } from '../../server/control/server-facts.ts';
+import { textOf } from '../../../server/control/server-facts.ts';
 import type { AppliedTable } from '../applied-table.ts';
 import { type ApplierSql, isRefusal } from '../applier-sql.ts';
 import { candidatesFor } from './candidates.ts';

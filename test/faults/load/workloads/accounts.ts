@@ -3,7 +3,7 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../../../../fault-test/load/client-workload.ts';
+} from '../../../../cli/fault-test/load/client-workload.ts';
 import { changer, faultsDatabase } from '../accounts.ts';
 import { change, lookUp, type ObjectChange } from './objects.ts';
 

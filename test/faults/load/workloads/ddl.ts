@@ -3,9 +3,9 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../../../../fault-test/load/client-workload.ts';
-import type { Recorded } from '../../../../fault-test/load/recorder.ts';
-import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
+} from '../../../../cli/fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../cli/fault-test/load/recorder.ts';
+import { addElement, readElements } from '../../../../cli/fault-test/workloads/elements.ts';
 import { faultsDatabase } from '../accounts.ts';
 import { change, lookUp } from './objects.ts';
 

@@ -4,8 +4,8 @@ import {
   readOnlySession,
   readWriteSession,
   type SessionContext,
-} from '../../../../fault-test/load/client-workload.ts';
-import type { Recorded } from '../../../../fault-test/load/recorder.ts';
+} from '../../../../cli/fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../cli/fault-test/load/recorder.ts';
 import { faultsDatabase, limited } from '../accounts.ts';
 
 // Registers that are written on the read-write port and read on the read-only port, by an account

@@ -3,9 +3,9 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../../../../fault-test/load/client-workload.ts';
-import type { Recorded } from '../../../../fault-test/load/recorder.ts';
-import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
+} from '../../../../cli/fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../cli/fault-test/load/recorder.ts';
+import { addElement, readElements } from '../../../../cli/fault-test/workloads/elements.ts';
 import { faultsDatabase } from '../accounts.ts';
 
 // Transactions of 1 to 64 MiB among small ones (HAZARDS G9, H19). The server builds the bytes; what

@@ -1,6 +1,6 @@
-import type { SessionContext } from '../../../../fault-test/load/client-workload.ts';
-import type { JsonValue } from '../../../../fault-test/load/operation-log.ts';
-import type { Recorded } from '../../../../fault-test/load/recorder.ts';
+import type { SessionContext } from '../../../../cli/fault-test/load/client-workload.ts';
+import type { JsonValue } from '../../../../cli/fault-test/load/operation-log.ts';
+import type { Recorded } from '../../../../cli/fault-test/load/recorder.ts';
 
 // Models tables, columns, accounts and grants as registers that hold `there` or `gone`. One session
 // changes and reads each object, and it is read again at the end. Every statement is atomic (MySQL

@@ -5,12 +5,12 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../../../../fault-test/load/client-workload.ts';
-import { Abandoned } from '../../../../fault-test/load/outcome.ts';
-import type { Recorded } from '../../../../fault-test/load/recorder.ts';
-import type { WorkloadSession } from '../../../../fault-test/load/workload-session.ts';
-import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
-import { onceObjects } from '../../../../tools/once/once-objects.ts';
+} from '../../../../cli/fault-test/load/client-workload.ts';
+import { Abandoned } from '../../../../cli/fault-test/load/outcome.ts';
+import type { Recorded } from '../../../../cli/fault-test/load/recorder.ts';
+import type { WorkloadSession } from '../../../../cli/fault-test/load/workload-session.ts';
+import { addElement, readElements } from '../../../../cli/fault-test/workloads/elements.ts';
+import { onceObjects } from '../../../../cli/install-once/once-objects.ts';
 import { faultsDatabase } from '../accounts.ts';
 
 // Exactly once by an idempotency key: three sessions place the same order at the same time, and

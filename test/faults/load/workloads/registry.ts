@@ -1,10 +1,10 @@
 import { programPath } from '../../../../base/program-path.ts';
-import type { ClientWorkload } from '../../../../fault-test/load/client-workload.ts';
-import { bank } from '../../../../fault-test/workloads/bank.ts';
-import { listAppend, listAppendAt } from '../../../../fault-test/workloads/list-append.ts';
-import { prefix } from '../../../../fault-test/workloads/prefix.ts';
-import { register } from '../../../../fault-test/workloads/register.ts';
-import { set } from '../../../../fault-test/workloads/set.ts';
+import type { ClientWorkload } from '../../../../cli/fault-test/load/client-workload.ts';
+import { bank } from '../../../../cli/fault-test/workloads/bank.ts';
+import { listAppend, listAppendAt } from '../../../../cli/fault-test/workloads/list-append.ts';
+import { prefix } from '../../../../cli/fault-test/workloads/prefix.ts';
+import { register } from '../../../../cli/fault-test/workloads/register.ts';
+import { set } from '../../../../cli/fault-test/workloads/set.ts';
 import { accounts } from './accounts.ts';
 import { ddl } from './ddl.ts';
 import { fresh } from './fresh.ts';

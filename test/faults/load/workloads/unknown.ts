@@ -3,10 +3,10 @@ import {
   readWriteSession,
   type SessionContext,
   type Step,
-} from '../../../../fault-test/load/client-workload.ts';
-import type { Recorded } from '../../../../fault-test/load/recorder.ts';
-import type { Disconnect } from '../../../../fault-test/load/workload-session.ts';
-import { addElement, readElements } from '../../../../fault-test/workloads/elements.ts';
+} from '../../../../cli/fault-test/load/client-workload.ts';
+import type { Recorded } from '../../../../cli/fault-test/load/recorder.ts';
+import type { Disconnect } from '../../../../cli/fault-test/load/workload-session.ts';
+import { addElement, readElements } from '../../../../cli/fault-test/workloads/elements.ts';
 import { faultsDatabase } from '../accounts.ts';
 
 // Clients that go away in COMMIT (HAZARDS N12, C9): by closing the connection, and by SIGKILL of

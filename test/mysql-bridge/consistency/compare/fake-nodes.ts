@@ -9,11 +9,11 @@ import {
   type RowRepairStep,
 } from '../../../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import { isWanted } from '../../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
-import type { Key } from '../../../../mysql-bridge/formats/sql/table-sql.ts';
 import {
   CompareError,
   type CompareFaultKind,
-} from '../../../../mysql-bridge/replication/repair/compare-error.ts';
+} from '../../../../mysql-bridge/consistency/repair/compare-error.ts';
+import type { Key } from '../../../../mysql-bridge/formats/sql/table-sql.ts';
 
 /** A node whose tables in `shop` all have the same rows, with a number for their key. */
 export class FakeNode implements ComparedNode {

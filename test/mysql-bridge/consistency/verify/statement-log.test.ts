@@ -5,7 +5,7 @@ import {
   StatementLog,
 } from '../../../../mysql-bridge/consistency/verify/statement-log.ts';
 import { logIndex } from '../../../../raft/core/types.ts';
-import { statementPayload } from '../../../backup/statement-payload.ts';
+import { statementPayload } from '../../../node/backup/statement-payload.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { gtidOf } from '../../replication/ledger/log-arbitrary.ts';

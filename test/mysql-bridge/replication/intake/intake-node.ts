@@ -1,13 +1,13 @@
 import { silentLogger } from '../../../../base/logger.ts';
 import { formatGtid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import type { DumpListener } from '../../../../mysql-bridge/replication/client/dump-client.ts';
 import {
   BinlogIntake,
   type Dump,
   type IntakeRounds,
 } from '../../../../mysql-bridge/replication/intake/binlog-intake.ts';
 import type { IntakeTimings } from '../../../../mysql-bridge/replication/intake/commit-timings.ts';
+import type { DumpListener } from '../../../../mysql-bridge/server/client/dump-client.ts';
 import { term } from '../../../../raft/core/types.ts';
 import type { ProposalReceipt } from '../../../../raft/raft-api.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Bridge } from '../../../../mysql-bridge/replication/role/bridge.ts';
 import { logIndex, nodeId } from '../../../../raft/core/types.ts';
-import { healthyPrimary } from '../repair/repair-peers.ts';
+import { healthyPrimary } from '../../consistency/repair/repair-peers.ts';
 import { FakeWorld, fakeOptions, settle } from './bridge-fakes.ts';
 import { replica, type TestNode } from './test-bridge.ts';
 

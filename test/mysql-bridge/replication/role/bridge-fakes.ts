@@ -1,4 +1,5 @@
 import { silentLogger } from '../../../../base/logger.ts';
+import type { RepairPeer } from '../../../../mysql-bridge/consistency/repair/core/repair-types.ts';
 import type { Gtid } from '../../../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../../mysql-bridge/formats/binlog/position.ts';
@@ -9,7 +10,6 @@ import type {
   Ledger,
   MissingTransaction,
 } from '../../../../mysql-bridge/replication/ledger/ledger.ts';
-import type { RepairPeer } from '../../../../mysql-bridge/replication/repair/core/repair-types.ts';
 import type {
   BridgeOptions,
   BridgeParts,
@@ -22,14 +22,14 @@ import type {
   Bypasses,
   RestoredSettings,
 } from '../../../../mysql-bridge/replication/role/core/server-trust.ts';
-import type { ServerAdmin } from '../../../../mysql-bridge/replication/server/control/server-admin.ts';
-import type { ServerPulse } from '../../../../mysql-bridge/replication/server/control/server-pulse.ts';
+import type { ServerAdmin } from '../../../../mysql-bridge/server/control/server-admin.ts';
+import type { ServerPulse } from '../../../../mysql-bridge/server/control/server-pulse.ts';
 import type {
   MySqlExit,
   MySqlServer,
   RebuildMark,
   ServerDiskFault,
-} from '../../../../mysql-bridge/replication/server/mysql-server.ts';
+} from '../../../../mysql-bridge/server/mysql-server.ts';
 import { type LogIndex, logIndex, term } from '../../../../raft/core/types.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { CommitThread } from '../../../../mysql-bridge/replication/role/core/commit-progress.ts';
-import { MySqlServerError } from '../../../../mysql-bridge/replication/server/errors.ts';
-import { healthyReplica } from '../repair/repair-peers.ts';
+import { MySqlServerError } from '../../../../mysql-bridge/server/errors.ts';
+import { healthyReplica } from '../../consistency/repair/repair-peers.ts';
 import { primary, replica, type TestNode } from './test-bridge.ts';
 
 const healthy = [{ id: 'n2', server: healthyReplica }];

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import { MySqlServerError } from '../../../../mysql-bridge/replication/server/errors.ts';
+import { MySqlServerError } from '../../../../mysql-bridge/server/errors.ts';
 import { settle } from './bridge-fakes.ts';
 import { opened, primary, replica, TestNode } from './test-bridge.ts';
 

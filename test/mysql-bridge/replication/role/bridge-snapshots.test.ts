@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import type { CopySource } from '../../../../mysql-bridge/consistency/repair/copy-source.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
-import type { CopySource } from '../../../../mysql-bridge/replication/repair/copy-source.ts';
 import { Bridge } from '../../../../mysql-bridge/replication/role/bridge.ts';
-import type { SnapshotOrigin } from '../../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
-import { originFrom } from '../../../../mysql-bridge/replication/server/copy/install-snapshot.ts';
-import type { SnapshotCopy } from '../../../../mysql-bridge/replication/server/copy/snapshot-files.ts';
-import { madeSnapshot } from '../snapshot/made-snapshot.ts';
+import type { SnapshotOrigin } from '../../../../mysql-bridge/server/copy/install-snapshot.ts';
+import { originFrom } from '../../../../mysql-bridge/server/copy/install-snapshot.ts';
+import type { SnapshotCopy } from '../../../../mysql-bridge/server/copy/snapshot-files.ts';
+import { madeSnapshot } from '../../storage/snapshot/made-snapshot.ts';
 import { FakeWorld, fakeOptions, settle } from './bridge-fakes.ts';
 
 // Tests how the bridge rebuilds its server from snapshots.

@@ -8,12 +8,12 @@ import { silentLogger } from '../../../../base/logger.ts';
 import { GtidSet } from '../../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { Capability } from '../../../../mysql-bridge/formats/protocol/constants.ts';
 import { encodePacket } from '../../../../mysql-bridge/formats/protocol/packet-writer.ts';
-import { DumpClient } from '../../../../mysql-bridge/replication/client/dump-client.ts';
-import { MySqlConnection } from '../../../../mysql-bridge/replication/client/mysql-connection.ts';
 import {
   SourceServer,
   type SourceServerOptions,
 } from '../../../../mysql-bridge/replication/source/source-server.ts';
+import { DumpClient } from '../../../../mysql-bridge/server/client/dump-client.ts';
+import { MySqlConnection } from '../../../../mysql-bridge/server/client/mysql-connection.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 import { testServerIdentity } from '../../../support/mysql-server.ts';

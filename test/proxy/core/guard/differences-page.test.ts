@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { requiredSettings } from '../../../../mysql-bridge/replication/server/config/required-settings.ts';
-import { oldestSupportedVersion } from '../../../../mysql-bridge/replication/server/mysql-version.ts';
+import { requiredSettings } from '../../../../mysql-bridge/server/config/required-settings.ts';
+import { oldestSupportedVersion } from '../../../../mysql-bridge/server/mysql-version.ts';
 import { fixedRules } from '../../../../proxy/core/guard/fixed-rules.ts';
 import { sessionSettings } from '../../../../proxy/core/guard/session-settings.ts';
 import { sourceFiles } from '../../../support/source-files.ts';

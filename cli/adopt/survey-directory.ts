@@ -1,0 +1,194 @@
+import { readFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { messageOf } from '../../base/errors.ts';
+import { sizeText } from '../../base/size-text.ts';
+import { dataDirectoryOf, freeBytesOf } from '../../mysql-bridge/server/disk/data-directory.ts';
+import type { Tablespace } from '../../mysql-bridge/server/disk/missing-tablespaces.ts';
+import { readSpaceId } from '../../mysql-bridge/server/disk/tablespace-files.ts';
+import { isSwitchedOn } from '../../mysql-bridge/server/options/option-names.ts';
+import { removeRecipientServer } from '../../mysql-bridge/storage/snapshot/recipient-server.ts';
+import type { FindingList } from '../import/core/findings.ts';
+import { isSystemSchema } from '../import/core/statement-target.ts';
+import type { OldServer } from '../import/old-server.ts';
+import type { MySqlOptions } from '../restore/restore-options.ts';
+import { errorNumber } from '../scratch/sql-target.ts';
+import { bytesOf, copyDataFiles, fingerprintOf, isInPlace } from './data-files.ts';
+import { dataOptions } from './data-options.ts';
+import { type DirectoryFacts, dictionary } from './directory-facts.ts';
+import { adoptRefused } from './errors.ts';
+import { readFirstPage } from './innodb-state.ts';
+import { refuseMissing } from './objections.ts';
+import { type PrivateServer, startPrivateServer } from './private-server.ts';
+import { checkBuild } from './server-build.ts';
+import { notePersisted } from './server-state.ts';
+import type { AdoptingHost, SourceSurvey } from './source.ts';
+import { surveyServer } from './survey-server.ts';
+
+// Examines a directory through a server on a copy of everything but its tables.
+
+/** The server accepts that tables are missing, and purges nothing outside its directory. */
+const withoutTables: readonly string[] = [
+  '--skip-grant-tables',
+  '--innodb-force-recovery=2',
+  '--innodb-validate-tablespace-paths=OFF',
+  '--upgrade=MINIMAL',
+  '--log-error-verbosity=3',
+];
+/** The code of the note with which InnoDB reports a prepared transaction when it starts. */
+const foundPrepared = '[MY-013029]';
+const noSuchTable = 1146;
+
+export async function surveyDirectory(
+  facts: DirectoryFacts,
+  host: AdoptingHost & { readonly isTakenOver: boolean },
+  findings: FindingList,
+): Promise<SourceSurvey> {
+  const { kind, version, persisted, settings, found } = facts;
+  const { pageBytes } = await readFirstPage(join(found.root, dictionary));
+  const assumed = { ...dataOptions(settings), innodb_page_size: String(pageBytes) };
+  notePersisted(
+    [...persisted.keys()].filter((name) => !(name in assumed)),
+    findings,
+  );
+  await using closers = new AsyncDisposableStack();
+  closers.defer(() => removeRecipientServer(host.scratch, host.clock));
+  const { server, logPath } = closers.use(await startOnDictionary(facts, assumed, host));
+  // This loads the accounts, and turns `partial_revokes` on if one of them needs it.
+  await server.query('FLUSH PRIVILEGES');
+  await checkBuild(await isOfPercona(server), host.installation, findings);
+  const variables = await server.variables();
+  const zone = persisted.get('time_zone');
+  const known = {
+    options: { ...assumed, lower_case_table_names: variables.get('lower_case_table_names') ?? '' },
+    settings: new Map([...settings, ...(zone ? [['default_time_zone', zone] as const] : [])]),
+    hasLiteralGrants: [variables, settings].some((one) =>
+      isSwitchedOn(one.get('partial_revokes') ?? 'OFF'),
+    ),
+  };
+  const { tablespaces, ...survey } = await surveyServer(server, { ...host, ...known }, findings);
+  const strays = await compareFiles(facts, { tablespaces, schemas: survey.schemas }, findings);
+  await checkUndoFiles(server, facts, findings);
+  await checkBinlog(facts, logPath, findings);
+  findings.note(
+    "the source's my.cnf",
+    'not read; if it sets default_time_zone, sql_mode, lc_time_names, innodb_ft_*, ngram_token_size, div_precision_increment, default_week_format or partial_revokes, give each with --mysql-option',
+  );
+  const files = found.files.filter(({ path }) => !strays.includes(path));
+  const moved = host.isTakenOver ? files.filter((file) => isInPlace(found, file)) : [];
+  const upstream = await server.query('SELECT Uuid AS uuid FROM mysql.slave_master_info');
+  return {
+    ...survey,
+    description: [`${found.root}, ${kind}, version ${version}`],
+    bytes: bytesOf(files),
+    movedBytes: bytesOf(moved),
+    fingerprint: fingerprintOf(found),
+    strays,
+    upstream: upstream.map(({ uuid }) => String(uuid)),
+  };
+}
+
+/** A commit that was under way at the end of a backup is only prepared in InnoDB. */
+async function checkBinlog(
+  { kind, binlog, origin }: DirectoryFacts,
+  logPath: string,
+  findings: FindingList,
+): Promise<void> {
+  if (binlog !== null || kind === 'a clone') return;
+  const elsewhere = 'if it is in another directory, give --mysql-option log_bin=PATH';
+  if (origin.position === null)
+    findings.note("the source's binlog", `not found, so following needs GTIDs; ${elsewhere}`);
+  else if ((await readFile(logPath, 'utf8')).includes(foundPrepared))
+    findings.refuse(
+      `file ${origin.position.file}`,
+      `it decides the commits that were under way in the backup, but is missing, cut off or encrypted; copy it from the source, or ${elsewhere}. If it is encrypted, start a MySQL with the keyring on the backup, and shut it down cleanly`,
+    );
+}
+
+/**
+ * Refuses tables without a file. Returns the files and directories that belong to no table or
+ * schema: on the first node alone, they would stand in the way of a table or schema of that name.
+ */
+async function compareFiles(
+  { kind, found }: DirectoryFacts,
+  known: { readonly tablespaces: readonly Tablespace[]; readonly schemas: readonly string[] },
+  findings: FindingList,
+): Promise<readonly string[]> {
+  const spaces = new Map<string, number | null>();
+  for (const { path, from } of found.files)
+    if (path.endsWith('.ibd') && path !== dictionary) spaces.set(path, await readSpaceId(from));
+  const present = new Set(spaces.values());
+  refuseMissing(
+    known.tablespaces.filter(({ space }) => !present.has(space)),
+    findings,
+  );
+  // The redo log of a clone may need files that its data dictionary does not list yet.
+  if (kind === 'a clone') return [];
+  const wanted = new Set<number | null>(known.tablespaces.map(({ space }) => space));
+  const files = [...spaces].filter(([, space]) => !wanted.has(space)).map(([path]) => path);
+  for (const path of files) findings.note(`file ${path}`, 'left out, because no table uses it');
+  const used = new Set([
+    ...known.schemas,
+    ...found.files.filter(({ path }) => !files.includes(path)).map(({ path }) => dirname(path)),
+  ]);
+  // MySQL encodes the other characters of a schema's name with an at sign.
+  const isStray = (name: string): boolean =>
+    /^[\w-]+$/.test(name) && !used.has(name) && !isSystemSchema(name);
+  return [...files, ...found.directories.filter(isStray)];
+}
+
+/** MySQL starts without such a file, and could then not roll back the transactions in it. */
+async function checkUndoFiles(
+  server: OldServer,
+  { found }: DirectoryFacts,
+  findings: FindingList,
+): Promise<void> {
+  const rows = await server.query(
+    "SELECT path AS path FROM information_schema.innodb_datafiles WHERE path LIKE '%.ibu'",
+  );
+  for (const { path } of rows)
+    if (!found.files.some((file) => file.path === basename(String(path))))
+      findings.refuse(
+        `file ${path}`,
+        'it is missing; if the server keeps it in another directory, give --mysql-option innodb_directories=DIRECTORY',
+      );
+}
+
+/** Percona Server has this table in its data dictionary, where no account may read it. */
+async function isOfPercona(server: OldServer): Promise<boolean> {
+  return await server.query('SELECT 1 FROM mysql.compression_dictionary LIMIT 0').then(
+    () => true,
+    (thrown: Error) => errorNumber(thrown.cause) !== noSuchTable,
+  );
+}
+
+async function startOnDictionary(
+  { found, version }: DirectoryFacts,
+  assumed: MySqlOptions,
+  { scratch: directory, installation, clock }: AdoptingHost,
+): Promise<PrivateServer> {
+  const files = found.files.filter(
+    ({ path }) => path === dictionary || !/\.(?:ibd|CSV|MYD)$/.test(path),
+  );
+  const [needed, free] = [bytesOf(files), await freeBytesOf(directory)];
+  if (free < needed)
+    throw adoptRefused(
+      `the check needs ${sizeText(needed)} in ${dirname(directory)} for a copy of the system tablespace and the logs, but ${sizeText(free)} is free`,
+    );
+  const start = async (mode: string): Promise<PrivateServer> => {
+    await removeRecipientServer(directory, clock);
+    await copyDataFiles({ ...found, files }, dataDirectoryOf(directory), () => undefined);
+    const options = { ...assumed, lower_case_table_names: mode };
+    return await startPrivateServer({ directory, installation, options, clock }, withoutTables);
+  };
+  // Only the data dictionary knows this option, and a server with the wrong one says so.
+  return await start('0')
+    .catch((thrown: unknown) =>
+      messageOf(thrown).includes('lower_case_table_names') ? start('1') : Promise.reject(thrown),
+    )
+    .catch((cause: unknown) => {
+      if (version === installation.version) throw cause;
+      // Such a server cannot upgrade its system tables, which some releases need.
+      const remedy = `give --mysqld with MySQL ${version}, which wrote these files; the nodes may run a later release`;
+      throw adoptRefused(`${remedy}. ${messageOf(cause)}`, cause);
+    });
+}

@@ -1,0 +1,145 @@
+import { accessSync, constants } from 'node:fs';
+import { dirname } from 'node:path';
+import { SystemClock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
+import { checkOption } from '../../mysql-bridge/server/config/server-config.ts';
+import { dataDirectoryOf } from '../../mysql-bridge/server/disk/data-directory.ts';
+import {
+  type MySqlVersion,
+  oldestSupportedVersion,
+} from '../../mysql-bridge/server/mysql-version.ts';
+import { initialOptionFaults } from '../../mysql-bridge/server/options/initial-options.ts';
+import { tryAllOptions } from '../../mysql-bridge/server/options/option-trial.ts';
+import { newAddressKey } from '../../mysql-bridge/server/process/client-address.ts';
+import { validateNodeConfig } from '../../node/config/config.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { fileFaults } from '../../node/config/named-files.ts';
+import { readExactPassword } from '../../node/config/secret-files.ts';
+import { checkDataDirectory, isClaimed } from '../../node/directory/data-directory.ts';
+import { dataPath } from '../../node/directory/layout.ts';
+import { isWitness } from '../../node/wiring/raft-wiring.ts';
+import { extraOptions } from '../../node/wiring/server-options.ts';
+import { findPresentMySql, locateMySql, terminalLogger } from '../find-mysql/locate-mysql.ts';
+import { confinementAdvice, confinementOf } from '../find-mysql/packaged-server.ts';
+import type { Terminal } from '../text/terminal.ts';
+import { nearestExisting } from './host-facts.ts';
+
+/** An option must be safe for the oldest version of MySQL, and for every later one. */
+const versions: readonly MySqlVersion[] = [
+  oldestSupportedVersion,
+  { major: 99, minor: 0, patch: 0 },
+];
+
+interface Trial {
+  readonly faults: readonly string[];
+  /** False if a server could still refuse an option. */
+  readonly isTried: boolean;
+}
+
+/**
+ * Finds what a start would refuse, and changes nothing. Ports, and members as the log has them, are
+ * only known at a start. With `startsServer`, the options are tried on a temporary server.
+ */
+export async function findConfigFaults(
+  configFile: string,
+  { terminal, startsServer }: { readonly terminal: Terminal; readonly startsServer: boolean },
+): Promise<Trial & { readonly config: NodeConfig | null }> {
+  const { input, config, faults } = validateNodeConfig(configFile);
+  const all = [
+    ...faults,
+    ...fileFaults(input, { directory: dirname(configFile), hasData: isClaimed }).refused,
+    ...(config === null ? [] : await startFaults(config, terminal)),
+  ];
+  if (config === null || !startsServer) return { config, faults: all, isTried: false };
+  const trial = await serverFaults(config, terminal);
+  return { config, faults: [...all, ...trial.faults], isTried: trial.isTried };
+}
+
+async function startFaults(config: NodeConfig, terminal: Terminal): Promise<readonly string[]> {
+  const { clusterId, node, dataDirectory, mysql } = config;
+  const checks = [
+    () => checkDataDirectory(dataDirectory, { formatVersion: 1, clusterId, node }),
+    ...pathChecks(config),
+    ...Object.entries(mysql.options).flatMap(([name, value]) =>
+      versions.map((version) => () => checkOption(name, String(value), version)),
+    ),
+    ...(mysql.mysqld === ''
+      ? []
+      : [() => locateMySql(mysql.mysqld, { logger: terminalLogger(terminal), terminal })]),
+  ];
+  const found = new Set<string>();
+  for (const check of checks) {
+    try {
+      await check();
+    } catch (thrown) {
+      found.add(messageOf(thrown));
+    }
+  }
+  return [...found];
+}
+
+/** Checks for the paths that a node first uses when it writes, perhaps long after its start. */
+function pathChecks(config: NodeConfig): readonly (() => unknown)[] {
+  const { backup = null, snapshots = null } = isWitness(config) ? {} : config;
+  const directories = Object.entries({
+    dataDirectory: config.dataDirectory,
+    'snapshots.directory': snapshots?.directory,
+    'backup.target': backup?.target.startsWith('/') ? backup.target : null,
+    'backup.proveIn': backup?.proveIn,
+  });
+  const keyFile = backup?.keyFile;
+  return [
+    ...directories.flatMap(([field, path]) => (path ? () => checkWritable(field, path) : [])),
+    ...(keyFile ? [() => readExactPassword(keyFile)] : []),
+  ];
+}
+
+/** A directory that does not exist must have an ancestor in which it can be created. */
+function checkWritable(field: string, path: string): void {
+  try {
+    // The slash makes the call fail for anything but a directory.
+    accessSync(`${nearestExisting(path)}/`, constants.W_OK | constants.X_OK);
+  } catch (cause) {
+    throw new Error(`${field} ${path} is not a writable directory: ${messageOf(cause)}`, { cause });
+  }
+}
+
+/** The faults of the allowed options that only the data directory and mysqld can reveal. */
+async function serverFaults(config: NodeConfig, terminal: Terminal): Promise<Trial> {
+  const confinement = await confinementOf(config.mysql.mysqld);
+  if (confinement !== null) terminal.line(`warning: mysqld: ${confinement}. ${confinementAdvice}`);
+  const all = Object.entries(extraOptions(config));
+  const options = Object.fromEntries(all.filter(isAllowed));
+  const serverData = dataDirectoryOf(dataPath(config.dataDirectory, 'mysql'));
+  const known = await initialOptionFaults(serverData, options);
+  const addressKey = config.mysql.clientAddresses ? newAddressKey() : undefined;
+  // No trial is needed if the data directory has refused every option.
+  if (Object.keys(options).length <= known.length && addressKey === undefined)
+    return { faults: known, isTried: true };
+  const installation = await findPresentMySql(config.mysql.mysqld).catch(() => null);
+  if (installation === null) {
+    terminal.line(
+      'warning: mysql.options were not tried, because no MySQL server is installed yet',
+    );
+    return { faults: known, isTried: false };
+  }
+  terminal.line(`trying mysql.options on a temporary MySQL ${installation.version} server`);
+  const context = { installation, addressKey, clock: new SystemClock() };
+  const faults = [...known];
+  for await (const { fault, warnings } of tryAllOptions(options, context)) {
+    for (const warning of warnings) terminal.line(`warning: ${warning}`);
+    if (fault === null) continue;
+    terminal.line(`refused: ${fault}`);
+    faults.push(fault);
+  }
+  return { faults, isTried: true };
+}
+
+function isAllowed([name, value]: readonly [string, string]): boolean {
+  try {
+    for (const version of versions) checkOption(name, value, version);
+    return true;
+  } catch {
+    return false;
+  }
+}

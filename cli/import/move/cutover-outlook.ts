@@ -1,0 +1,87 @@
+import { readAddress } from '../../../base/host.ts';
+import { reachedOf } from '../../../node/cluster/status/node-status.ts';
+import type { FoundPorts } from '../../changes/find-ports.ts';
+import { isThisMachine } from '../../client/administrator.ts';
+import { fenceObstacle, type SourceState, wayBackObstacle } from '../core/cutover-checks.ts';
+import type { OldServer } from '../old-server.ts';
+import type { ImportReport } from '../report.ts';
+import { readSourceState } from './source-state.ts';
+import { literal } from './sql.ts';
+
+/** Whether the fence and the way back will work. */
+export interface CutoverOutlook {
+  readonly source: SourceState;
+  /** The reasons why they will not; null if they will. */
+  readonly noFence: string | null;
+  readonly noWayBack: string | null;
+  /** The nodes of version 0.3.0, whose way back translates neither time zones nor definers. */
+  readonly olderNodes: readonly string[];
+  /** The nodes' binlog ports, at the addresses that other machines use. */
+  readonly binlogPorts: readonly { readonly host: string; readonly port: number }[];
+}
+
+export async function readOutlook(
+  server: OldServer,
+  { replicas }: FoundPorts,
+  schemas: readonly string[],
+): Promise<CutoverOutlook> {
+  const source = await readSourceState((sql) => server.query(sql));
+  const cluster = (await replicas?.status()) ?? null;
+  const nodes = (cluster === null ? [] : reachedOf(cluster)).filter(
+    ({ raft }) => raft.memberKind !== 'witness',
+  );
+  const binlogPorts = nodes.map(({ admin, ports }) => ({
+    host: readAddress(admin ?? '')?.host ?? '127.0.0.1',
+    port: ports.binlog,
+  }));
+  const { host } = server.address;
+  const isRemote = !(host.startsWith('/') || (await isThisMachine(host)));
+  const tables = await server.query(
+    `SELECT CONCAT(table_schema, '.', table_name) AS name FROM information_schema.tables
+     WHERE engine <> 'InnoDB' AND table_schema IN (${['', ...schemas].map(literal).join(', ')}) ORDER BY 1`,
+  );
+  const noWayBack =
+    nodes.length === 0
+      ? 'no node reports its status'
+      : wayBackObstacle(
+          source,
+          {
+            outdated: nodes.filter(({ move }) => move === undefined).map(({ node }) => node),
+            areOutOfReach:
+              isRemote && binlogPorts.every((port) => /^(?:127\.|::1$|localhost$)/.test(port.host)),
+          },
+          tables.map(({ name }) => String(name)),
+        );
+  const olderNodes = nodes
+    .filter((one) => one.sharedOptions && !one.loginSettings)
+    .map(({ node }) => node);
+  return { source, noFence: fenceObstacle(source), noWayBack, olderNodes, binlogPorts };
+}
+
+export function printOutlook(
+  { source, noFence, noWayBack, olderNodes }: CutoverOutlook,
+  report: ImportReport,
+): void {
+  if (noFence !== null)
+    report.field(
+      'Fence',
+      `none, because ${noFence}`,
+      'stop the writers yourself, and use binraft cutover --source-is-stopped',
+    );
+  else
+    report.field(
+      'Fence',
+      `super_read_only at the source, which ${source.canPersist ? 'survives a restart' : 'ends with a restart unless my.cnf has it too'}`,
+    );
+  report.field(
+    'Way back',
+    noWayBack === null
+      ? 'the source will replicate from the cluster after the cutover'
+      : `none, because ${noWayBack}`,
+    ...(noWayBack === null && olderNodes.length > 0
+      ? [
+          `it will stop at a time zone that the source lacks, until binraft is upgraded on ${olderNodes.join(', ')}`,
+        ]
+      : []),
+  );
+}

@@ -1,0 +1,47 @@
+import { BackupError } from '../../node/backup/errors.ts';
+import { optionsText } from '../../node/backup/server-settings.ts';
+import type { BootstrapBackup } from '../../node/cluster/declared/bootstrap.ts';
+import type { NodeConfig } from '../../node/config/config-schema.ts';
+import { sharedOptions } from '../../node/config/shared-options.ts';
+import { openStore } from '../client/open-store.ts';
+import type { WantedRestorePoint } from './find-restore-point.ts';
+import { restoreFounder } from './found-cluster.ts';
+import { planFromStore, planText } from './plan-restore.ts';
+import type { RestoreShell } from './restoration.ts';
+import { mergedOptions, optionsNotIn, withOptionsOf } from './restore-options.ts';
+
+/**
+ * Checks the backup of `binraft bootstrap --from` against this node's settings, and writes nothing.
+ * Returns the function that restores it. Rejects with a `BackupError`.
+ */
+export async function planBootstrapRestore(
+  { target, keyFile, toTimeMs }: BootstrapBackup,
+  { config, configFile }: { readonly config: NodeConfig; readonly configFile: string },
+  shell: RestoreShell,
+): Promise<(signal: AbortSignal) => Promise<unknown>> {
+  const point: WantedRestorePoint =
+    toTimeMs === undefined ? { kind: 'end' } : { kind: 'to-time', ms: toTimeMs };
+  const store = await openStore(target, keyFile === undefined ? {} : { keyFile });
+  const plan = await planFromStore(store, point, {});
+  if (plan.source.clusterId === config.clusterId) {
+    const message = `the backup is of cluster ${config.clusterId}, whose old nodes must stay out: start the nodes with a new clusterId and empty data directories`;
+    throw new BackupError('RESTORE_REFUSED', message);
+  }
+  // All nodes share node.yaml, so a restore cannot add the options to it.
+  const configured = sharedOptions(config.mysql.options);
+  const recorded = mergedOptions(plan.source.options);
+  const needed = sharedOptions(recorded);
+  if (Object.entries(needed).some(([name, value]) => configured[name] !== value)) {
+    const message = `the data needs these mysql.options: ${optionsText({ options: needed })}. Set them in node.yaml, and restart the nodes`;
+    throw new BackupError('RESTORE_REFUSED', message);
+  }
+  shell.terminal.line(planText(plan, point));
+  const options = optionsNotIn(config.mysql.options, recorded);
+  if (Object.keys(options).length > 0)
+    shell.terminal.line(
+      `Warning: node.yaml lacks these mysql.options of the old cluster: ${optionsText({ options })}`,
+    );
+  const source = { ...plan.source, options: withOptionsOf(configFile, plan.source.options) };
+  const founder = { config, configFiles: [], port: config.mysql.port };
+  return (signal) => restoreFounder(source, founder, shell, signal);
+}

@@ -1,0 +1,117 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { aborted } from '../../base/aborted.ts';
+import { replaceFileSync } from '../../base/durable-files.ts';
+import { quoteForShell } from '../../base/shell-quote.ts';
+import type { TableName } from '../../mysql-bridge/formats/sql/table-sql.ts';
+import type { ReplayDecision } from '../../mysql-bridge/replication/replay/decisions/decision.ts';
+import { rootPasswordName } from '../../mysql-bridge/server/disk/data-directory.ts';
+import { BackupError } from '../../node/backup/errors.ts';
+import type { ObjectStore } from '../../node/backup/store/object-store.ts';
+import { shortPath } from '../text/shell-words.ts';
+import { writeClientScript } from '../up/client-script.ts';
+import { type CopyBackTarget, copyBack } from './copy-back.ts';
+import type { SearchWatch, WantedRestorePoint } from './find-restore-point.ts';
+import { foundCluster } from './found-cluster.ts';
+import { planFromStore, planText } from './plan-restore.ts';
+import type { Restoration, RestoreShell } from './restoration.ts';
+import { restore, withDecisions } from './restoration.ts';
+import { type MySqlOptions, optionSourcesText } from './restore-options.ts';
+import { briefMs } from './restore-progress.ts';
+import { transactionTable } from './transaction-text.ts';
+
+/** The use of the restored data. `into` is the directory that gets it. */
+export type RestoreUse =
+  | { readonly kind: 'dry-run' }
+  | { readonly kind: 'serve' | 'exit' | 'cluster'; readonly into: string }
+  | {
+      readonly kind: 'copy-back';
+      readonly into: string;
+      readonly tables: readonly TableName[];
+      readonly target: CopyBackTarget;
+    };
+
+export interface RestoreOptions {
+  readonly store: ObjectStore;
+  readonly point: WantedRestorePoint;
+  readonly use: RestoreUse;
+  /** The values of `--mysql-option`. */
+  readonly mysqlOptions: MySqlOptions;
+  /** The values of `--replace` and `--skip`. */
+  readonly decisions: readonly ReplayDecision[];
+  readonly port: number;
+}
+
+/** `binraft restore`: builds a standalone server with the cluster's data at a point in time. */
+export async function runRestore(
+  { store, point, use, mysqlOptions, decisions, port }: RestoreOptions,
+  shell: RestoreShell,
+  signal: AbortSignal,
+): Promise<void> {
+  const { terminal } = shell;
+  const plan = await planFromStore(store, point, mysqlOptions, searchWatch(shell, signal));
+  const source = withDecisions(plan.source, decisions);
+  terminal.line(planText(plan, point));
+  if (use.kind === 'dry-run') {
+    terminal.line(`MySQL series: ${source.mysqlSeries ?? 'not recorded'}`);
+    terminal.line(optionSourcesText(source.options));
+    return terminal.line('This was a dry run: nothing was written.');
+  }
+  const { into } = use;
+  if (use.kind === 'cluster') return await foundCluster(source, { into, port }, shell, signal);
+
+  const readable = { ...source, acceptsDamagedPages: true };
+  await using restored = await restore(readable, { directory: into, port }, shell, signal);
+  if (use.kind === 'copy-back') {
+    for (const table of use.tables)
+      await copyBack(table, { restored, target: use.target }, { ...shell, signal });
+    return;
+  }
+  terminal.line(usageText(restored, { into, port, isServing: use.kind === 'serve' }));
+  if (use.kind === 'serve') await Promise.race([aborted(signal), restored.ended]);
+}
+
+/** Shows a long search, and its newest match, for which the user need not wait any longer. */
+function searchWatch({ terminal, clock }: RestoreShell, signal: AbortSignal): SearchWatch {
+  const begunMs = clock.monotonicMs();
+  let isMatchShown = false;
+  return (share, match) => {
+    if (signal.aborted) throw new BackupError('RESTORE_INCOMPLETE', 'it was stopped');
+    if (clock.monotonicMs() - begunMs < briefMs) return;
+    if (match !== undefined && !isMatchShown && share < 1) {
+      isMatchShown = true;
+      terminal.line(transactionTable([match]));
+      terminal.line(
+        `This is the newest match. To skip the search for others, give --before-gtid ${match.gtid}`,
+      );
+    }
+    terminal.progress('searching the log', share);
+  };
+}
+
+/** Writes the files with which the `mysql` client reaches the server, and says how to use them. */
+function usageText(
+  { installation, server }: Restoration,
+  {
+    into,
+    port,
+    isServing,
+  }: { readonly into: string; readonly port: number; readonly isServing: boolean },
+): string {
+  const client = join(into, 'client.cnf');
+  const password = readFileSync(join(into, rootPasswordName), 'utf8').trim();
+  const settings = `user="root"\npassword="${password}"\nsocket="${server.socketPath}"`;
+  replaceFileSync(client, `[client]\n${settings}\n`);
+  const mysql = quoteForShell(writeClientScript(into, installation));
+  writeClientScript(into, installation, 'mysqldump');
+  return [
+    isServing
+      ? `It is restored, and answers read-only, at port ${port} and for root at its socket:`
+      : 'It is restored. The same command without --exit runs it.',
+    '',
+    `  ${mysql} --defaults-file=${quoteForShell(shortPath(client))}`,
+    '',
+    'To copy a table back into the cluster, repeat this command with --copy-back SCHEMA.TABLE.',
+    ...(isServing ? ['Ctrl-C stops it. The same command runs it again.'] : []),
+  ].join('\n');
+}

@@ -1,0 +1,189 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { isWithoutState } from '../../../raft/core/membership.ts';
+import type { SnapshotManifest } from '../../server/copy/snapshot-manifest.ts';
+import { canGiveData } from './core/data-versions.ts';
+import { copiedBy, joinReaders } from './core/log-holds.ts';
+import { keepsStandingSnapshots } from './core/snapshot-policy.ts';
+import type { SnapshotLabel, SnapshotStatus } from './core/snapshot-status.ts';
+import { isSameSnapshot } from './core/snapshot-status.ts';
+import { isUntrusted, joinSuspicions, oldestStartFor } from './core/snapshot-trust.ts';
+import type { SnapshotParts } from './snapshot-parts.ts';
+
+/** How often reader positions are saved. A stale position only retains the log a little longer. */
+const saveMs = 60_000;
+
+const memorySchema = z.object({
+  suspicions: z.record(z.string(), z.string()),
+  readers: z.array(
+    z.object({
+      name: z.string(),
+      index: z.number(),
+      seenAt: z.string(),
+      provenAt: z.string().nullish(),
+    }),
+  ),
+});
+
+type Memory = Pick<SnapshotStatus, 'suspicions' | 'readers'>;
+
+/** A damaged file counts as empty, because the other nodes report its content again. */
+export function decodeMemory(text: string | null): Memory {
+  try {
+    return memorySchema.parse(JSON.parse(text ?? ''));
+  } catch {
+    return { suspicions: {}, readers: [] };
+  }
+}
+
+/**
+ * This node's knowledge about its snapshots. The untrusted snapshots and the readers of the log are
+ * saved on disk and shared with all nodes.
+ */
+export class SnapshotMemory {
+  readonly #parts: SnapshotParts;
+  #known: Memory;
+  #requiredIndex = 0;
+  /** The snapshots whose local copy is damaged. Their copies on other nodes are still trusted. */
+  #damaged: readonly SnapshotLabel[] = [];
+  /** The indexes of the snapshots here that a backup has begun to copy. */
+  #everRead: readonly number[] = [];
+  #saved: { readonly known: Memory; readonly atMs: number };
+
+  constructor(parts: SnapshotParts) {
+    this.#parts = parts;
+    this.#known = decodeMemory(parts.storage.memory);
+    this.#saved = { known: this.#known, atMs: parts.clock.monotonicMs() };
+  }
+
+  get known(): Memory {
+    return this.#known;
+  }
+
+  get intact(): readonly SnapshotManifest[] {
+    return this.#parts.storage.held.filter(
+      (manifest) => !this.#damaged.some((one) => isSameSnapshot(one, manifest)),
+    );
+  }
+
+  /** Records whether this node's copy of a snapshot is damaged. */
+  recordCopyState(snapshot: SnapshotLabel, found: 'damaged' | 'intact'): void {
+    const { intact } = this;
+    this.#damaged = this.#parts.storage.held.filter((manifest) =>
+      isSameSnapshot(manifest, snapshot) ? found === 'damaged' : !intact.includes(manifest),
+    );
+  }
+
+  /** The snapshots here that a server can begin from and that the log continues, oldest first. */
+  get trusted(): readonly SnapshotManifest[] {
+    return this.intact.filter((manifest) => this.isUsable(manifest));
+  }
+
+  /** No server could be built from this node's log and snapshots. */
+  get isMissing(): boolean {
+    return !this.isLogWhole && this.trusted.length === 0;
+  }
+
+  /** Whether the formats allow a compacted log without a snapshot. */
+  get mayGoWithout(): boolean {
+    return this.#parts.formats.areOn;
+  }
+
+  get isStanding(): boolean {
+    const { limits, raft } = this.#parts;
+    const { incoming } = raft.status.membership;
+    return keepsStandingSnapshots({
+      mayGoWithout: this.mayGoWithout,
+      isAskedFor: limits.isStandingAskedFor,
+      serverCount: incoming.filter((member) => !isWithoutState(member)).length,
+    });
+  }
+
+  /** The log is committed and durable up to here. */
+  get reachedIndex(): number {
+    const { ledger, raft } = this.#parts;
+    return Math.min(raft.status.commitIndex, raft.status.persistedIndex, ledger.ledgerIndex);
+  }
+
+  /** The indexes of the snapshots that backups are copying. */
+  get readSnapshots(): readonly number[] {
+    const nowMs = this.#parts.clock.wallMs();
+    return this.#known.readers.flatMap((reader) => copiedBy(reader, nowMs) ?? []);
+  }
+
+  /** The indexes of the snapshots that a backup has copied or given up. Silence is neither. */
+  get backedUp(): readonly number[] {
+    const named = this.#known.readers.map(({ snapshotIndex }) => snapshotIndex);
+    return this.#everRead.filter((index) => !named.includes(index));
+  }
+
+  /** Whether a server can begin from this copy, and go on with this node's log. */
+  isUsable(copy: SnapshotLabel): boolean {
+    return this.isTrusted(copy) && copy.index >= this.oldestIndex;
+  }
+
+  /** The lowest index of a snapshot that this node can use. */
+  get oldestIndex(): number {
+    return Math.max(this.#replayableAfter, this.#requiredIndex);
+  }
+
+  /** Whether an empty server could be built from this node's log alone. */
+  get isLogWhole(): boolean {
+    return this.#replayableAfter === 0;
+  }
+
+  get #replayableAfter(): number {
+    const { firstIndex } = this.#parts.raft.status;
+    const lostIndex = this.#parts.lostIndex() ?? 0;
+    return Math.max(firstIndex - 1, lostIndex, oldestStartFor(Infinity, this.#known.suspicions));
+  }
+
+  /** Excludes snapshots before `index`, so that a rebuild does not replay the entry that failed. */
+  requireIndex(index: number): void {
+    this.#requiredIndex = index;
+  }
+
+  isTrusted(snapshot: SnapshotLabel): boolean {
+    return (
+      !isUntrusted(snapshot, this.#known.suspicions) &&
+      canGiveData(snapshot.mysqlVersion, this.#parts.installation.version)
+    );
+  }
+
+  merge(...reports: readonly (Partial<Memory> | undefined)[]): void {
+    const all = [...reports, this.#known];
+    this.#known = {
+      suspicions: joinSuspicions(all.map((one) => one?.suspicions ?? {})),
+      readers: joinReaders(
+        all.flatMap((one) => one?.readers ?? []),
+        this.#parts.clock.wallMs(),
+      ),
+    };
+    const read = [...this.#everRead, ...this.readSnapshots];
+    const held = this.#parts.storage.held.map(({ index }) => index);
+    this.#everRead = held.filter((index) => read.includes(index));
+  }
+
+  /** Durably marks these snapshots as untrusted, and all earlier ones of the same nodes. */
+  async distrust(
+    ...snapshots: readonly Pick<SnapshotLabel, 'takenBy' | 'takenAt'>[]
+  ): Promise<void> {
+    this.merge(
+      ...snapshots.map(({ takenBy, takenAt }) => ({ suspicions: { [takenBy]: takenAt } })),
+    );
+    await this.save();
+  }
+
+  async save(): Promise<void> {
+    const { clock, storage } = this.#parts;
+    const [known, atMs] = [this.#known, clock.monotonicMs()];
+    const isDue = atMs - this.#saved.atMs >= saveMs;
+    const gist = ({ suspicions, readers }: Memory): unknown => [
+      suspicions,
+      isDue ? readers : readers.length,
+    ];
+    if (isDeepStrictEqual(gist(known), gist(this.#saved.known))) return;
+    await storage.remember(JSON.stringify(known));
+    this.#saved = { known, atMs };
+  }
+}

@@ -1,0 +1,196 @@
+import type { Socket } from 'node:net';
+import { hostname } from 'node:os';
+import { TLSSocket } from 'node:tls';
+import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
+import type { Clock } from '../../base/clock.ts';
+import { plainAddress } from '../../base/ip-address.ts';
+import type { PendingLogins } from '../../base/pending-logins.ts';
+import {
+  Administrators,
+  type AdministratorsOptions,
+  type Credentials,
+  namesUser,
+} from './administrators.ts';
+import type { PeerAccess } from './client/peer-request.ts';
+import {
+  isFromOtherSite,
+  isFromThisMachine,
+  isOwnName,
+  type RequestOrigin,
+} from './request-origin.ts';
+
+/** The access rules of the admin port. */
+export interface AdminAccess
+  extends PeerAccess,
+    Pick<AdministratorsOptions, 'account' | 'isLocked' | 'passwords'> {
+  /** Whether reads without a password are allowed from everywhere, or only from this host. */
+  readonly openReads: 'everywhere' | 'loopback';
+  /**
+   * Whether a transfer needs an administrator. It does not in clusters created by version 0.1.0a:
+   * their programs send no password.
+   */
+  readonly areTransfersGuarded: () => boolean;
+}
+
+/**
+ * Who may use a route. `public`: anyone, such as load balancers and Prometheus. `read`: as
+ * `openReads` says. `transfer`: as `areTransfersGuarded` says. `node`: only nodes of this cluster.
+ */
+export type RouteAccess = 'public' | 'read' | 'administrator' | 'transfer' | 'node';
+
+const recheckMs = 500;
+
+/** Lets a request pass to its route, or refuses it before its body is read. */
+export class RequestGuard {
+  readonly #access: AdminAccess;
+  readonly #administrators: Administrators;
+  readonly #names: readonly string[];
+  readonly #pending: PendingLogins;
+  readonly #clock: Clock;
+  readonly #checked = new WeakMap<FastifyRequest, Credentials>();
+
+  /** `names` are the host names under which other nodes reach this port. */
+  constructor(
+    access: AdminAccess,
+    options: Pick<AdministratorsOptions, 'logger'> & {
+      readonly clock: Clock;
+      readonly pending: PendingLogins;
+      readonly names: readonly string[];
+    },
+  ) {
+    this.#access = access;
+    this.#administrators = new Administrators({ ...access, ...options });
+    this.#names = [...options.names, 'localhost', hostname()];
+    this.#pending = options.pending;
+    this.#clock = options.clock;
+  }
+
+  for(purpose: RouteAccess): onRequestHookHandler {
+    return (request, reply, pass) => {
+      if (request.method === 'POST' && isFromOtherSite(request.headers)) return refuseSite(reply);
+      if (purpose === 'public' || this.#isOpen(purpose, originOf(request))) {
+        this.#serveWithoutLogin(request, reply);
+        return pass();
+      }
+      const credentials = this.#authenticate(request);
+      const isAccount = credentials.kind === 'account' && purpose !== 'node';
+      if (!isAccount && credentials.kind !== 'cluster-secret')
+        return refuse(reply, purpose, credentials);
+      this.#pending.loggedIn(request.socket);
+      if (isAccount) this.#endWithAccess(reply);
+      pass();
+    };
+  }
+
+  /** The answer may be an endless stream. Afterwards the next request has its own deadline. */
+  #serveWithoutLogin({ socket }: FastifyRequest, reply: FastifyReply): void {
+    if (this.hasNodeCertificate(socket)) this.#pending.loggedIn(socket);
+    this.#pending.suspendDeadline(socket);
+    reply.raw.once('close', () => this.#pending.restartDeadline(socket));
+  }
+
+  /** Cuts an answer that still runs when the account is locked or gets a new password. */
+  #endWithAccess({ raw, request }: FastifyReply): void {
+    const { account, isLocked } = this.#access;
+    const { socket } = request;
+    const password = account()?.password;
+    const stop = this.#clock.every(recheckMs, () => {
+      if (isLocked?.() === true || account()?.password !== password) socket.destroy();
+      if (socket.destroyed) stop();
+    });
+    raw.once('close', stop);
+  }
+
+  hasNodeCertificate(socket: Socket): boolean {
+    return socket instanceof TLSSocket && this.#access.tls?.isNode(socket) === true;
+  }
+
+  /** Whether the request has proved what a route for administrators asks for. */
+  isAdministrator(request: FastifyRequest): boolean {
+    const { kind } = this.#authenticate(request);
+    return kind === 'account' || kind === 'cluster-secret';
+  }
+
+  isNode(request: FastifyRequest): boolean {
+    return this.#authenticate(request).kind === 'cluster-secret';
+  }
+
+  /** Who sent a request that was admitted, in words for the history. */
+  senderOf(request: FastifyRequest): string {
+    const { kind } = this.#authenticate(request);
+    const address = plainAddress(request.socket.remoteAddress ?? '');
+    if (kind === 'account') return `${this.#access.account()?.user} from ${address}`;
+    return `${kind === 'cluster-secret' ? 'a holder of the cluster secret' : 'an anonymous client'} from ${address}`;
+  }
+
+  /** The result of the first check of the request's credentials. Open routes need none. */
+  checkedCredentials(request: FastifyRequest): Credentials | undefined {
+    return this.#checked.get(request);
+  }
+
+  /** The sender's name for the audit log. Any other user name could be a misplaced password. */
+  accountOf(request: FastifyRequest): string | null {
+    const { kind } = this.checkedCredentials(request) ?? this.#authenticate(request);
+    if (kind === 'cluster-secret') return '(cluster secret)';
+    const user = this.#access.account()?.user;
+    return user !== undefined && namesUser(request.headers.authorization, user) ? user : null;
+  }
+
+  #authenticate(request: FastifyRequest): Credentials {
+    const credentials = this.#credentialsOf(request);
+    if (!this.#checked.has(request)) this.#checked.set(request, credentials);
+    return credentials;
+  }
+
+  #credentialsOf(request: FastifyRequest): Credentials {
+    const { socket } = request;
+    if (this.hasNodeCertificate(socket)) return { kind: 'cluster-secret' };
+    const address = socket.remoteAddress ?? '';
+    return this.#administrators.authenticate(request.headers.authorization, address);
+  }
+
+  /** Pages of other sites are never let in without a password. */
+  #isOpen(purpose: RouteAccess, origin: RequestOrigin): boolean {
+    const { openReads, areTransfersGuarded } = this.#access;
+    const isOwn = isOwnName(origin.host, this.#names);
+    if (purpose === 'read')
+      return openReads === 'everywhere' || (isOwn && isFromThisMachine(origin));
+    if (purpose !== 'transfer' || areTransfersGuarded()) return false;
+    return isOwn || origin.origin === undefined;
+  }
+}
+
+function originOf({ socket, headers }: FastifyRequest): RequestOrigin {
+  const { remoteAddress, localAddress } = socket;
+  return { remoteAddress, localAddress, host: headers.host, origin: headers.origin };
+}
+
+function refuseSite(reply: FastifyReply): void {
+  const message = 'a web page of another site may not send requests to this port';
+  void reply.code(403).send({ code: 'ADMIN_UNAUTHORIZED', message });
+}
+
+function refuse(reply: FastifyReply, purpose: RouteAccess, credentials: Credentials): void {
+  if (credentials.kind === 'too-many') {
+    const seconds = Math.ceil(credentials.waitMs / 1000);
+    const message = `too many wrong passwords came from this address: wait ${seconds} s, or use the cluster secret`;
+    void reply
+      .code(429)
+      .header('retry-after', seconds)
+      .send({ code: 'ADMIN_TOO_MANY_TRIES', message });
+    return;
+  }
+  void reply
+    .code(401)
+    .header('www-authenticate', 'Basic realm="binraft", charset="UTF-8"')
+    .send({ code: 'ADMIN_UNAUTHORIZED', message: reasonOf(purpose, credentials) });
+}
+
+function reasonOf(purpose: RouteAccess, { kind }: Credentials): string {
+  if (kind === 'locked')
+    return "the administrator's account is locked or dropped in MySQL (see docs/operating/security.md)";
+  if (purpose === 'node')
+    return "only nodes of this cluster may send this request: it needs the cluster secret, and the administrator's password is not enough";
+  const what = kind === 'none' ? 'this needs a password' : 'the password is wrong';
+  return `${what}: give that of accounts.administrator as HTTP Basic, or the header Authorization: Bearer with the one derived from the cluster secret`;
+}

@@ -1,0 +1,33 @@
+import { spanText } from '../../../base/span-text.ts';
+import type { NodeStatus, PendingStop } from './node-status.ts';
+
+/** Something recent that an operator should know, although the cluster repairs it by itself. */
+export interface NodeNotice {
+  readonly node: string;
+  /** It does not name the node. */
+  readonly text: string;
+}
+
+const noticeMsMax = 3_600_000;
+
+/**
+ * Reports a crash of the node's MySQL for an hour. The restart takes only seconds, so whoever looks
+ * afterwards would otherwise find a healthy cluster and no explanation. Pure.
+ */
+export function crashNotice({ node, mysql, clockMs }: NodeStatus, nowMs: number): NodeNotice[] {
+  if (mysql.lastCrash === undefined) return [];
+  const { at, reason, count } = mysql.lastCrash;
+  const agoMs = Math.max(0, (clockMs ?? nowMs) - Date.parse(at));
+  if (agoMs > noticeMsMax) return [];
+  const often = count === 1 ? '' : ` (${count} times since the node started)`;
+  const outcome = mysql.health === 'ok' ? ', and was restarted' : '';
+  return [{ node, text: `its MySQL failed ${spanText(agoMs)} ago${often}${outcome}: ${reason}` }];
+}
+
+export function pendingStopText({ reason, secondsLeft }: PendingStop): string {
+  return `the stop waits for a successor, for at most ${spanText(1000 * secondsLeft)} more, and writes continue meanwhile. ${reason}`;
+}
+
+export function pendingStopNotice({ node, pendingStop }: NodeStatus): NodeNotice[] {
+  return pendingStop === undefined ? [] : [{ node, text: pendingStopText(pendingStop) }];
+}

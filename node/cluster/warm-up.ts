@@ -1,0 +1,55 @@
+import type { Clock } from '../../base/clock.ts';
+import { takeOverMsMax } from '../../mysql-bridge/replication/flow/backlog-limits.ts';
+import {
+  heldBackByLag,
+  type WarmthStatus,
+} from '../../mysql-bridge/server-state/warming/core/warmth.ts';
+import { type ClusterStatus, type NodeStatus, reachedOf } from './status/node-status.ts';
+import { chooseSuccessor } from './status/successor.ts';
+
+/** How long a command, or a return to a higher priority, waits for its target to be warm. */
+export const warmUpMs = 120_000;
+/** The same within one request. Callers and nodes up to version 0.5.0 wait only a minute for it. */
+export const requestWarmUpMs = 20_000;
+
+export interface WarmUpOptions {
+  /** Has the target warm at full speed for a few seconds. Null: it does not warm. Never rejects. */
+  readonly hurry: () => Promise<WarmthStatus | null>;
+  readonly waitMs: number;
+  /** Called whenever the wait goes on. Returning false ends it. */
+  readonly onWait: (warmth: WarmthStatus) => boolean;
+  readonly clock: Clock;
+}
+
+const pauseMs = 200;
+/** A replica that lags for longer is busy with the load, and not with its warming. */
+const lagMsMax = 5000;
+
+/** The replica to which a switchover would go now; null unless it is one that is warmed. */
+export function nodeToWarm(cluster: ClusterStatus, target: string | null): NodeStatus | null {
+  const all = reachedOf(cluster);
+  const self = all.find(({ mysql }) => mysql.role === 'primary')?.node;
+  if (self === undefined) return null;
+  const successor = chooseSuccessor(cluster.nodes, { self, target, takeOverMsMax });
+  if (successor.kind === 'none') return null;
+  const [warmest = null] = all
+    .filter(({ node, warmth }) => warmth && (successor.target ?? node) === node)
+    .toSorted((one, other) => (other.warmth?.percent ?? 0) - (one.warmth?.percent ?? 0));
+  return warmest;
+}
+
+/** Waits until the target of a planned switchover is warm, and returns its latest measurement. */
+export async function warmUp(options: WarmUpOptions): Promise<WarmthStatus | null> {
+  const { hurry, waitMs, onWait, clock } = options;
+  const untilMs = clock.monotonicMs() + waitMs;
+  let workingMs = clock.monotonicMs();
+  for (;;) {
+    const warmth = await hurry();
+    const nowMs = clock.monotonicMs();
+    if (warmth === null || warmth.isWarm || nowMs >= untilMs) return warmth;
+    if (warmth.heldBackBy === null) workingMs = nowMs;
+    else if (warmth.heldBackBy !== heldBackByLag || nowMs - workingMs >= lagMsMax) return warmth;
+    if (!onWait(warmth)) return warmth;
+    await clock.delay(pauseMs);
+  }
+}

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { renderStorage } from '../../../cli/status/storage-text.ts';
+import type { ClusterStatus } from '../../../node/cluster/status/node-status.ts';
+
+const mebibyte = 1024 * 1024;
+
+test('what repairs have set aside is listed with its size', () => {
+  const sizes = { freeBytes: 0, logBytes: 0, mysqlBytes: 0, fullInHours: null };
+  const setAside = { path: '/d/data.previous', bytes: 300 * mebibyte, since: '1970-01-01T00:00Z' };
+  const status = {
+    node: 'n2',
+    raft: { firstIndex: 1 },
+    disk: { ...sizes, replacedRowsBytes: 12 * mebibyte },
+    snapshots: { held: [], readers: [], setAside },
+  };
+  const cluster = { nodes: [{ kind: 'reached', id: 'n2', status }] } as unknown as ClusterStatus;
+
+  const text = renderStorage(cluster, { colours: false, nowMs: 60_000 }).replaceAll(/\s+/g, ' ');
+
+  expect(text).toMatch(/n2 set aside 300 MiB of old data .* ago, in \/d\/data\.previous/);
+  expect(text).toContain('replaced in replaced-rows.sql (12 MiB)');
+});
+
+test('a backup that is behind is shown with the end of the log', () => {
+  const readers = [{ name: 'backup /b', index: 269, seenAt: '1970-01-01T00:00Z' }];
+  const status = {
+    node: 'n2',
+    raft: { firstIndex: 1, commitIndex: 5000 },
+    disk: { freeBytes: 0, logBytes: 0, mysqlBytes: 0, fullInHours: null },
+    snapshots: { held: [], readers },
+  };
+  const cluster = { nodes: [{ kind: 'reached', id: 'n2', status }] } as unknown as ClusterStatus;
+
+  const text = renderStorage(cluster, { colours: false, nowMs: 2000 }).replaceAll(/\s+/g, ' ');
+
+  expect(text).toContain('was at log index 269 2 s ago, and the log is now at 5000.');
+});

@@ -1,0 +1,72 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import {
+  paces,
+  readsForRound,
+  restAfter,
+} from '../../../../mysql-bridge/server-state/warming/core/pace.ts';
+import { WarmthMeter } from '../../../../mysql-bridge/server-state/warming/core/warmth.ts';
+
+const busy = { unseen: 50, available: 10, readsPerSecond: 5000, missesPerSecond: 0 };
+const roomy = { isFull: false };
+
+function meterOf({ hits = 0, misses = 0, failures = 0 }) {
+  const meter = new WarmthMeter();
+  const measured = [...Array(misses).fill(1), ...Array(hits).fill(0)];
+  meter.record({ misses: measured, reads: measured.length + failures }, 0);
+  return meter;
+}
+
+test('warmth is the share of the latest reads that needed no disk, and expires', () => {
+  expect(meterOf({ misses: 1, hits: 3 }).percent(0)).toBe(75);
+  expect(meterOf({ misses: 1000, hits: 400 }).percent(0)).toBe(100);
+  expect(meterOf({ hits: 400 }).percent(5 * 60_000)).toBeNull();
+});
+
+test('a cache is filled only when enough reads have shown it', () => {
+  expect(meterOf({ hits: 99 }).isFilled(busy, roomy, 0)).toBe(false);
+  expect(meterOf({ hits: 96, misses: 4 }).isFilled(busy, roomy, 0)).toBe(false);
+  expect(meterOf({ hits: 97, misses: 3 }).isFilled(busy, roomy, 0)).toBe(true);
+});
+
+test("a full pool that misses as often as the primary's cannot get warmer", () => {
+  const meter = meterOf({ hits: 80, misses: 20 });
+  const alike = { ...busy, missesPerSecond: 1000 };
+  expect(meter.isFilled(alike, { isFull: true }, 0)).toBe(true);
+  expect(meter.isFilled(alike, roomy, 0)).toBe(false);
+  expect(meter.isFilled({ ...busy, missesPerSecond: 500 }, { isFull: true }, 0)).toBe(false);
+});
+
+test('nobody waits for reads that a replica cannot run, such as those of temporary tables', () => {
+  expect(meterOf({ failures: 100 }).isFilled(busy, roomy, 0)).toBe(true);
+  expect(meterOf({ failures: 3 }).isEnough({ ...busy, available: 0 }, 0)).toBe(true);
+});
+
+test('a cold cache is enough for a load that would hardly read the disk', () => {
+  const cold = meterOf({ misses: 30 });
+  expect(cold.isEnough({ ...busy, available: 0, readsPerSecond: 50 }, 0)).toBe(true);
+  expect(cold.isEnough({ ...busy, readsPerSecond: 50 }, 0)).toBe(false);
+  expect(cold.isEnough({ ...busy, available: 0 }, 0)).toBe(false);
+});
+
+test('a replica without a measurement waits for samples in quarantine, and for nothing else', () => {
+  expect(meterOf({}).isEnough({ ...busy, available: 0 }, 0)).toBe(false);
+  expect(meterOf({}).isEnough({ ...busy, available: 0, unseen: 0 }, 0)).toBe(true);
+});
+
+test('however expensive a round was, the rest after it keeps the budget', () => {
+  const cost = fc.record({
+    reads: fc.integer({ min: 1, max: 5000 }),
+    processorMs: fc.nat(2000),
+    elapsedMs: fc.nat(2000),
+  });
+  fc.assert(
+    fc.property(fc.constantFrom(paces.keeping, paces.filling), cost, (pace, round) => {
+      const periodMs = round.elapsedMs + restAfter(pace, round);
+      expect(round.processorMs / periodMs).toBeLessThanOrEqual(pace.processorShare);
+      const reads = readsForRound(pace, round);
+      expect(reads).toBeGreaterThanOrEqual(1);
+      expect((1000 * reads) / pace.periodMs).toBeLessThanOrEqual(pace.readsPerSecondMax);
+    }),
+  );
+});
