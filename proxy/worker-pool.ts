@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import type { Logger } from '../base/logger.ts';
+import { programPath } from '../base/program-path.ts';
 import { portTaken } from './claim-ports.ts';
 import { portNames } from './options.ts';
 import { createSpreadLinks, type SpreadLinks } from './worker/connection-spread.ts';
@@ -68,7 +69,7 @@ export class WorkerPool implements Workers {
 
   #start(index: number, spreadLinks: SpreadLinks): void {
     const settings = { ...this.#options.settings, worker: index };
-    const worker = new Worker(workerFile(), {
+    const worker = new Worker(programPath(import.meta.url, './worker/worker-main'), {
       name: `proxy-${index}`,
       workerData: { settings, spreadLinks } satisfies WorkerStart,
       transferList: spreadLinks.channels.filter((channel) => channel !== null),
@@ -98,10 +99,4 @@ export class WorkerPool implements Workers {
     const host = name === undefined ? 'any address' : addresses[name].host;
     return await portTaken({ host, port: message.port }, message.reason);
   }
-}
-
-/** The worker's entry file is TypeScript in a checkout, and JavaScript in a published package. */
-function workerFile(): URL {
-  const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-  return new URL(`./worker/worker-main.${extension}`, import.meta.url);
 }

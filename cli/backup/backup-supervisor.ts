@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../base/clock.ts';
 import { after } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
+import { programPath } from '../../base/program-path.ts';
 import { passOnErrors } from '../../base/queued-output.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
@@ -56,9 +56,7 @@ async function runProcess(
   { config, configFile, clock, logger }: SupervisorOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  // This file is TypeScript in a checkout, and JavaScript in a build.
-  const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-  const program = fileURLToPath(new URL(`../../cli/backup-process.${extension}`, import.meta.url));
+  const program = programPath(import.meta.url, '../backup-process');
   const child = spawn(process.execPath, [program, configFile, JSON.stringify(config.backup)], {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   });

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { assertNever } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalReason } from '../../base/fatal.ts';
+import { programPath } from '../../base/program-path.ts';
 import { whileProgressing } from '../../base/progress-deadline.ts';
 import { RestartDelay } from '../../base/restart-delay.ts';
 import { youngGenerationFlags } from '../../node/heap-growth.ts';
@@ -196,9 +196,7 @@ export class NodeChild {
 }
 
 function spawnNode(node: LocalNode, log: number): ChildProcess {
-  // The entry point has the same extension as this file: .ts in a checkout, .js in a build.
-  const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-  const main = fileURLToPath(new URL(`../../cli/main.${extension}`, import.meta.url));
+  const main = programPath(import.meta.url, '../main');
   // In its own process group, the node does not get Ctrl-C. The parent stops the nodes gracefully.
   const args = [...youngGenerationFlags, main, 'node', '--config', node.configPath];
   return spawn(process.execPath, args, {

@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
-import { fileURLToPath } from 'node:url';
 import type { AuditRecorder } from '../../../base/audit-recorder.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { closeIfInReserve } from '../../../base/descriptors.ts';
@@ -11,6 +10,7 @@ import { addressText } from '../../../base/host.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { PendingLogins } from '../../../base/pending-logins.ts';
 import { type ListenAddress, PortListener } from '../../../base/port-listener.ts';
+import { programPath } from '../../../base/program-path.ts';
 import { passOnErrors } from '../../../base/queued-output.ts';
 import type { ConsumerCaller } from '../../../mysql-bridge/consumers/consumer-access.ts';
 import type { ConsumerList } from '../../../mysql-bridge/consumers/consumer-list.ts';
@@ -136,9 +136,7 @@ export class GrpcPort {
   }
 
   #startService(): ChildProcess | null {
-    // This file is TypeScript in a checkout, and JavaScript in a build.
-    const extension = import.meta.url.endsWith('.ts') ? 'ts' : 'js';
-    const program = fileURLToPath(new URL(`service-process.${extension}`, import.meta.url));
+    const program = programPath(import.meta.url, './service-process');
     const onEnd = (message: string): null => {
       this.#forgetService();
       this.#diedMs = this.#options.clock.monotonicMs();
