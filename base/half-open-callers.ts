@@ -1,8 +1,6 @@
 import { BlockList, isIPv6 } from 'node:net';
 import { hostResolver } from './host-resolver.ts';
-import { addressInTable, readTcpTable } from './tcp-table.ts';
-
-const synReceivedState = '03';
+import { readTcpTable, socketsIn } from './tcp-table.ts';
 
 /**
  * Those of `hosts` that have begun a TCP handshake with this local port and have not finished it.
@@ -27,11 +25,9 @@ export async function findHalfOpenCallers(
 
 /** The remote addresses of the unfinished handshakes in a table of `/proc/net/tcp` or `tcp6`. */
 export function halfOpenAddresses(table: string, port: number): readonly string[] {
-  return table.split('\n').flatMap((line) => {
-    const [, local = '', remote = '', state] = line.trim().split(/\s+/);
-    const isHalfOpen = state === synReceivedState && Number(`0x${local.split(':')[1]}`) === port;
-    return isHalfOpen ? [addressInTable(remote.split(':')[0] ?? '')] : [];
-  });
+  return socketsIn(table, 'halfOpen')
+    .filter(({ localPort }) => localPort === port)
+    .map(({ remoteAddress }) => remoteAddress);
 }
 
 function familyOf(address: string): 'ipv4' | 'ipv6' {

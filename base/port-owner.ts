@@ -1,31 +1,22 @@
 import { readdir, readFile, readlink } from 'node:fs/promises';
-
-const listenState = '0A';
+import { readTcpTable, socketsIn } from './tcp-table.ts';
 
 /**
  * Finds the process that listens on a TCP port, as `pid 123 (mysqld)`. It reads `/proc`, so it
  * returns null on systems other than Linux, and for processes that this user may not inspect.
  */
 export async function findPortOwner(port: number): Promise<string | null> {
-  const inodes = new Set([
-    ...(await listeningInodes('/proc/net/tcp', port)),
-    ...(await listeningInodes('/proc/net/tcp6', port)),
-  ]);
+  const inodes = new Set(
+    socketsIn(await readTcpTable(), 'listening')
+      .filter(({ localPort }) => localPort === port)
+      .map(({ inode }) => inode),
+  );
   if (inodes.size === 0) return null;
   for (const pid of await entriesOf('/proc')) {
     if (/^\d+$/.test(pid) && (await holdsSocket(pid, inodes)))
       return `pid ${pid}${await commandOf(pid)}`;
   }
   return null;
-}
-
-async function listeningInodes(path: string, port: number): Promise<string[]> {
-  const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-  const lines = (await textOf(path)).split('\n').slice(1);
-  return lines.flatMap((line) => {
-    const [, local = '', , state, , , , , , inode = ''] = line.trim().split(/\s+/);
-    return state === listenState && local.endsWith(suffix) ? [inode] : [];
-  });
 }
 
 async function holdsSocket(pid: string, inodes: ReadonlySet<string>): Promise<boolean> {

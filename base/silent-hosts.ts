@@ -3,11 +3,9 @@ import { SystemClock } from './clock.ts';
 import { scaledDeadline } from './deadline.ts';
 import { ipv6Bytes, isLoopbackAddress } from './ip-address.ts';
 import { poll } from './poll.ts';
-import { addressInTable, readTcpTable } from './tcp-table.ts';
+import { readTcpTable, socketsIn } from './tcp-table.ts';
 
 const silentPollsMax = 10;
-/** A row that counts retransmissions or unanswered probes. Healthy rows cost no allocation. */
-const unansweredRow = /:(\w{4}) (\w+):(\w{4}) \w\w \S+ \S+ (?!0{8} +\d+ +0 )(\w{8}) +\d+ +(\d+) /g;
 
 interface Watched {
   readonly socket: Socket;
@@ -78,12 +76,10 @@ export const silentHosts: SilentHosts = new SilentHosts(scaledDeadline(30_000));
 /** For each connection that waits for an acknowledgement, how often the kernel has tried again. */
 function unansweredAttempts(table: string): ReadonlyMap<string, number> {
   return new Map(
-    table
-      .matchAll(unansweredRow)
-      .map(([, localPort, address = '', port, retransmissions, probes]) => [
-        connectionKey(Number(`0x${localPort}`), addressInTable(address), Number(`0x${port}`)),
-        Number(`0x${retransmissions}`) + Number(probes),
-      ]),
+    socketsIn(table, 'unanswered').map(({ localPort, remoteAddress, remotePort, attempts }) => [
+      connectionKey(localPort, remoteAddress, remotePort),
+      attempts,
+    ]),
   );
 }
 

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { socketsIn } from '../../../base/tcp-table.ts';
 
 /** The id and the process id of each node. The process id is null while the node is down. */
 type NodePids = readonly (readonly [id: string, pid: number | null])[];
@@ -40,9 +41,6 @@ export class ConnectionOwners {
   }
 }
 
-/** The local port, remote port and inode of an open socket; see `/proc/net/tcp` in proc(5). */
-const socketLine = /^ *\d+: \w+:(\w+) \w+:(\w+)(?: +\S+){6} +([1-9]\d*) /gm;
-
 function readOwners(pids: NodePids): ReadonlyMap<string, string> {
   const byFile = new Map(
     pids.flatMap(([id, pid]) =>
@@ -51,9 +49,9 @@ function readOwners(pids: NodePids): ReadonlyMap<string, string> {
   );
   const owners = new Map<string, string>();
   const table = readFileSync('/proc/net/tcp', 'latin1');
-  for (const [, local, remote, inode] of table.matchAll(socketLine)) {
+  for (const { localPort, remotePort, inode } of socketsIn(table, 'all')) {
     const id = byFile.get(`socket:[${inode}]`);
-    if (id !== undefined) owners.set(`${Number(`0x${local}`)} ${Number(`0x${remote}`)}`, id);
+    if (id !== undefined) owners.set(`${localPort} ${remotePort}`, id);
   }
   return owners;
 }
