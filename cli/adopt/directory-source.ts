@@ -4,8 +4,8 @@ import { userInfo } from 'node:os';
 import { basename } from 'node:path';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { dataDirectoryOf } from '../../mysql-bridge/server/disk/data-directory.ts';
+import { removeTemporaryServer } from '../../mysql-bridge/server/process/temporary-server.ts';
 import { canGiveData, takersText } from '../../mysql-bridge/storage/snapshot/core/data-versions.ts';
-import { removeRecipientServer } from '../../mysql-bridge/storage/snapshot/recipient-server.ts';
 import { Throttle } from '../../mysql-bridge/storage/snapshot/throttle.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import {
@@ -56,7 +56,7 @@ export function directorySource(directory: AdoptedDirectory, host: AdoptingHost)
       if (!isTakenOver) return;
       const { found } = await confirm(survey);
       await using closers = new AsyncDisposableStack();
-      closers.defer(() => removeRecipientServer(host.scratch, host.clock));
+      closers.defer(() => removeTemporaryServer(host.scratch, host.clock));
       await link(directory, withoutStrays(found, survey), dataDirectoryOf(host.scratch));
     },
     settings: async () => {

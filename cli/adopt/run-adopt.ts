@@ -5,7 +5,7 @@ import type { Clock } from '../../base/clock.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
 import type { MySqlInstallation } from '../../mysql-bridge/server/mysql-server.ts';
 import { chosenOptions } from '../../mysql-bridge/server/options/option-names.ts';
-import { removeRecipientServer } from '../../mysql-bridge/storage/snapshot/recipient-server.ts';
+import { removeTemporaryServer } from '../../mysql-bridge/server/process/temporary-server.ts';
 import { acquireDirectoryLock } from '../../node/directory/directory-lock.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import type { OldServerAddress } from '../import/old-server.ts';
@@ -55,7 +55,7 @@ export async function runAdopt(request: AdoptRequest, shell: AdoptShell): Promis
   const lock = await acquireDirectoryLock(into, 'adopt', `another binraft adopt uses ${into}`);
   closers.defer(() => void lock.close());
   const scratch = join(directory, 'adopt.tmp');
-  await removeRecipientServer(scratch, clock);
+  await removeTemporaryServer(scratch, clock);
   const installation = await shell.findMySql(config?.mysql.mysqld ?? '');
   const host = {
     ...{ ...request, installation, scratch, clock },

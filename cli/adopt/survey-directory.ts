@@ -6,7 +6,7 @@ import { dataDirectoryOf, freeBytesOf } from '../../mysql-bridge/server/disk/dat
 import type { Tablespace } from '../../mysql-bridge/server/disk/missing-tablespaces.ts';
 import { readSpaceId } from '../../mysql-bridge/server/disk/tablespace-files.ts';
 import { isSwitchedOn } from '../../mysql-bridge/server/options/option-names.ts';
-import { removeRecipientServer } from '../../mysql-bridge/storage/snapshot/recipient-server.ts';
+import { removeTemporaryServer } from '../../mysql-bridge/server/process/temporary-server.ts';
 import type { FindingList } from '../import/core/findings.ts';
 import { isSystemSchema } from '../import/core/statement-target.ts';
 import type { OldServer } from '../import/old-server.ts';
@@ -51,7 +51,7 @@ export async function surveyDirectory(
     findings,
   );
   await using closers = new AsyncDisposableStack();
-  closers.defer(() => removeRecipientServer(host.scratch, host.clock));
+  closers.defer(() => removeTemporaryServer(host.scratch, host.clock));
   const { server, logPath } = closers.use(await startOnDictionary(facts, assumed, host));
   // This loads the accounts, and turns `partial_revokes` on if one of them needs it.
   await server.query('FLUSH PRIVILEGES');
@@ -175,7 +175,7 @@ async function startOnDictionary(
       `the check needs ${sizeText(needed)} in ${dirname(directory)} for a copy of the system tablespace and the logs, but ${sizeText(free)} is free`,
     );
   const start = async (mode: string): Promise<PrivateServer> => {
-    await removeRecipientServer(directory, clock);
+    await removeTemporaryServer(directory, clock);
     await copyDataFiles({ ...found, files }, dataDirectoryOf(directory), () => undefined);
     const options = { ...assumed, lower_case_table_names: mode };
     return await startPrivateServer({ directory, installation, options, clock }, withoutTables);

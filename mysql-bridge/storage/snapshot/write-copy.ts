@@ -13,11 +13,11 @@ import {
   type SnapshotManifest,
 } from '../../server/copy/snapshot-manifest.ts';
 import { rootPasswordName } from '../../server/disk/data-directory.ts';
+import { removeTemporaryServer } from '../../server/process/temporary-server.ts';
 import { findLostPage } from './blank-pages.ts';
 import { clonePeer } from './clone-peer.ts';
 import { cloneServer } from './clone-server.ts';
 import { verifyRateFactor } from './core/snapshot-status.ts';
-import { removeRecipientServer } from './recipient-server.ts';
 import type { CopyTask } from './snapshot-storage.ts';
 import { Throttle } from './throttle.ts';
 import { cloneWithAllTables } from './whole-clone.ts';
@@ -84,7 +84,7 @@ export async function verifyClone(directory: string, onChunk: OnChunk): Promise<
 /** Removes a copy, whole or not, and a server that may still write into it. */
 export async function removeCopy(directory: string, clock: Clock): Promise<void> {
   const recipient = join(directory, recipientName);
-  if (await exists(recipient)) await removeRecipientServer(recipient, clock);
+  if (await exists(recipient)) await removeTemporaryServer(recipient, clock);
   // Without its manifest, the rest is never mistaken for a copy.
   await rm(join(directory, manifestName), { force: true });
   await rm(directory, { recursive: true, force: true });
