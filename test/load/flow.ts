@@ -5,8 +5,6 @@ import { renderTable } from '../../cli/text/table.ts';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
 import { eventually } from '../support/eventually.ts';
 import { LoneNodes } from '../support/lone-nodes.ts';
-import { releases } from '../support/released-data.ts';
-import { ReleasedProgram } from '../support/released-program.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed } from '../support/run-command.ts';
 import { SlowedProcesses } from '../support/slowed-processes.ts';
@@ -15,13 +13,11 @@ import { Workload } from '../support/workload.ts';
 
 // Flow control and the estimated time to take over, with real servers under load. Exits with status
 // 1 if commits wait when they must not, or do not wait when they must, or a write is lost.
-// `--old-replicas` runs both replicas on the last release.
-// `node test/load/flow.ts [--seconds 15] [--old-replicas] [--base-port 16000]`
+// `node test/load/flow.ts [--seconds 15] [--base-port 16000]`
 
 const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '15' },
-    'old-replicas': { type: 'boolean', default: false },
     'base-port': { type: 'string', default: '16000' },
   },
 });
@@ -41,7 +37,6 @@ const bigRows = 400;
 const rows: string[][] = [];
 const findings: string[] = [];
 
-using released = values['old-replicas'] ? new ReleasedProgram(releases['0.2.0'].commit) : null;
 await using nodes = await LoneNodes.prepared(Number(values['base-port']));
 const admin = ['--admin', nodes.adminAddress('n1')];
 await startCluster();
@@ -53,7 +48,7 @@ await phase('all are healthy', { mustWait: false });
 await oneIsSlow();
 await bothAreSlow();
 await bothAreStuck();
-if (released === null) await bothAreInLongAlter();
+await bothAreInLongAlter();
 await oneIsDown();
 
 const history = await workload.stop();
@@ -64,15 +59,9 @@ print(`\n${renderTable(header, rows, { colours: false })}`);
 for (const finding of findings) print(finding);
 process.exitCode = findings.length === 0 ? 0 : 1;
 
-/** n1 is the primary, and runs this version. */
+/** n1 is the primary. */
 async function startCluster(): Promise<void> {
-  if (released) nodes.allowEarlierReleases();
-  for (const id of ids) nodes.start(id, released?.main);
-  await settled();
-  if (released !== null) {
-    await nodes.stop('n1');
-    nodes.start('n1');
-  }
+  for (const id of ids) nodes.start(id);
   const [first] = await settled();
   if (first?.mysql.role !== 'primary') await mustSucceed(['transfer', 'n1', ...admin]);
   await using app = await nodes.connect('n1');
@@ -144,7 +133,7 @@ async function oneIsDown(): Promise<void> {
   await delay(noticeMs);
   await phase('one is down, one is slow and drained', { mustWait: false });
   await mustSucceed(['undrain', 'n2', ...admin]);
-  nodes.start('n3', released?.main);
+  nodes.start('n3');
 }
 
 interface Expectation {

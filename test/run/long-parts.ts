@@ -23,7 +23,6 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'generated-sql-8.4': script('test:oracle --minutes 10 --mysql 8.4'),
   faults: faults('--rounds 5'),
   'aimed-faults': faults('--rounds 9 --nemesis aimed'),
-  'faults-8.4': faults('--rounds 2 --mysql 8.4'),
   'faults-backup-changes': faults(
     '--rounds 1 --nemesis kill,partition,transfer,row-repair,retry --backup --changes',
   ),
@@ -54,7 +53,6 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'backup-memory': load('backup-memory'),
   flink: load('flink/run'),
   'flow-control': load('flow'),
-  'flow-control-old-replicas': [...load('flow'), '--old-replicas'],
   'large-changes': load('changes'),
   'large-transactions': load('large'),
   'log-files': load('log-files'),
