@@ -106,9 +106,16 @@ async function restartEmpty<Site extends OperatedSite>(
   await eventually(isWaiting, `${id} runs without a vote`, stepTimeoutMs);
 }
 
+/**
+ * An emptied node lists only the peers of its `node.yaml`. A leader that joined the cluster later
+ * is not among them, so it shows only as the node's leader.
+ */
 async function connected(site: OperatedSite, from: string, to: string): Promise<void> {
-  const isConnected = async (): Promise<true | null> =>
-    (await site.status(from))?.raft.peers.find(({ id }) => id === to)?.isConnected || null;
+  const isConnected = async (): Promise<true | null> => {
+    const raft = (await site.status(from))?.raft;
+    const peer = raft?.peers.find(({ id }) => id === to);
+    return (peer?.isConnected ?? raft?.leaderId === to) || null;
+  };
   await eventually(isConnected, `${from} reaches ${to}`, stepTimeoutMs);
 }
 
