@@ -8,7 +8,7 @@ import { headlineIs, launchBrowser, signIn } from '../support/browser.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { kill } from '../support/processes.ts';
 import { mustSucceed } from '../support/run-command.ts';
-import { steadyLoad } from './steady-load.ts';
+import { loadTable, steadyLoad } from './steady-load.ts';
 
 // `npm run screenshots`: runs a real cluster under load and with faults, and takes the pictures of
 // the web page that the manual and the README show.
@@ -22,7 +22,8 @@ const { values } = parseArgs({
 const thirdMs = (1000 * Number(values.seconds)) / 3;
 
 await using cluster = await BinraftCluster.start({ basePort: basePortOf('page'), isPatient: true });
-using _load = steadyLoad(cluster, 100);
+// Without reads, the page cannot show how warm the replicas are.
+using _load = steadyLoad(cluster, 100, [`SELECT cents FROM ${loadTable} ORDER BY id DESC LIMIT 9`]);
 const first = (await cluster.leader()).node;
 const [second = '', third = ''] = cluster.nodes.map(({ id }) => id).filter((id) => id !== first);
 const { adminPort } = cluster.node(first);

@@ -13,8 +13,15 @@ export interface SteadyLoad extends Disposable {
   takeLongestPauseMs(): number;
 }
 
-/** Starts one session on each node that inserts rows at a varying pace, and reconnects. */
-export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number): SteadyLoad {
+/**
+ * Starts one session on each node that inserts rows at a varying pace, and reconnects. After each
+ * insert, it runs the `queries`.
+ */
+export function steadyLoad(
+  { nodes, appPassword }: LoadTarget,
+  pauseMs: number,
+  queries: readonly string[] = [],
+): SteadyLoad {
   let isRunning = true;
   let lastCommitMs = performance.now();
   let longestPauseMs = 0;
@@ -31,6 +38,7 @@ export function steadyLoad({ nodes, appPassword }: LoadTarget, pauseMs: number):
       while (isRunning) {
         await session.query(`INSERT INTO ${loadTable} (cents) VALUES (1999)`);
         recordPause();
+        for (const sql of queries) await session.query(sql);
         await delay(pauseMs * (1 + 0.3 * Math.sin(Date.now() / 9000)));
       }
     } finally {
