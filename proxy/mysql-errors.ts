@@ -1,4 +1,5 @@
 import { writeEarlyErr, writeErr } from '../mysql-bridge/formats/protocol/err-packet.ts';
+import { ErrorNumber } from '../mysql-bridge/formats/protocol/error-numbers.ts';
 import { encodePacket } from '../mysql-bridge/formats/protocol/packet-writer.ts';
 import { tlsRequired } from '../mysql-bridge/formats/protocol/tls-request.ts';
 import type { ClientErrorCode } from './core/client-error.ts';
@@ -17,7 +18,7 @@ interface MySqlError {
  */
 const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   PROXY_OUTCOME_UNKNOWN: {
-    number: 1105,
+    number: ErrorNumber.unknownError,
     sqlState: '08007',
     message:
       'the server was lost before it answered: the statement may have been executed and committed, or not; ' +
@@ -25,106 +26,110 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   },
   // Not 08S01, which says that a statement is safe to repeat.
   PROXY_COMMITTED: {
-    number: 1105,
+    number: ErrorNumber.unknownError,
     sqlState: '08007',
     message:
       'the statement was committed, but the server was lost before it answered; ' +
       'connect again and do not repeat it',
   },
   PROXY_TRANSACTION_ROLLED_BACK: {
-    number: 1053,
+    number: ErrorNumber.serverShutdown,
     sqlState: '08S01',
     message:
       'the server was lost and the open transaction is rolled back: nothing of it was kept; ' +
       'connect again and repeat the whole transaction',
   },
   PROXY_NOT_EXECUTED: {
-    number: 1053,
+    number: ErrorNumber.serverShutdown,
     sqlState: '08S01',
     message:
       'the statement was not executed, because the session has lost its server; ' +
       'connect again and repeat it',
   },
   PROXY_SESSION_MOVED: {
-    number: 1053,
+    number: ErrorNumber.serverShutdown,
     sqlState: '08S01',
     message:
       'another server serves this port now; no change of data was in flight and nothing was lost; connect again',
   },
   PROXY_SESSION_LOST: {
-    number: 1053,
+    number: ErrorNumber.serverShutdown,
     sqlState: '08S01',
     message:
       'the connection to the server was lost; no change of data was in flight and nothing was lost; connect again',
   },
   PROXY_NO_LEADER: {
-    number: 3032,
+    number: ErrorNumber.serverOfflineMode,
     sqlState: '08004',
     message: 'there is no leader that could serve this session now; try again',
   },
   PROXY_NO_REPLICA: {
-    number: 3032,
+    number: ErrorNumber.serverOfflineMode,
     sqlState: '08004',
     message: 'there is no read-only server that could serve this session now; try again',
   },
   PROXY_NODE_REMOVED: {
-    number: 3032,
+    number: ErrorNumber.serverOfflineMode,
     sqlState: '08004',
     message:
       'this node was removed from the cluster and serves no clients; connect to another node',
   },
   PROXY_NODE_ISOLATED: {
-    number: 3032,
+    number: ErrorNumber.serverOfflineMode,
     sqlState: '08004',
     message: 'this node is cut off from the leader or from the majority; connect to another node',
   },
   PROXY_BUSY: {
-    number: 1226,
+    number: ErrorNumber.userLimitReached,
     sqlState: 'HY000',
     message: 'the statement was not executed, because this account has reached its limit',
   },
   PROXY_BREAKER_OPEN: {
-    number: 1226,
+    number: ErrorNumber.userLimitReached,
     sqlState: 'HY000',
     message: 'the statement was not executed, because the circuit breaker of this account is open',
   },
   PROXY_REPLICA_BEHIND: {
-    number: 1105,
+    number: ErrorNumber.unknownError,
     sqlState: 'HY000',
     message: 'the statement was not executed, because this replica is not fresh enough',
   },
-  PROXY_TOO_MANY_SESSIONS: { number: 1040, sqlState: '08004', message: 'Too many connections' },
+  PROXY_TOO_MANY_SESSIONS: {
+    number: ErrorNumber.conCount,
+    sqlState: '08004',
+    message: 'Too many connections',
+  },
   PROXY_LOGIN_TIMEOUT: {
-    number: 1159,
+    number: ErrorNumber.netReadInterrupted,
     sqlState: '08S01',
     message: 'Got timeout reading communication packets',
   },
   PROXY_IDLE_TIMEOUT: {
-    number: 4031,
+    number: ErrorNumber.clientInteractionTimeout,
     sqlState: 'HY000',
     message: 'the session was idle for longer than the proxy allows; connect again',
   },
   PROXY_STATEMENT_DEADLY: {
-    number: 1105,
+    number: ErrorNumber.unknownError,
     sqlState: 'HY000',
     message: 'servers died twice while this statement ran, so it is refused for ten minutes',
   },
   PROXY_READER_ENDED: {
-    number: 4031,
+    number: ErrorNumber.clientInteractionTimeout,
     sqlState: 'HY000',
     message:
       'this session kept its replica from applying changes for longer than mysql.readerHoldMs allows, by a lock, ' +
       'an open transaction or a long statement; connect again',
   },
   PROXY_DISK_FULL: {
-    number: 1021,
+    number: ErrorNumber.diskFull,
     sqlState: 'HY000',
     message:
       'the statement was not executed, because the disk is full; ' +
       'writes resume when a table is dropped or truncated, or space is added',
   },
   PROXY_STATEMENT_FILLS_DISK: {
-    number: 1021,
+    number: ErrorNumber.diskFull,
     sqlState: 'HY000',
     message:
       'the statement was ended, because its temporary files would fill the disk; ' +
@@ -132,73 +137,89 @@ const mysqlErrors: Readonly<Record<ClientErrorCode, MySqlError>> = {
   },
   // Pools must drop the connection, but 08S01 would invite them to repeat the statement.
   PROXY_SESSION_FILLS_DISK: {
-    number: 1021,
+    number: ErrorNumber.diskFull,
     sqlState: '08007',
     message:
       'the session was ended and its uncommitted work is rolled back, because its temporary tables or its ' +
       'transaction would fill the disk; make it process fewer rows, or add disk space',
   },
-  PROXY_SHUTTING_DOWN: { number: 1053, sqlState: '08S01', message: 'Server shutdown in progress' },
+  PROXY_SHUTTING_DOWN: {
+    number: ErrorNumber.serverShutdown,
+    sqlState: '08S01',
+    message: 'Server shutdown in progress',
+  },
   PROXY_COMMAND_REFUSED: {
-    number: 1227,
+    number: ErrorNumber.specificAccessDenied,
     sqlState: '42000',
     message: 'this protocol command is not allowed on the read-write and read-only ports',
   },
   PROXY_XA_REFUSED: {
-    number: 1235,
+    number: ErrorNumber.notSupportedYet,
     sqlState: '42000',
     message:
       'XA is not supported: a prepared transaction would keep its locks through every failover; use one transaction per database',
   },
   PROXY_STATEMENT_REFUSED: {
-    number: 1227,
+    number: ErrorNumber.specificAccessDenied,
     sqlState: '42000',
     message: 'this statement is not allowed, because binraft manages replication and restarts',
   },
   PROXY_ALTER_REFUSED: {
-    number: 1227,
+    number: ErrorNumber.specificAccessDenied,
     sqlState: '42000',
     message: 'this statement would rebuild a large table; use gh-ost or pt-online-schema-change',
   },
   PROXY_ACCOUNT_PROTECTED: {
-    number: 1227,
+    number: ErrorNumber.specificAccessDenied,
     sqlState: '42000',
     message: 'this account belongs to the nodes of the cluster',
   },
   PROXY_SYSTEM_TABLE: {
-    number: 1227,
+    number: ErrorNumber.specificAccessDenied,
     sqlState: '42000',
     message: 'system tables cannot be written directly; use CREATE USER, GRANT and their like',
   },
   PROXY_SETTING_REFUSED: {
-    number: 1227,
+    number: ErrorNumber.specificAccessDenied,
     sqlState: '42000',
     message: 'this setting must be equal on all nodes; change it in node.yaml',
   },
   PROXY_NOT_REPLICATED: {
-    number: 1235,
+    number: ErrorNumber.notSupportedYet,
     sqlState: '42000',
     message: 'MySQL does not replicate this statement, so the nodes would diverge',
   },
   PROXY_READ_ONLY: {
-    number: 1290,
+    number: ErrorNumber.optionPreventsStatement,
     sqlState: 'HY000',
     message: 'this port is read-only, and the statement writes',
   },
-  PROXY_COMMAND_UNKNOWN: { number: 1047, sqlState: '08S01', message: 'Unknown command' },
+  PROXY_COMMAND_UNKNOWN: {
+    number: ErrorNumber.unknownCommand,
+    sqlState: '08S01',
+    message: 'Unknown command',
+  },
   PROXY_TLS_NOT_OFFERED: {
-    number: 1043,
+    number: ErrorNumber.handshake,
     sqlState: '08S01',
     message: 'TLS was requested, and is not offered by this port',
   },
   PROXY_PACKET_TOO_LARGE: {
-    number: 1153,
+    number: ErrorNumber.netPacketTooLarge,
     sqlState: '08S01',
     message: 'a packet before the end of the log-in is larger than allowed',
   },
-  PROXY_PACKET_MALFORMED: { number: 1043, sqlState: '08S01', message: 'Bad handshake' },
+  PROXY_PACKET_MALFORMED: {
+    number: ErrorNumber.handshake,
+    sqlState: '08S01',
+    message: 'Bad handshake',
+  },
   PROXY_TLS_REQUIRED: tlsRequired,
-  PROXY_ACCESS_DENIED: { number: 1045, sqlState: '28000', message: 'Access denied' },
+  PROXY_ACCESS_DENIED: {
+    number: ErrorNumber.accessDenied,
+    sqlState: '28000',
+    message: 'Access denied',
+  },
 };
 
 /**

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { sizeText } from '../../base/size-text.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { dataDirectoryOf, freeBytesOf } from '../../mysql-bridge/server/disk/data-directory.ts';
 import type { Tablespace } from '../../mysql-bridge/server/disk/missing-tablespaces.ts';
 import { readSpaceId } from '../../mysql-bridge/server/disk/tablespace-files.ts';
@@ -36,7 +37,6 @@ const withoutTables: readonly string[] = [
 ];
 /** The code of the note with which InnoDB reports a prepared transaction when it starts. */
 const foundPrepared = '[MY-013029]';
-const noSuchTable = 1146;
 
 export async function surveyDirectory(
   facts: DirectoryFacts,
@@ -157,7 +157,7 @@ async function checkUndoFiles(
 async function isOfPercona(server: OldServer): Promise<boolean> {
   return await server.query('SELECT 1 FROM mysql.compression_dictionary LIMIT 0').then(
     () => true,
-    (thrown: Error) => errorNumber(thrown.cause) !== noSuchTable,
+    (thrown: Error) => errorNumber(thrown.cause) !== ErrorNumber.noSuchTable,
   );
 }
 

@@ -2,6 +2,8 @@ import type { Connection, ConnectionOptions, RowDataPacket } from 'mysql2/promis
 import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quoteName } from '../../base/quote-name.ts';
+import { loginRefusals } from '../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { AdminAddress } from '../client/admin-client.ts';
 import { connectToSqlPort } from '../client/sql-tls.ts';
 import { errorNumber, type SqlAddress } from '../scratch/sql-target.ts';
@@ -30,10 +32,8 @@ export interface ServerWarning {
 }
 
 const connectTimeoutMs = scaledDeadline(30_000);
-const unknownSchema = 1049;
-const serverShutdown = 1053;
 /** The warning that a BLOB in a dump is not valid text says nothing about the stored value. */
-const invalidLiteral = 1300;
+const invalidLiteral = ErrorNumber.invalidCharacterString;
 /** The node that has answered last is tried first, so a dead one costs only one timeout. */
 const lastReached = new WeakMap<ImportTarget, SqlAddress>();
 
@@ -105,7 +105,7 @@ export async function useSchema(connection: Connection, schema: string): Promise
   try {
     await connection.query(use);
   } catch (thrown) {
-    if (errorNumber(thrown) !== unknownSchema) throw thrown;
+    if (errorNumber(thrown) !== ErrorNumber.unknownDatabase) throw thrown;
     current = neutralSchema;
     await connection.query(`USE ${neutralSchema}`);
   }
@@ -140,6 +140,10 @@ export function serverError(thrown: unknown): string {
 /** True for SQLSTATE class 08, or no answer from a server at all. A refused login is an answer. */
 export function hasLostConnection(thrown: unknown): boolean {
   if (typeof thrown !== 'object' || thrown === null || thrown instanceof ImportError) return false;
+  // A refusal that is sent instead of the greeting has no SQLSTATE.
+  if (loginRefusals.includes(errorNumber(thrown))) return false;
   const state = 'sqlState' in thrown ? String(thrown.sqlState) : '';
-  return state === '' || state.startsWith('08') || errorNumber(thrown) === serverShutdown;
+  return (
+    state === '' || state.startsWith('08') || errorNumber(thrown) === ErrorNumber.serverShutdown
+  );
 }

@@ -2,6 +2,8 @@ import type { Connection, ResultSetHeader, RowDataPacket } from 'mysql2/promise'
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
+import { lockConflicts } from '../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { errorNumber } from '../scratch/sql-target.ts';
 import {
   connectToCluster,
@@ -39,11 +41,25 @@ export interface RowsNote {
 const pauseMs = 500;
 /** Long enough for the session of an import that was just killed to end. */
 const lockSeconds = 5;
-/** A deadlock, a lock wait timeout, and a server that is read-only during a switchover. */
-export const transientErrors: ReadonlySet<number> = new Set([1205, 1213, 1290, 1836]);
+/**
+ * A conflict of locks, and a server that is read-only during a switchover. `temporaryRefusals` are
+ * left out: an import's own sessions can use up an account's limit, and waiting would not help.
+ */
+export const transientErrors: ReadonlySet<number> = new Set([
+  ...lockConflicts,
+  ErrorNumber.optionPreventsStatement,
+  ErrorNumber.readOnlyMode,
+]);
 /** "Already exists": on a retry, this means that only the first attempt's answer was lost. */
 const duplicateErrors: ReadonlySet<number> = new Set([
-  1007, 1050, 1061, 1304, 1359, 1396, 1537, 1826,
+  ErrorNumber.dbCreateExists,
+  ErrorNumber.tableExists,
+  ErrorNumber.dupKeyName,
+  ErrorNumber.routineAlreadyExists,
+  ErrorNumber.triggerAlreadyExists,
+  ErrorNumber.accountOperationFailed,
+  ErrorNumber.eventAlreadyExists,
+  ErrorNumber.fkDupName,
 ]);
 
 /**

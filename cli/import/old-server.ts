@@ -8,6 +8,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { SilentHosts } from '../../base/silent-hosts.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import {
   driverTlsOptions,
   isAtLeast,
@@ -42,7 +43,6 @@ export interface OldServerSizes {
 const connectTimeoutMs = scaledDeadline(20_000);
 /** No other server can take the source's place, and its snapshot ends with the connection. */
 const silentSources = new SilentHosts(scaledDeadline(120_000));
-const unknownAccount = 1396;
 const systemSchemas = "'mysql', 'sys', 'information_schema', 'performance_schema', 'ndbinfo'";
 
 /** `user@host`, `user@host:port`, `user@[::1]:port` or `user@/path/of/socket`; null: a file. */
@@ -238,7 +238,7 @@ export function nameOf({ user, host, port }: OldServerAddress): string {
 
 /** A server ignores a row of `mysql.user` that lacks a plugin or a valid hash. */
 function unlessIgnored(thrown: ImportError): null {
-  if (errorNumber(thrown.cause) !== unknownAccount) throw thrown;
+  if (errorNumber(thrown.cause) !== ErrorNumber.accountOperationFailed) throw thrown;
   return null;
 }
 

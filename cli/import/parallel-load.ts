@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { errorNumber } from '../scratch/sql-target.ts';
 import { serverError } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
@@ -17,11 +18,28 @@ const pieceBytesMax = 4 * 1024 * 1024;
  * A dump turns strict mode off, so the server only warns when it drops or changes a value: NULL in
  * a NOT NULL column, a duplicate key, a number out of range, text that is invalid or too long.
  */
-const lossWarnings: ReadonlySet<number> = new Set([1048, 1062, 1264, 1265, 1366, 1406]);
+const lossWarnings: ReadonlySet<number> = new Set([
+  ErrorNumber.badNull,
+  ErrorNumber.dupEntry,
+  ErrorNumber.warnDataOutOfRange,
+  ErrorNumber.warnDataTruncated,
+  ErrorNumber.truncatedWrongValueForField,
+  ErrorNumber.dataTooLong,
+]);
 /** "Data truncated" is also the warning for the empty value that an ENUM can legally have. */
-const truncated = 1265;
-/** A view that uses a function or another view needs their definers, with their privileges. */
-const definerErrors: ReadonlySet<number> = new Set([1045, 1142, 1143, 1356, 1370, 1449]);
+const truncated = ErrorNumber.warnDataTruncated;
+/**
+ * A view that uses a function or another view needs their definers, with their privileges. Unlike
+ * `missingPrivilegeErrors`, this leaves out what only the importing account can lack.
+ */
+const definerErrors: ReadonlySet<number> = new Set([
+  ErrorNumber.accessDenied,
+  ErrorNumber.tableAccessDenied,
+  ErrorNumber.columnAccessDenied,
+  ErrorNumber.viewInvalid,
+  ErrorNumber.routineAccessDenied,
+  ErrorNumber.noSuchUser,
+]);
 
 export interface ParallelLoadOptions {
   readonly batches: AsyncIterable<PartBatch>;

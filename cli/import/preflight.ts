@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { messageOf } from '../../base/errors.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { errorNumber } from '../scratch/sql-target.ts';
 import { serverError, wireText } from './cluster-connection.ts';
 import type { ClusterSession } from './cluster-session.ts';
@@ -19,26 +20,41 @@ export interface PreflightOptions {
   readonly onProgress: ProgressListener;
 }
 
-const syntaxError = 1064;
 /**
  * The errors of PREPARE that do not depend on which tables exist: syntax; an unknown character set,
  * collation, variable or time zone; a wrong value of a setting; a missing privilege.
  */
 const parseErrors: ReadonlySet<number> = new Set([
-  1059,
-  1115,
-  1193,
-  1227,
-  1231,
-  1253,
-  1273,
-  1298,
-  syntaxError,
+  ErrorNumber.identifierTooLong,
+  ErrorNumber.unknownCharacterSet,
+  ErrorNumber.unknownSystemVariable,
+  ErrorNumber.specificAccessDenied,
+  ErrorNumber.wrongValueForVar,
+  ErrorNumber.collationCharsetMismatch,
+  ErrorNumber.unknownCollation,
+  ErrorNumber.unknownTimeZone,
+  ErrorNumber.parseError,
 ]);
 /** The errors that a table gets only because it is temporary, or because of the trial's schema. */
-const trialErrors: ReadonlySet<number> = new Set([1031, 1044, 1049, 1142, 1478, 3500, 3619, 3812]);
+const trialErrors: ReadonlySet<number> = new Set([
+  ErrorNumber.unsupportedByEngine,
+  ErrorNumber.dbAccessDenied,
+  ErrorNumber.unknownDatabase,
+  ErrorNumber.tableAccessDenied,
+  ErrorNumber.createOptionUnsupportedByEngine,
+  ErrorNumber.unsupportCompressedTemporaryTable,
+  ErrorNumber.illegalPrivilegeLevel,
+  ErrorNumber.nonBooleanExprForCheckConstraint,
+]);
 /** The errors that depend on the character set, which a table may take from its schema. */
-const lengthErrors: ReadonlySet<number> = new Set([1067, 1071, 1074, 1118, 1253, 1291]);
+const lengthErrors: ReadonlySet<number> = new Set([
+  ErrorNumber.invalidDefault,
+  ErrorNumber.tooLongKey,
+  ErrorNumber.tooBigFieldLength,
+  ErrorNumber.tooBigRowSize,
+  ErrorNumber.collationCharsetMismatch,
+  ErrorNumber.duplicatedValueInType,
+]);
 /** After this many problems the server is not asked any more. */
 const problemsMax = 100;
 const settingsRememberedMax = 1000;
@@ -153,13 +169,16 @@ export class Preflight {
 /** A wrong number of values, or an unknown column. `t.a` is unknown in any table but `t`. */
 function isColumnError(thrown: unknown): boolean {
   const number = errorNumber(thrown);
-  return number === 1136 || (number === 1054 && !messageOf(thrown).includes('.'));
+  return (
+    number === ErrorNumber.wrongValueCountOnRow ||
+    (number === ErrorNumber.unknownColumn && !messageOf(thrown).includes('.'))
+  );
 }
 
 /** In `… END; CALL p()$$` the server runs two statements, but PREPARE accepts only one. */
 function isSecondStatement({ sql }: ImportStep, thrown: unknown): boolean {
   const [, near] = /near '((?:create|drop|call|grant)\b.{0,40})/is.exec(messageOf(thrown)) ?? [];
-  if (errorNumber(thrown) !== syntaxError || near === undefined) return false;
+  if (errorNumber(thrown) !== ErrorNumber.parseError || near === undefined) return false;
   const text = wireText(sql);
   const at = text.lastIndexOf(near.replace(/' at line.*|'[ a-z]*$/s, ''));
   return at > 0 && text.slice(0, at).trimEnd().endsWith(';');

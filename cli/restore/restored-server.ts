@@ -11,13 +11,13 @@ import {
 } from '../../mysql-bridge/formats/binlog/event-header.ts';
 import { formatGtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
 import { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { ReadableLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
 import { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
 import type { Replay } from '../../mysql-bridge/replication/replay/replay.ts';
 import {
   type ApplierFailure,
   classifyApplierError,
-  sortBufferTooSmall,
   statementRefused,
 } from '../../mysql-bridge/replication/role/core/applier-errors.ts';
 import { SourceServer } from '../../mysql-bridge/replication/source/source-server.ts';
@@ -223,7 +223,7 @@ async function untilApplied(
   while (!(await progress.ask(() => admin.waitForExecuted(wanted.toString(), pollIntervalMs)))) {
     const failure = await progress.ask(() => admin.applierFailure());
     if (failure?.number === statementRefused) await admin.applyAgain();
-    else if (failure?.number === sortBufferTooSmall && failure.gtid !== resortedGtid) {
+    else if (failure?.number === ErrorNumber.outOfSortMemory && failure.gtid !== resortedGtid) {
       resortedGtid = failure.gtid;
       await admin.applyAgain();
     } else if (failure !== null) {

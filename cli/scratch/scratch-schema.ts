@@ -4,7 +4,11 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
 import { quoteName } from '../../base/quote-name.ts';
-import { refusalsOfAccount } from '../../mysql-bridge/formats/protocol/constants.ts';
+import {
+  accountRefusals,
+  missingTableErrors,
+} from '../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { Terminal } from '../text/terminal.ts';
 import {
   connectTo,
@@ -74,8 +78,8 @@ export async function schemaExists(
     await runStatements(target, [`USE ${quoteName(name)}`, ...reads], retry);
     return true;
   } catch (thrown) {
-    const code = thrown instanceof Error ? codeOf(thrown.cause) : undefined;
-    if (code === 'ER_BAD_DB_ERROR' || code === 'ER_NO_SUCH_TABLE') return false;
+    if (thrown instanceof Error && missingTableErrors.includes(errorNumber(thrown.cause)))
+      return false;
     throw thrown;
   }
 }
@@ -151,9 +155,10 @@ async function attempt(
 function adviceFor(thrown: unknown): string | null {
   const state = sqlStateOf(thrown);
   if (state?.startsWith('42')) return 'the account needs all privileges on this schema';
-  if (state === '28000' || refusalsOfAccount.has(errorNumber(thrown)))
+  if (state === '28000' || accountRefusals.includes(errorNumber(thrown)))
     return 'check --user and --password-file';
-  if (codeOf(thrown) === 'ER_OPTION_PREVENTS_STATEMENT') return '--cluster needs a read-write port';
+  if (errorNumber(thrown) === ErrorNumber.optionPreventsStatement)
+    return '--cluster needs a read-write port';
   const isUnverified =
     codeOf(thrown) === 'HANDSHAKE_SSL_ERROR' && messageOf(thrown).includes('certificate');
   return isUnverified ? "check that --ca-file is this cluster's ca.pem" : null;

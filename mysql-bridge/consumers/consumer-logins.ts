@@ -3,7 +3,7 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { messageOf } from '../../base/errors.ts';
 import { endOnAssertion } from '../../base/fatal.ts';
 import type { Logger } from '../../base/logger.ts';
-import { ErrorNumber } from '../formats/protocol/constants.ts';
+import { expiredPasswordErrors, lockedAccountErrors } from '../formats/protocol/error-classes.ts';
 import { MySqlConnectionError } from '../server/client/errors.ts';
 import { MySqlConnection, type MySqlEndpoint } from '../server/client/mysql-connection.ts';
 import {
@@ -33,7 +33,6 @@ const waitMs = scaledDeadline(4000);
 const retryMs = 500;
 /** The server's RSA key cannot encrypt a longer password, and no name is as long. */
 const textBytesMax = 213;
-const expiredPasswordErrors: readonly (number | null)[] = [1820, 1862];
 
 /** HEX and LIMIT keep the answer independent of the session's settings. */
 const identitySql = `SELECT 0, HEX(CURRENT_USER())
@@ -111,8 +110,9 @@ function isSendable(text: string): boolean {
 function refusalOf(thrown: unknown): ConsumerRefusal {
   endOnAssertion(thrown);
   if (thrown instanceof MySqlConnectionError) {
-    const { code, serverErrorNumber: number } = thrown;
-    if (number === ErrorNumber.accountLocked || number === ErrorNumber.accountBlockedByPasswordLock)
+    const { code } = thrown;
+    const number = thrown.serverErrorNumber ?? 0;
+    if (lockedAccountErrors.includes(number))
       return { kind: 'closed-account', reason: 'the account is locked' };
     if (expiredPasswordErrors.includes(number))
       return { kind: 'closed-account', reason: 'the password of the account has expired' };

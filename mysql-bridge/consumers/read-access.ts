@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../base/deadline.ts';
+import { ErrorNumber } from '../formats/protocol/error-numbers.ts';
 import type { SqlConnection } from '../server/connection/sql-connection.ts';
 import type { SqlRow } from '../server/connection/sql-session.ts';
 import { textOf } from '../server/control/server-facts.ts';
@@ -12,8 +13,6 @@ import { parseWayBack, wayBackSql, wayBackUser } from './way-back.ts';
 // Asks the node's own server about accounts. These functions reject if it does not answer.
 
 const timeoutMs = scaledDeadline(2000);
-const noSuchGrant = 1141;
-const roleNotGranted = 3530;
 
 const accountSql = `SELECT account_locked AS locked, @@lower_case_table_names AS lower_case,
     HEX(IFNULL(authentication_string, '')) AS password,
@@ -49,8 +48,8 @@ export async function readAccess(
     };
   } catch (thrown) {
     const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
-    if (number === noSuchGrant) return { kind: 'dropped' };
-    if (number === roleNotGranted) return { kind: 'role-lost' };
+    if (number === ErrorNumber.nonexistingGrant) return { kind: 'dropped' };
+    if (number === ErrorNumber.roleNotGranted) return { kind: 'role-lost' };
     throw thrown;
   }
 }

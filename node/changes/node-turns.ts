@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf, OperationalError } from '../../base/errors.ts';
 import { addressText } from '../../base/host.ts';
-import { ErrorNumber } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { MySqlConnectionError } from '../../mysql-bridge/server/client/errors.ts';
 import type { MySqlEndpoint } from '../../mysql-bridge/server/client/mysql-connection.ts';
 import type { InternalAccount } from '../../mysql-bridge/server/mysql-server.ts';

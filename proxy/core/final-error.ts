@@ -1,13 +1,10 @@
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { ErrorNumber } from '../../mysql-bridge/formats/protocol/error-numbers.ts';
 
 // Recognises the final ERR packet of a session. An unsolicited ERR, which a server sends before it
 // closes a connection, has the sequence number 0.
 
 const sequenceAt = 3;
-/** `ER_SERVER_SHUTDOWN` of `mysqld_error.h`. */
-const shutdown = 1053;
-/** `ER_BINLOG_LOGGING_IMPOSSIBLE`. */
-const loggingImpossible = 1598;
 /** Matches `#`, an SQLSTATE, and the prefix of the proxy's error codes. */
 const sessionEndPrefix = /^#(?:08S01|08007)PROXY_/;
 const textAt = 3;
@@ -15,7 +12,7 @@ const textAt = 3;
 /** Whether the ERR reports a shutdown or a new primary. An idle client can simply be closed. */
 export function isShutdown(packet: Uint8Array): boolean {
   if (packet[wireHeaderBytes] !== ResponseHeader.err) return false;
-  return numberOf(packet.subarray(wireHeaderBytes)) === shutdown;
+  return numberOf(packet.subarray(wireHeaderBytes)) === ErrorNumber.serverShutdown;
 }
 
 /**
@@ -31,7 +28,7 @@ export function isSessionEndError(err: Uint8Array): boolean {
  * the session that has filled a file opens the next one after its commit.
  */
 export function isAbortError(err: Uint8Array): boolean {
-  return numberOf(err) === loggingImpossible;
+  return numberOf(err) === ErrorNumber.binlogLoggingImpossible;
 }
 
 function numberOf(err: Uint8Array): number {

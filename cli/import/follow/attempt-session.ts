@@ -1,5 +1,6 @@
 import { type Connection, format, type ResultSetHeader } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { ownSessionSettings } from '../../../mysql-bridge/server/connection/session-settings.ts';
 import type { SqlRow } from '../../../mysql-bridge/server/connection/sql-session.ts';
 import { MySqlServerError } from '../../../mysql-bridge/server/errors.ts';
@@ -12,8 +13,6 @@ import {
 } from '../cluster-connection.ts';
 import { transientErrors } from '../cluster-session.ts';
 import { ConnectionLost } from './interruptions.ts';
-
-const queryKilled = 1317;
 
 /**
  * One connection to the cluster, which the first statement opens. Unlike a `ClusterSession`, it
@@ -61,7 +60,11 @@ export class AttemptSession implements Disposable {
       return result;
     } catch (thrown) {
       const number = errorNumber(thrown);
-      if (hasLostConnection(thrown) || transientErrors.has(number) || number === queryKilled)
+      if (
+        hasLostConnection(thrown) ||
+        transientErrors.has(number) ||
+        number === ErrorNumber.queryInterrupted
+      )
         throw new ConnectionLost('cluster', messageOf(thrown));
       throw new MySqlServerError('MYSQL_STATEMENT_FAILED', serverError(thrown), {
         serverErrorNumber: number,

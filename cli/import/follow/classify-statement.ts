@@ -1,5 +1,6 @@
 import { usedSchemas } from '../../../mysql-bridge/formats/binlog/query-status.ts';
 import { characterSetOf } from '../../../mysql-bridge/formats/charsets/character-sets.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { type DdlStatement, readDdl } from '../../../mysql-bridge/formats/sql/ddl-objects.ts';
 import type { DdlToken } from '../../../mysql-bridge/formats/sql/statement-tokens.ts';
 import type { TableName } from '../../../mysql-bridge/formats/sql/table-sql.ts';
@@ -51,7 +52,6 @@ const skipRules: readonly (readonly [SkipRule, RegExp])[] = [
   ['server objects', /^create (?:aggregate )?function .* soname /],
 ];
 const headWordsMax = 10;
-const unknownTable = 1051;
 
 /** Takes a QUERY event that neither begins nor ends a transaction. Throws `FollowStop`. */
 export function classifyStatement(event: Buffer, scope: ImportScope): FollowedDdl | SkipRule {
@@ -71,7 +71,7 @@ export function classifyStatement(event: Buffer, scope: ImportScope): FollowedDd
   }
   const followed = withinScope(logged, { ddl, tokens, target: targetOf(sql) }, scope);
   if (followed === null) return 'not imported';
-  if (errorCode === 0 || errorCode === unknownTable) return followed;
+  if (errorCode === 0 || errorCode === ErrorNumber.unknownTable) return followed;
   const reason = `a change of ${followed.what} failed half-way at the source, with error ${errorCode}`;
   throw new FollowStop(reason, 'Finish or undo that change at the source', 'copy');
 }

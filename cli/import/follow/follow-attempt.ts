@@ -113,7 +113,7 @@ export class FollowAttempt {
       const client = await openDump(server, facts.uuid, clock);
       if (connections.disposed) await client.close();
       connections.defer(() => void client.close());
-      const source = new SourceEvents(client, progress.position.from, clock);
+      const source = new SourceEvents(client, server.name, progress.position.from, clock);
       const parts = {
         writer,
         reader,

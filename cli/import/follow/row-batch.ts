@@ -1,3 +1,4 @@
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { RowRefusal } from '../../../mysql-bridge/replication/replay/careful-form.ts';
 import type { FeedOutput } from '../../../mysql-bridge/replication/source/event-feed.ts';
 import { MySqlServerError } from '../../../mysql-bridge/server/errors.ts';
@@ -19,7 +20,6 @@ export interface RowBatchOptions {
 /** Each command waits for the quorum. With 256 KiB, the leader needs 70% more CPU time. */
 const commandBytes = 2 * 1024 * 1024;
 const namedTablesMax = 5;
-const unknownError = 1105;
 
 /** The cluster has refused a row of one of these transactions. */
 export class RowsRefused extends Error implements RowRefusal {
@@ -29,7 +29,7 @@ export class RowsRefused extends Error implements RowRefusal {
 
   constructor(cause: MySqlServerError, position: number, { transactions, tables }: RowBatch) {
     const hint =
-      cause.serverErrorNumber === unknownError
+      cause.serverErrorNumber === ErrorNumber.unknownError
         ? ', as it does for a column of another type or character set'
         : '';
     const names = [...tables].slice(0, namedTablesMax).join(' or ');

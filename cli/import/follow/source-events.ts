@@ -16,6 +16,11 @@ import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
 import { PositionTracker } from '../../../mysql-bridge/formats/binlog/position-tracker.ts';
 import { readTransactionPayloadEvent } from '../../../mysql-bridge/formats/binlog/statement-events.ts';
+import {
+  loginRefusals,
+  missingPrivilegeErrors,
+} from '../../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { bodyOf, typeOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import type { DumpClient } from '../../../mysql-bridge/server/client/dump-client.ts';
 import { MySqlConnectionError } from '../../../mysql-bridge/server/client/errors.ts';
@@ -35,7 +40,11 @@ const silenceMs = scaledDeadline(30_000);
 const sizeAt = 9;
 const zstd = 0;
 /** The server cannot read its binlog, or the account may not replicate. */
-const lastingErrors: readonly (number | null)[] = [1045, 1227, 1236, 1524];
+const lastingErrors: readonly (number | null)[] = [
+  ...loginRefusals,
+  ...missingPrivilegeErrors,
+  ErrorNumber.sourceFatalErrorReadingBinlog,
+];
 const positionTypes: readonly number[] = [
   EventType.rotate,
   EventType.heartbeat,
@@ -45,11 +54,14 @@ const positionTypes: readonly number[] = [
 /** The events of a source in the form that a cluster's own have: uncompressed, with checksums. */
 export class SourceEvents {
   readonly #dump: BinlogEvents;
+  readonly #account: string;
   readonly #tracker = new PositionTracker();
   /** Each file says this in its first event. The dump asks for checksums until then. */
   #hasChecksums = true;
 
-  constructor(client: DumpClient, from: BinlogPosition | GtidSet, clock: Clock) {
+  /** `account` is named in an error. */
+  constructor(client: DumpClient, account: string, from: BinlogPosition | GtidSet, clock: Clock) {
+    this.#account = account;
     this.#dump = new BinlogEvents(client, from, clock, {
       eventBytesMax,
       silenceMsMax: { first: silenceMs, later: silenceMs },
@@ -65,7 +77,8 @@ export class SourceEvents {
   /** Never ends: an idle source sends heartbeats. */
   async *read(): AsyncGenerator<SourceEvent, never> {
     for (;;) {
-      for (const event of await this.#dump.next().catch(explainEnd)) {
+      const events = await this.#dump.next().catch((thrown) => explainEnd(thrown, this.#account));
+      for (const event of events) {
         const header = decodeEventHeader(event);
         checkSize(header.eventSize);
         this.#advance(header, event);
@@ -138,11 +151,11 @@ function checkSize(size: number): void {
   throw new FollowStop(reason, 'Avoid such changes until the cutover', 'copy');
 }
 
-function explainEnd(thrown: unknown): never {
+function explainEnd(thrown: unknown, account: string): never {
   if (!(thrown instanceof MySqlConnectionError))
     throw new ConnectionLost('source', 'it has stopped sending its binlog');
   if (!lastingErrors.includes(thrown.serverErrorNumber))
     throw new ConnectionLost('source', thrown.message);
-  const remedy = 'Check that the account has REPLICATION SLAVE, and that the binlog is intact';
+  const remedy = `Check that ${account} has REPLICATION SLAVE, and that the binlog is intact`;
   throw new FollowStop(messageOf(thrown), remedy, 'resume');
 }

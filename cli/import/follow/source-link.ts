@@ -3,13 +3,17 @@ import { after, type Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { unlessAborted } from '../../../base/unless-aborted.ts';
+import {
+  loginRefusals,
+  missingPrivilegeErrors,
+} from '../../../mysql-bridge/formats/protocol/error-classes.ts';
 import { DumpClient } from '../../../mysql-bridge/server/client/dump-client.ts';
 import { MySqlConnectionError } from '../../../mysql-bridge/server/client/errors.ts';
 import type { MySqlEndpoint } from '../../../mysql-bridge/server/client/mysql-connection.ts';
 import { nodeTlsOptions } from '../../../mysql-bridge/server/client/ssl-mode.ts';
 import { errorNumber } from '../../scratch/sql-target.ts';
 import { ImportError } from '../errors.ts';
-import { OldServer, type OldServerAddress } from '../old-server.ts';
+import { nameOf, OldServer, type OldServerAddress } from '../old-server.ts';
 import { ConnectionLost } from './interruptions.ts';
 
 // Opens connections to the source.
@@ -19,7 +23,8 @@ const answerTimeoutMs = scaledDeadline(20_000);
 const heartbeatPeriodMs = 100;
 /** The dump is not read while the cluster runs a long statement, and the source must wait. */
 const writeTimeoutSeconds = 3600;
-const accessErrors: readonly number[] = [1045, 1227, 1524];
+/** These last until an administrator acts, so following ends. */
+const accessErrors: readonly number[] = [...loginRefusals, ...missingPrivilegeErrors];
 
 /**
  * Asks the server that is at this address now, on a connection of its own. Rejects with
@@ -36,14 +41,22 @@ export async function askSource<Answer>(
     using server = await OldServer.open(address);
     return await unlessAborted(timeout.signal, ask(server));
   } catch (thrown) {
-    const cause = thrown instanceof ImportError ? thrown.cause : undefined;
-    if (cause !== undefined && !accessErrors.includes(errorNumber(cause)))
-      throw new ConnectionLost('source', messageOf(cause));
-    const isLost = thrown instanceof MySqlConnectionError && thrown.retryable;
-    throw isLost ? new ConnectionLost('source', thrown.message) : thrown;
+    throw explained(thrown, address);
   } finally {
     stopTimer();
   }
+}
+
+function explained(thrown: unknown, address: OldServerAddress): unknown {
+  const isOfDump = thrown instanceof MySqlConnectionError;
+  const cause = isOfDump ? thrown : thrown instanceof ImportError ? thrown.cause : undefined;
+  if (cause === undefined) return thrown;
+  const number = isOfDump ? (thrown.serverErrorNumber ?? 0) : errorNumber(cause);
+  if (accessErrors.includes(number)) {
+    const message = `the source refuses ${nameOf(address)}: ${messageOf(cause).replace(/\.$/, '')}. Restore the access of this account, then run the same command again`;
+    return new ImportError('IMPORT_SOURCE_FAILED', message, cause);
+  }
+  return isOfDump && !thrown.retryable ? thrown : new ConnectionLost('source', messageOf(cause));
 }
 
 /** Logs in for a binlog dump, at the server with this UUID. */

@@ -125,6 +125,7 @@ async function readWriter(
     await using dump = await openDump(server, uuid, clock);
     const events = new SourceEvents(
       dump,
+      server.name,
       { file, offset: BigInt(firstBinlogOffset) },
       clock,
     ).read();

@@ -1,5 +1,7 @@
 import { escape as quote } from 'mysql2/promise';
 import { quoteName } from '../../../base/quote-name.ts';
+import { missingObjectErrors } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { type TableName, tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import type { SqlRow } from '../../../mysql-bridge/server/connection/sql-session.ts';
 import { wireText } from '../cluster-connection.ts';
@@ -18,10 +20,10 @@ import { type NamedTextRow, refusalNumber, type SnapshotSession } from './snapsh
 
 // Reads the definitions of schemas, with queries that MySQL 5.7 to 9 and MariaDB all understand.
 
-/** The errors for a schema, table, routine, view, trigger or event that has just been dropped. */
-export const droppedErrors: readonly number[] = [1049, 1146, 1305, 1347, 1360, 1539];
+/** The object has just been dropped, or a table has taken the name of a view. */
+export const droppedErrors: readonly number[] = [...missingObjectErrors, ErrorNumber.wrongObject];
 /** MySQL 5.7 can store a view with a name that it then refuses to read. */
-const invalidText = 1300;
+const invalidText = ErrorNumber.invalidCharacterString;
 
 /** Each query lists one kind of objects. Further columns are properties. */
 const listings = [

@@ -1,4 +1,9 @@
 import { after, type Clock } from '../../../base/clock.ts';
+import {
+  lockConflicts,
+  missingPrivilegeErrors,
+} from '../../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { type TableName, tableSql } from '../../../mysql-bridge/formats/sql/table-sql.ts';
 import type { SourcePosition } from '../core/source-position.ts';
 import { ImportError } from '../errors.ts';
@@ -25,9 +30,14 @@ const gapPollMs = 2;
 /** How long a lock is waited for. Writers can queue behind it for that long. */
 const lockWaitMs = 1000;
 const roundsMax = 10;
-const deniedErrors: readonly number[] = [1044, 1045, 1142, 1227];
+const deniedErrors: readonly number[] = [...missingPrivilegeErrors, ErrorNumber.accessDenied];
 /** A lock wait timeout, a deadlock, a read-only server, and KILL QUERY. */
-const busyErrors: readonly number[] = [1205, 1213, 1290, 1317, ...droppedErrors];
+const busyErrors: readonly number[] = [
+  ...lockConflicts,
+  ErrorNumber.optionPreventsStatement,
+  ErrorNumber.queryInterrupted,
+  ...droppedErrors,
+];
 
 /** Begins a consistent snapshot, and returns its position. */
 export async function beginAtPosition(request: PositionRequest): Promise<Required<SourcePosition>> {

@@ -1,6 +1,7 @@
 import type { Connection as StreamingConnection } from 'mysql2';
 import type { Connection, RowDataPacket } from 'mysql2/promise';
 import { messageOf } from '../../../base/errors.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { errorNumber } from '../../scratch/sql-target.ts';
 import {
   connectToCluster,
@@ -27,7 +28,6 @@ const newerSettings = [
   'max_statement_time = 0',
   'show_gipk_in_create_table_and_information_schema = ON',
 ];
-const unknownVariable = 1193;
 
 /** A session that reads bytes as the server stores them. It never reconnects. */
 export class SnapshotSession implements Disposable {
@@ -123,7 +123,8 @@ export class SnapshotSession implements Disposable {
     // Without a current schema, MySQL 5.7 cannot print a view that has a derived table.
     if (this.isMySql5) await this.ask('USE information_schema');
     await this.ask('SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ');
-    for (const setting of newerSettings) await this.askUnless([unknownVariable], `SET ${setting}`);
+    for (const setting of newerSettings)
+      await this.askUnless([ErrorNumber.unknownSystemVariable], `SET ${setting}`);
     onFailure.move();
     return this;
   }

@@ -1,3 +1,4 @@
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import {
   type Key,
   nextKeySql,
@@ -18,7 +19,7 @@ import type { SnapshotSession } from './snapshot-session.ts';
 const rangeRows = 50_000;
 /** Comparisons with dates and years have special cases, which could make a range miss a row. */
 const rangeTypes = /int$|^(?:decimal|(?:var)?(?:char|binary))$/;
-const rebuiltSinceSnapshot = 1412;
+const rebuiltSinceSnapshot = ErrorNumber.tableDefChanged;
 
 /** A snapshot cannot read a table that was altered, truncated or dropped after it began. */
 export class TableChangedError extends ImportError {

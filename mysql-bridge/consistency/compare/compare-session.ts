@@ -2,6 +2,8 @@ import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { GtidSet } from '../../formats/binlog/gtid-set.ts';
+import { lockConflicts } from '../../formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import {
   isComputedIndex,
   planLookup,
@@ -63,16 +65,19 @@ const settings: readonly string[] = [
 ];
 /** MySQL 8.0.30 and later can hide generated invisible primary keys. */
 const showGeneratedKeys = 'SET SESSION show_gipk_in_create_table_and_information_schema = ON';
-const unknownVariable = 1193;
 
-const tooLong = 3024;
-const interrupted = 1317;
 /**
- * Errors that are worth a retry: definition changed, unknown column, no such table, no such index,
- * lock timeout, deadlock, no such savepoint (a lost connection), no such partition.
+ * Errors that are worth a retry. MySQL reports a savepoint that went with a lost connection as a
+ * missing routine.
  */
 const transientErrors: ReadonlySet<number> = new Set([
-  1412, 1054, 1146, 1176, 1205, 1213, 1305, 1735,
+  ErrorNumber.tableDefChanged,
+  ErrorNumber.unknownColumn,
+  ErrorNumber.noSuchTable,
+  ErrorNumber.keyDoesNotExist,
+  ...lockConflicts,
+  ErrorNumber.routineDoesNotExist,
+  ErrorNumber.unknownPartition,
 ]);
 
 /**
@@ -108,7 +113,8 @@ export class CompareSession {
       for (const sql of settings) await this.#ask(connection, sql);
       await connection.query(showGeneratedKeys, { timeoutMs }).catch((thrown: unknown) => {
         const lacksVariable =
-          thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownVariable;
+          thrown instanceof MySqlServerError &&
+          thrown.serverErrorNumber === ErrorNumber.unknownSystemVariable;
         if (!lacksVariable) throw compareFaultOf(thrown);
       });
     }
@@ -218,7 +224,7 @@ export class CompareSession {
       }
       const [row] = await ask(hashSql(plan, range)).catch((thrown: unknown) => {
         const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
-        if (number !== tooLong || plan.index !== null) throw thrown;
+        if (number !== ErrorNumber.queryTimeout || plan.index !== null) throw thrown;
         const message = `it has no key to divide it by, and reading it whole takes over ${unpolledMsMax / 1000} s`;
         throw new CompareError('never', message, { cause: thrown });
       });
@@ -344,11 +350,12 @@ export function compareFaultOf(thrown: unknown): unknown {
   }
   if (!(thrown instanceof MySqlServerError)) return thrown;
   const number = thrown.serverErrorNumber;
-  if (number === interrupted) {
+  if (number === ErrorNumber.queryInterrupted) {
     const message = 'somebody waits for a table, and is let in front';
     return new CompareError('moment', message, { cause: thrown });
   }
-  const isTransient = number === null || number === tooLong || transientErrors.has(number);
+  const isTransient =
+    number === null || number === ErrorNumber.queryTimeout || transientErrors.has(number);
   const message = messageWithoutValues(messageOf(thrown));
   return new CompareError(isTransient ? 'moment' : 'never', message, { cause: thrown });
 }

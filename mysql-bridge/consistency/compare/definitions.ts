@@ -1,6 +1,8 @@
 import { hash } from 'node:crypto';
 import { messageOf } from '../../../base/errors.ts';
 import { quoteName } from '../../../base/quote-name.ts';
+import { missingObjectErrors } from '../../formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
 import type { SqlRow } from '../../server/connection/sql-session.ts';
 import { textOf } from '../../server/control/server-facts.ts';
@@ -74,10 +76,13 @@ async function readAccounts(ask: SqlAsk, mysqlVersion: string): Promise<readonly
   return digests;
 }
 
-/**
- * The errors for a schema, table, routine, trigger, event or account that was dropped meanwhile.
- */
-const goneErrors: ReadonlySet<number> = new Set([1049, 1146, 1305, 1360, 1539, 1141, 1396, 3162]);
+/** The errors for an object or an account that was dropped meanwhile. */
+const goneErrors: ReadonlySet<number> = new Set([
+  ...missingObjectErrors,
+  ErrorNumber.nonexistingGrant,
+  ErrorNumber.accountOperationFailed,
+  ErrorNumber.userDoesNotExist,
+]);
 
 /**
  * Null when the object is gone. The error of a view, such as one whose table is gone, counts as its

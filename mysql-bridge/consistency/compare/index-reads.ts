@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { quoteName } from '../../../base/quote-name.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import {
   hasExpression,
   isComputedIndex,
@@ -36,8 +37,15 @@ const collations: readonly string[] = [
   'utf8_general_ci',
   'latin1_swedish_ci',
 ];
-/** BAD_FIELD_ERROR, PARSE_ERROR, and the errors for collations that do not fit. */
-const expressionErrors: ReadonlySet<number | null> = new Set([1054, 1064, 1253, 1267, 1270, 1271]);
+/** The server cannot parse the expression, or its collations do not fit. */
+const expressionErrors: ReadonlySet<number | null> = new Set([
+  ErrorNumber.unknownColumn,
+  ErrorNumber.parseError,
+  ErrorNumber.collationCharsetMismatch,
+  ErrorNumber.cantAggregate2Collations,
+  ErrorNumber.cantAggregate3Collations,
+  ErrorNumber.cantAggregateNCollations,
+]);
 const escapes: Readonly<Record<string, string>> = { 0: '\0', n: '\n', r: '\r', Z: '\x1a' };
 
 /** Leaves out full-text, spatial and multi-valued indexes, whose entries no query can list. */

@@ -4,6 +4,7 @@ import { escapeId } from 'mysql2';
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf } from '../../../base/errors.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { isTableSql, type TableName, tableSql } from '../../formats/sql/table-sql.ts';
 import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import type { SqlRow } from '../../server/connection/sql-session.ts';
@@ -18,8 +19,13 @@ import type { TableReader } from '../repair/server-examiner.ts';
 type Ask = (sql: string) => Promise<readonly SqlRow[]>;
 
 const timeoutMs = scaledDeadline(10_000);
-/** NOT_KEYFILE, CRASHED_ON_USAGE, INDEX_CORRUPT, TABLESPACE_MISSING and TABLE_CORRUPT */
-const damageErrors: ReadonlySet<number> = new Set([1034, 1194, 1712, 1812, 1877]);
+const damageErrors: ReadonlySet<number> = new Set([
+  ErrorNumber.notKeyFile,
+  ErrorNumber.crashedOnUsage,
+  ErrorNumber.indexCorrupt,
+  ErrorNumber.tablespaceMissing,
+  ErrorNumber.tableCorrupt,
+]);
 const sessionSql = `SET SESSION autocommit = ON, transaction_isolation = 'READ-COMMITTED',
   max_error_count = 64, max_execution_time = 0,
   sql_big_selects = ON, sql_select_limit = 18446744073709551615`;

@@ -1,7 +1,7 @@
 /**
  * Numbers of the client/server protocol. Sources: MySQL manual "Client/Server Protocol", and
- * `include/mysql_com.h`, `include/my_command.h`, `include/mysqld_error.h` of the server, whose
- * names these keep in camel case.
+ * `include/mysql_com.h` and `include/my_command.h` of the server, whose names these keep in camel
+ * case.
  */
 
 /** Capability flags, sent by both sides in the handshake; what both have is in force. */
@@ -143,63 +143,6 @@ export const ColumnType = {
   string: 254,
   geometry: 255,
 } as const;
-
-/**
- * Error numbers that this project writes or acts on; each with its SQLSTATE in `mysqld_error.h`.
- */
-export const ErrorNumber = {
-  conCount: 1040,
-  outOfResources: 1041,
-  handshake: 1043,
-  dbAccessDenied: 1044,
-  accessDenied: 1045,
-  noDatabase: 1046,
-  unknownCommand: 1047,
-  serverShutdown: 1053,
-  identifierTooLong: 1059,
-  killDenied: 1095,
-  hostNotPrivileged: 1130,
-  cannotCreateThread: 1135,
-  tableAccessDenied: 1142,
-  columnAccessDenied: 1143,
-  netPacketTooLarge: 1153,
-  netPacketsOutOfOrder: 1156,
-  netReadError: 1158,
-  netReadInterrupted: 1159,
-  tooManyUserConnections: 1203,
-  specificAccessDenied: 1227,
-  sourceFatalErrorReadingBinlog: 1236,
-  notSupportedYet: 1235,
-  optionPreventsStatement: 1290,
-  invalidCharacterString: 1300,
-  queryInterrupted: 1317,
-  viewNoExplain: 1345,
-  viewInvalid: 1356,
-  routineAccessDenied: 1370,
-  stringTooLong: 1470,
-  /** MySQL 8.4 also gives it, at random, for a login to an account that does not exist. */
-  pluginNotLoaded: 1524,
-  wrongValue: 1525,
-  accessDeniedNoPassword: 1698,
-  malformedPacket: 1835,
-  serverOfflineMode: 3032,
-  unsupportedReplicationEngine: 3100,
-  accountLocked: 3118,
-  roleNotGranted: 3530,
-  schemaAccessRestricted: 3879,
-  accountBlockedByPasswordLock: 3955,
-} as const;
-
-/** The errors with which a server refuses the login of an account, and would refuse it again. */
-export const refusalsOfAccount: ReadonlySet<number> = new Set<number>([
-  ErrorNumber.dbAccessDenied,
-  ErrorNumber.accessDenied,
-  ErrorNumber.pluginNotLoaded,
-  ErrorNumber.hostNotPrivileged,
-  ErrorNumber.accessDeniedNoPassword,
-  ErrorNumber.accountLocked,
-  ErrorNumber.accountBlockedByPasswordLock,
-]);
 
 /** `utf8mb4_general_ci`: known to every server version and to every client library. */
 export const utf8mb4GeneralCi = 45;

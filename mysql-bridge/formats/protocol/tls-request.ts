@@ -1,5 +1,6 @@
 import { ByteReader } from '../../../base/bytes.ts';
 import { Capability, wireHeaderBytes } from './constants.ts';
+import { ErrorNumber } from './error-numbers.ts';
 import { tlsRequestBytes } from './handshake.ts';
 import { encodePacket } from './packet-writer.ts';
 
@@ -35,7 +36,7 @@ export const tlsRequestWireBytes: number = wireHeaderBytes + tlsRequestBytes;
 
 /** MySQL's error for a client without TLS. */
 export const tlsRequired = {
-  number: 3159,
+  number: ErrorNumber.secureTransportRequired,
   sqlState: 'HY000',
   message:
     'Connections using insecure transport are prohibited while --require_secure_transport=ON.',

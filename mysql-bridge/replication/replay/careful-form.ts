@@ -1,3 +1,4 @@
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { noRowDeleted } from './delete-by-sql.ts';
 import { zoneOffsets } from './settings/row-settings.ts';
 
@@ -36,9 +37,6 @@ export const firstCarefulForm: CarefulForm = {
   zone: null,
 };
 
-const rowNotFound = 1032;
-const parentNotFound = 1452;
-const duplicateKey = 1062;
 const missedMax = 64;
 const zones = [...new Set([...zoneOffsets(60), '+05:30', '+05:45', '+09:30', '+03:30', '-03:30'])];
 
@@ -50,17 +48,19 @@ export function nextCarefulForm(
 ): CarefulForm | null {
   const { missed } = form;
   const isMissedDelete =
-    number === rowNotFound && position > ordinaryPosition && !missed.includes(position);
+    number === ErrorNumber.keyNotFound && position > ordinaryPosition && !missed.includes(position);
   if (isMissedDelete && missed.length < missedMax)
     return { ...form, missed: [...missed, position] };
-  if (number === rowNotFound && choices.hasKeylessRows && form.sql === 'where-needed')
+  if (number === ErrorNumber.keyNotFound && choices.hasKeylessRows && form.sql === 'where-needed')
     return { ...form, sql: 'always' };
   // The row is really missing. The applier's own error says so better than that of our statement.
   if (number === noRowDeleted && form.sql !== 'never') return { ...form, sql: 'never' };
   const zone = zones[zones.indexOf(form.zone ?? '') + 1];
-  if (number === duplicateKey && choices.hasHiddenValues && zone !== undefined)
+  if (number === ErrorNumber.dupEntry && choices.hasHiddenValues && zone !== undefined)
     return { ...form, zone };
-  const mayBeStale = choices.mayHaveStaleRows && [rowNotFound, parentNotFound].includes(number);
+  const mayBeStale =
+    choices.mayHaveStaleRows &&
+    (number === ErrorNumber.keyNotFound || number === ErrorNumber.noReferencedRow2);
   return mayBeStale && !form.assumesStale ? { ...form, assumesStale: true } : null;
 }
 

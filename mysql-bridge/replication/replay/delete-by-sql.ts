@@ -1,4 +1,5 @@
 import { EventType } from '../../formats/binlog/event-types.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { BinlogType } from '../../formats/rows/column-types.ts';
 import { RowsFlag, type RowValues } from '../../formats/rows/rows-event.ts';
 import { rowLiteral } from '../../formats/rows/sql-literal.ts';
@@ -7,7 +8,7 @@ import type { FedTable, RowsHead } from './fed-table.ts';
 // Where an applier cannot find a row of a keyless table, a DELETE statement can. An update becomes
 // that statement and a row event that inserts the new row, so no value is stored by way of text.
 
-export const noRowDeleted = 1242;
+export const noRowDeleted: number = ErrorNumber.subqueryHasSeveralRows;
 /** Fails with that error unless the statement before it has deleted one row. */
 export const oneRowDeletedSql = 'DO (SELECT 1 UNION ALL SELECT 2 FROM DUAL WHERE ROW_COUNT() <> 1)';
 

@@ -1,6 +1,6 @@
 import type { ConsumerRefusal } from '../../consumers/consumer-access.ts';
-import { ErrorNumber } from '../../formats/protocol/constants.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 
 // The errors of the binlog port. They have MySQL's numbers, because a replica stops permanently at
 // 1236 and reconnects after any other (`rpl_replica.cc`, `handle_slave_io`).
@@ -56,9 +56,9 @@ export function primaryNotReached(reason: string): ErrPacket {
   );
 }
 
-/** ER_NO_SUCH_THREAD: clients kill the dump that they have just closed, and expect this. */
+/** Clients kill the dump that they have just closed, and expect this. */
 export const nothingToKill: ErrPacket = {
-  number: 1094,
+  number: ErrorNumber.noSuchThread,
   sqlState: generalState,
   message: 'Unknown thread id: the binlog port ends none of its own sessions',
 };
@@ -66,7 +66,11 @@ export const nothingToKill: ErrPacket = {
 export function unknownVariable(name: string): ErrPacket {
   // ER_UNKNOWN_SYSTEM_VARIABLE: a replica that asks for a plug-in's variable goes on without that
   // plug-in.
-  return { number: 1193, sqlState: generalState, message: `Unknown system variable '${name}'` };
+  return {
+    number: ErrorNumber.unknownSystemVariable,
+    sqlState: generalState,
+    message: `Unknown system variable '${name}'`,
+  };
 }
 
 /** The replica stops: an operator must act. */

@@ -1,6 +1,7 @@
 import { escapeId, escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { cutoverComment } from '../../consumers/way-back.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { ownNames } from '../../server/connection/session-settings.ts';
 import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import type { SqlRow } from '../../server/connection/sql-session.ts';
@@ -11,7 +12,6 @@ import type { RecordedEvent, ScheduledEvent } from './former-status.ts';
 
 /** A write waits for a quorum. */
 const timeoutMs = scaledDeadline(30_000);
-const noSuchTable = 1146;
 /** mysql2 sends no further statement once the server has reported one of these character sets. */
 const unknownToDriver = /^(?:armscii8|dec8|eucjpms|geostd8|hp8|keybcs2|swe7)$/;
 
@@ -61,7 +61,7 @@ export class EventCatalog {
       return rows.map(recordOf);
     } catch (thrown) {
       const isMissing =
-        thrown instanceof MySqlServerError && thrown.serverErrorNumber === noSuchTable;
+        thrown instanceof MySqlServerError && thrown.serverErrorNumber === ErrorNumber.noSuchTable;
       if (!isMissing) throw thrown;
       this.#hasRecordsTable = false;
       return [];

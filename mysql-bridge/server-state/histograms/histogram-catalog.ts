@@ -1,5 +1,6 @@
 import { escapeId, escape as quote } from 'mysql2';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import type { SqlConnection } from '../../server/connection/sql-connection.ts';
 import type { SqlRow } from '../../server/connection/sql-session.ts';
 import { textOf } from '../../server/control/server-facts.ts';
@@ -20,7 +21,6 @@ export interface HistogramRecord extends Histogram {
 /** A write waits for a quorum. */
 const timeoutMs = scaledDeadline(30_000);
 const samplingMsMax = 60 * 60_000;
-const noSuchTable = 1146;
 
 const names = 'schema_name, table_name, column_name';
 const version = `histogram->>'$."last-updated"' AS version`;
@@ -76,7 +76,7 @@ export class HistogramCatalog {
       }));
     } catch (thrown) {
       const isMissing =
-        thrown instanceof MySqlServerError && thrown.serverErrorNumber === noSuchTable;
+        thrown instanceof MySqlServerError && thrown.serverErrorNumber === ErrorNumber.noSuchTable;
       if (!isMissing) throw thrown;
       this.#hasRecordsTable = false;
       return null;

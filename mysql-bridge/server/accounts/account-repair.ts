@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { escape as quote } from 'mysql2';
 import type { Clock } from '../../../base/clock.ts';
+import { accountRefusals, missingPrivilegeErrors } from '../../formats/protocol/error-classes.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import { textOf } from '../control/server-facts.ts';
 import { writeSecret } from '../disk/data-directory.ts';
@@ -11,14 +12,12 @@ import { failureOf, runProgram } from '../process/run-program.ts';
 import { identifiedByHash } from './stored-password.ts';
 
 const stallMs = 5 * 60 * 1000;
-/** Access denied; host not allowed; missing or wrong plugin; locked; password expired. */
-const refusals = [1045, 1130, 1524, 1698, 1820, 1862, 3118];
-/** The errors for a missing privilege, such as SELECT on `mysql.user`. */
-const denials = [1142, 1143, 1227];
 
-/** Whether an error is a refused login. */
+/** Whether a login is refused for a reason that a new account would cure. */
 export function isAccountRefused(error: unknown): boolean {
-  return error instanceof MySqlServerError && refusals.includes(error.serverErrorNumber ?? 0);
+  return (
+    error instanceof MySqlServerError && accountRefusals.includes(error.serverErrorNumber ?? 0)
+  );
 }
 
 /** Whether both of the node's internal accounts exist, and have their privileges. */
@@ -35,7 +34,7 @@ export async function areAccountsWhole(
     return textOf(row, 'whole') === '2';
   } catch (error) {
     if (!(error instanceof MySqlServerError)) throw error;
-    if (denials.includes(error.serverErrorNumber ?? 0)) return false;
+    if (missingPrivilegeErrors.includes(error.serverErrorNumber ?? 0)) return false;
     throw error;
   }
 }

@@ -3,6 +3,7 @@ import { isDeepStrictEqual, promisify } from 'node:util';
 import { escape as quote } from 'mysql2';
 import { utf8 } from '../../../base/bytes.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import { importRole, killRole } from '../../formats/protocol/kill-role.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
@@ -95,7 +96,10 @@ const timeZoneTables = [
 ];
 
 /** The password is too weak for `validate_password`, or is in the account's history. */
-const policyErrors: readonly (number | null)[] = [1819, 3638];
+const policyErrors: readonly (number | null)[] = [
+  ErrorNumber.notValidPassword,
+  ErrorNumber.credentialsContradictToHistory,
+];
 /** A statement that waits for a user's lock would hold up a switchover. It is tried again later. */
 const lockWaitSeconds = 1;
 /** Each statement waits for a quorum. */

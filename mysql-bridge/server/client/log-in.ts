@@ -17,14 +17,9 @@ import {
   sha256Password,
 } from '../../formats/protocol/auth/older-passwords.ts';
 import { readAuthMoreData, readAuthSwitchRequest } from '../../formats/protocol/auth-packets.ts';
-import {
-  Capability,
-  ErrorNumber,
-  ResponseHeader,
-  refusalsOfAccount,
-  utf8mb4GeneralCi,
-} from '../../formats/protocol/constants.ts';
+import { Capability, ResponseHeader, utf8mb4GeneralCi } from '../../formats/protocol/constants.ts';
 import { isErr, readErr } from '../../formats/protocol/err-packet.ts';
+import { accountRefusals, temporaryRefusals } from '../../formats/protocol/error-classes.ts';
 import { MalformedPacketError } from '../../formats/protocol/errors.ts';
 import {
   type Greeting,
@@ -89,21 +84,6 @@ const ownChoices: SessionChoices = {
 const clientPacketBytesMax = 0x4000_0000;
 /** A login takes a handful of packets, so more indicate a broken server. */
 const packetsMax = 8;
-
-/**
- * Errors of a server that is overloaded or shutting down. The account is fine, and a retry may
- * succeed.
- */
-const transientRefusals: ReadonlySet<number> = new Set<number>([
-  ErrorNumber.conCount,
-  ErrorNumber.outOfResources,
-  ErrorNumber.serverShutdown,
-  ErrorNumber.cannotCreateThread,
-  ErrorNumber.netReadError,
-  ErrorNumber.netReadInterrupted,
-  ErrorNumber.tooManyUserConnections,
-  ErrorNumber.serverOfflineMode,
-]);
 
 /**
  * Runs the client's side of the handshake with `caching_sha2_password`, and returns the negotiated
@@ -227,6 +207,6 @@ function refuseErr(payload: Uint8Array): void {
 }
 
 function codeOfRefusal(number: number): MySqlConnectionErrorCode {
-  if (transientRefusals.has(number)) return 'MYSQL_CONNECTION_LOST';
-  return refusalsOfAccount.has(number) ? 'MYSQL_ACCESS_DENIED' : 'MYSQL_SERVER_ERROR';
+  if (temporaryRefusals.includes(number)) return 'MYSQL_CONNECTION_LOST';
+  return accountRefusals.includes(number) ? 'MYSQL_ACCESS_DENIED' : 'MYSQL_SERVER_ERROR';
 }

@@ -1,11 +1,11 @@
 import type { Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import { MySqlServerError } from '../errors.ts';
 
 const statementTimeoutMs = scaledDeadline(5_000);
-const queryInterrupted = 1317;
 
 /**
  * Turns `super_read_only` on, which waits for commits in progress. At the deadline the `other`
@@ -29,9 +29,8 @@ export async function becomeReadOnly(
   try {
     await attempt;
   } catch (error) {
-    if (!(error instanceof MySqlServerError && error.serverErrorNumber === queryInterrupted)) {
-      throw error;
-    }
+    const number = error instanceof MySqlServerError ? error.serverErrorNumber : null;
+    if (number !== ErrorNumber.queryInterrupted) throw error;
     // `super_read_only` sets `read_only` first, in a step of its own: the attempt may have got
     // that far.
     await control.query('SET GLOBAL read_only = OFF', { timeoutMs: statementTimeoutMs });

@@ -5,6 +5,7 @@ import { lacksDescriptors } from '../../../base/descriptors.ts';
 import { codeOf } from '../../../base/errors.ts';
 import type { NewFormats } from '../../../base/new-formats.ts';
 import type { BinlogPosition } from '../../formats/binlog/position.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import {
   type ApplierFailure,
   statementRefused,
@@ -89,7 +90,6 @@ const stopTimeoutMs = scaledDeadline(60_000);
  * that is made just as it begins.
  */
 const renewalTimeoutMs = 24 * 60 * 60 * 1000;
-const unknownThread = 1094;
 
 /**
  * Runs the node's administrative statements on one mysqld process. The connections use the admin
@@ -517,7 +517,8 @@ async function kill(connection: SqlConnection, sql: string): Promise<void> {
   try {
     await connection.query(sql, { timeoutMs: statementTimeoutMs });
   } catch (thrown) {
-    const isGone = thrown instanceof MySqlServerError && thrown.serverErrorNumber === unknownThread;
+    const isGone =
+      thrown instanceof MySqlServerError && thrown.serverErrorNumber === ErrorNumber.noSuchThread;
     if (!isGone) throw thrown;
   }
 }

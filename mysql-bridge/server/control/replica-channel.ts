@@ -1,8 +1,6 @@
 import { escape as quote } from 'mysql2';
-import {
-  sortBufferTooSmall,
-  statementRefused,
-} from '../../replication/role/core/applier-errors.ts';
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
+import { statementRefused } from '../../replication/role/core/applier-errors.ts';
 import { isAtLeast, type MySqlVersion } from '../mysql-version.ts';
 import type { SourceAddress } from './server-admin.ts';
 
@@ -59,7 +57,7 @@ export async function retryApplier(
   const start = async (): Promise<void> => {
     for (const sql of statements) if (server.isFollowing()) await server.run(sql);
   };
-  if (error !== sortBufferTooSmall) return await start();
+  if (error !== ErrorNumber.outOfSortMemory) return await start();
   // The applier's threads keep the global value with which they start.
   const size = '@@GLOBAL.sort_buffer_size';
   await server.run(

@@ -1,8 +1,7 @@
+import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
 import type { SqlConnection, StatementDeadline } from '../connection/sql-connection.ts';
 import { MySqlServerError } from '../errors.ts';
 
-/** ER_RPL_CANT_STOP_REPLICA_WHILE_LOCKED_BACKUP. */
-const lockedForBackup = 3857;
 const attemptsMax = 100;
 const pauseSeconds = 0.02;
 
@@ -27,7 +26,8 @@ export async function stopReplica(
       return;
     } catch (thrown) {
       const isLocked =
-        thrown instanceof MySqlServerError && thrown.serverErrorNumber === lockedForBackup;
+        thrown instanceof MySqlServerError &&
+        thrown.serverErrorNumber === ErrorNumber.cantStopReplicaDuringBackup;
       if (!isLocked || attempt === attemptsMax) throw thrown;
     }
     for (const { id } of await connection.query(holdersSql, { timeoutMs })) {

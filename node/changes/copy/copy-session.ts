@@ -6,6 +6,14 @@ import { codeOf, messageOf } from '../../../base/errors.ts';
 import { lookupHost } from '../../../base/host-resolver.ts';
 import { silentHosts } from '../../../base/silent-hosts.ts';
 import { trustAnchors } from '../../../base/trust-anchors.ts';
+import {
+  lockConflicts,
+  loginRefusals,
+  missingPrivilegeErrors,
+  missingTableErrors,
+  temporaryRefusals,
+} from '../../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { ownSessionSettings } from '../../../mysql-bridge/server/connection/session-settings.ts';
 import type { InternalAccount } from '../../../mysql-bridge/server/mysql-server.ts';
 import { ChangesError } from '../errors.ts';
@@ -23,10 +31,22 @@ const stallSecondsMax = 600;
 const settings = `${ownSessionSettings}, SESSION net_write_timeout = ${stallSecondsMax}
   /*!80030 , SESSION show_gipk_in_create_table_and_information_schema = ON */`;
 /**
- * These errors are transient: the primary changed, or a table was just dropped, rebuilt or locked.
+ * These errors are transient: the primary is busy or has changed, or a table was just dropped,
+ * rebuilt or locked.
  */
-const transientErrors: readonly number[] = [1040, 1049, 1053, 1146, 1205, 1213, 1290, 1317, 1412];
-const accessErrors: readonly number[] = [1044, 1045, 1142, 1227, 1235, 1524];
+const transientErrors: readonly number[] = [
+  ...temporaryRefusals,
+  ...missingTableErrors,
+  ...lockConflicts,
+  ErrorNumber.optionPreventsStatement,
+  ErrorNumber.queryInterrupted,
+  ErrorNumber.tableDefChanged,
+];
+const accessErrors: readonly number[] = [
+  ...loginRefusals,
+  ...missingPrivilegeErrors,
+  ErrorNumber.notSupportedYet,
+];
 
 /** A session that returns raw bytes. Its methods reject with a ChangesError. */
 export class CopySession implements Disposable {

@@ -1,5 +1,5 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
-import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import type { AuditEnding } from './audit-event.ts';
 

@@ -1,5 +1,6 @@
 import { fromLatin1, latin1 } from '../../../base/bytes.ts';
 import { sizeText } from '../../../base/size-text.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import {
   lowerAscii,
   SqlLexer,
@@ -51,8 +52,10 @@ interface LargeTable {
 
 const overrideVariable = 'binraft_allow_long_alter';
 const statsExpiry = 'information_schema_stats_expiry';
-/** ER_ALTER_OPERATION_NOT_SUPPORTED, without and with a reason. */
-const unsupportedErrors = [1845, 1846];
+const unsupportedErrors: readonly number[] = [
+  ErrorNumber.alterOperationNotSupported,
+  ErrorNumber.alterOperationNotSupportedReason,
+];
 
 /** Whether a statement may work on a whole table, or affects the check of a later statement. */
 export function concernsAlters(statement: Statement): boolean {

@@ -1,5 +1,6 @@
 import { ByteReader, fromLatin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { Script } from '../own-statements.ts';
 import type { Run } from '../wire/wire-cutter.ts';
 import { alterScript, needsAlterScript } from './alter-script.ts';
@@ -20,8 +21,6 @@ import { doubtfulAssignments, unchangedScript } from './unchanged-script.ts';
 
 /** Drivers execute DDL right after they prepare it, so only the newest statements are kept. */
 const preparedMax = 64;
-/** ER_WARN_USING_OTHER_HANDLER, which MySQL gives when it substitutes an engine. */
-const otherEngineUsed = 1266;
 /** The argument of COM_REFRESH with which the mysqldump of MySQL 8.0 flushes the logs. */
 const refreshLogs = 2;
 
@@ -109,7 +108,7 @@ export class CommandPlans {
     if (conversion === null) return plan;
     return function* (inTransaction) {
       const answer = yield* answerOf(plan?.(inTransaction) ?? null);
-      return yield* withWarning(answer, conversion.warning, otherEngineUsed);
+      return yield* withWarning(answer, conversion.warning, ErrorNumber.warnUsingOtherHandler);
     };
   }
 

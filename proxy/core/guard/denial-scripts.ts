@@ -1,3 +1,4 @@
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { importRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
 import { tokensOf } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { Script } from '../own-statements.ts';
@@ -8,7 +9,7 @@ import { globalPrivileges, grantScript } from './grant-script.ts';
 import { namesOnlyLocalhost, withoutHostWarning } from './localhost-grant.ts';
 import { refuse } from './refusal.ts';
 import { revokeScript } from './revoke-script.ts';
-import { accessDenied, activateRole, refusedAnswer } from './script-steps.ts';
+import { activateRole, refusedAnswer } from './script-steps.ts';
 import { noChange, settingRewrites } from './setting-rewrites.ts';
 import { Statement } from './statement.ts';
 import type { WrittenText } from './text-edits.ts';
@@ -18,7 +19,6 @@ import { isUnchanged } from './unchanged-script.ts';
 // ties some harmless statements to them. Each script here first runs the client's statement as it
 // is. Only if the server denies it does the script take another way, or name one.
 
-const databaseDenied = 1044;
 /** Setting these in a session needs SESSION_VARIABLES_ADMIN, which also allows `sql_log_bin`. */
 const privilegedVariables =
   /^(?:binlog_\w+|default_table_encryption|gtid_next|innodb_strict_mode|sql_log_off|sql_require_primary_key)$/;
@@ -64,7 +64,7 @@ function setScriptOf(statement: Statement, written: WrittenText): (() => Script)
 /** SET PASSWORD FOR needs a privilege on the schema `mysql`, and ALTER USER does not. */
 function* passwordScript(statement: Statement, written: WrittenText): Script {
   const answer = yield null;
-  if (answer.error !== databaseDenied) return answer;
+  if (answer.error !== ErrorNumber.dbAccessDenied) return answer;
   const { context, tokens } = statement;
   const toAt = statement.find(4, 'to');
   const equalsAt = tokens.findIndex((_, at) => statement.mark(at) === '=');
@@ -76,12 +76,12 @@ function* passwordScript(statement: Statement, written: WrittenText): Script {
   const isMarked =
     emptyPasswordClauses(new Statement(tokensOf(sql, context.dialect), context)).length > 0;
   const altered = yield isMarked ? `${sql}, ${clause}` : sql;
-  return altered.error === accessDenied ? answer : altered;
+  return altered.error === ErrorNumber.specificAccessDenied ? answer : altered;
 }
 
 function* replayScript(): Script {
   const answer = yield null;
-  if (answer.error !== accessDenied) return answer;
+  if (answer.error !== ErrorNumber.specificAccessDenied) return answer;
   if (yield* activateRole(importRole)) return null;
   return refusedAnswer(
     refuse('PROXY_SETTING_REFUSED', {
@@ -95,7 +95,7 @@ function* replayScript(): Script {
 /** Leaves out the assignments that need a privilege, if they change nothing. */
 function* variablesScript(assignments: readonly Assignment[], written: WrittenText): Script {
   const answer = yield null;
-  if (answer.error !== accessDenied) return answer;
+  if (answer.error !== ErrorNumber.specificAccessDenied) return answer;
   let sql = '';
   let from = 0;
   for (const assignment of assignments) {
@@ -122,7 +122,7 @@ function isDefinedByRoot(statement: Statement): boolean {
 
 function* definerScript(): Script {
   const answer = yield null;
-  if (answer.error !== accessDenied) return answer;
+  if (answer.error !== ErrorNumber.specificAccessDenied) return answer;
   return refusedAnswer(
     refuse('PROXY_ACCOUNT_PROTECTED', {
       what: 'DEFINER = root',

@@ -1,6 +1,6 @@
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import { askNode, newTicket, unconfirmedAnswer } from './request-steps.ts';
-import { accessDenied } from './script-steps.ts';
 import type { Statement } from './statement.ts';
 
 // MySQL ties FLUSH LOGS to the privilege RELOAD, which also allows RESET BINARY LOGS, and so the
@@ -27,7 +27,7 @@ export function flushScriptOf(statement: Statement): (() => Script) | null {
 /** `options` has the first word of each option of the client's command. */
 export function* flushScript(options: readonly string[], verb = 'FLUSH'): Script {
   const answer: OwnAnswer = yield null;
-  if (answer.error !== accessDenied) return answer;
+  if (answer.error !== ErrorNumber.specificAccessDenied) return answer;
   // This harmless statement needs one of the privileges that stand for RELOAD.
   if ((yield 'FLUSH LOCAL OPTIMIZER_COSTS').error !== null) return answer;
   if (options.some((option) => logs.test(option))) {

@@ -1,12 +1,16 @@
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { grantedAs } from '../../../mysql-bridge/formats/protocol/privilege-substitutes.ts';
 import type { Script } from '../own-statements.ts';
 import { refuse } from './refusal.ts';
-import { accessDenied, refusedAnswer, type ScriptSteps, withWarning } from './script-steps.ts';
+import { refusedAnswer, type ScriptSteps, withWarning } from './script-steps.ts';
 import type { Statement } from './statement.ts';
 import type { WrittenText } from './text-edits.ts';
 
 /** MySQL's errors for a static and for a dynamic privilege that the account may not pass on. */
-export const grantDenials: readonly (number | null)[] = [1045, accessDenied];
+export const grantDenials: readonly (number | null)[] = [
+  ErrorNumber.accessDenied,
+  ErrorNumber.specificAccessDenied,
+];
 
 /** The privileges of a GRANT or REVOKE on `*.*` in upper case; null for any other form. */
 export function globalPrivileges(statement: Statement): readonly string[] | null {

@@ -1,5 +1,6 @@
 import { quoteName } from '../../../base/quote-name.ts';
 import { ServerStatus } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import { invisibleKey, type KeyChange } from './key-change.ts';
@@ -49,7 +50,6 @@ interface Equalizing {
   readonly dialect: SqlDialect;
 }
 
-const tableNotLocked = 1100;
 const showInvisibleKeys = 'show_gipk_in_create_table_and_information_schema';
 const readThreads = 'innodb_parallel_read_threads';
 
@@ -88,7 +88,7 @@ function* numberRows(change: SentKeyChange, work: Equalizing): Script {
   if (isInterrupted(rows)) return rows;
   if (rows.error === null && rows.rows.length === 0) return null;
   const mayLock = change.position === 'alone' && !change.hasReferences;
-  if (!mayLock || rows.error === tableNotLocked) return yield* equalize(change, work);
+  if (!mayLock || rows.error === ErrorNumber.tableNotLocked) return yield* equalize(change, work);
 
   // The lock keeps writers from changing the order or the counter before the rows are numbered.
   const locked = yield `LOCK TABLES ${change.table} WRITE`;

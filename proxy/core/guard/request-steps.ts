@@ -2,6 +2,7 @@ import {
   type SettingsAttribute,
   settingsRole,
 } from '../../../mysql-bridge/formats/protocol/cluster-settings.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import {
   bellLock,
   type NodeRequestKind,
@@ -62,5 +63,5 @@ export function* awaitReceipt(
 
 export function unconfirmedAnswer(verb: string): OwnAnswer {
   const message = `PROXY_NOT_CONFIRMED: the node has not confirmed this ${verb}, which may or may not have taken effect; it is safe to repeat`;
-  return errorAnswer({ number: 1105, sqlState: 'HY000', message });
+  return errorAnswer({ number: ErrorNumber.unknownError, sqlState: 'HY000', message });
 }

@@ -1,3 +1,4 @@
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { RevokeRequest } from '../../../mysql-bridge/formats/protocol/node-requests.ts';
 import { reloadSubstitutes } from '../../../mysql-bridge/formats/protocol/privilege-substitutes.ts';
 import type { Script } from '../own-statements.ts';
@@ -11,9 +12,8 @@ import type { WrittenText } from './text-edits.ts';
 // it most other forms of REVOKE on `*.*` too. So the node revokes for it, in one statement. This
 // grants no extra power: an account that can store the request could also drop the user.
 
-const schemaDenied = 3879;
 const notRevoked = {
-  number: 1269,
+  number: ErrorNumber.revokeGrants,
   sqlState: 'HY000',
   message:
     'PROXY_STATEMENT_REFUSED: nothing was revoked; check that each account and privilege exists, and that no account has SYSTEM_USER',
@@ -22,7 +22,8 @@ const notRevoked = {
 /** Runs a REVOKE on `*.*`. */
 export function* revokeScript(statement: Statement, written: WrittenText): Script {
   const answer = yield null;
-  const isDenied = answer.error === schemaDenied || grantDenials.includes(answer.error);
+  const isDenied =
+    answer.error === ErrorNumber.schemaAccessRestricted || grantDenials.includes(answer.error);
   if (!isDenied || (yield* grantablePrivileges()).length === 0) return answer;
   const request = yield* requestOf(statement, written);
   if (request === null) return answer;

@@ -1,6 +1,8 @@
 import { ByteReader } from '../../../base/bytes.ts';
 import { wireHeaderBytes } from '../../../mysql-bridge/formats/protocol/constants.ts';
 import { type ErrPacket, writeErr } from '../../../mysql-bridge/formats/protocol/err-packet.ts';
+import { lockConflicts } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { encodePacket } from '../../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
 import type { Refusal } from './refusal.ts';
@@ -9,13 +11,8 @@ import type { Refusal } from './refusal.ts';
 
 export type ScriptSteps<Result> = Generator<string | null, Result, OwnAnswer>;
 
-export const accessDenied = 1227;
-const tableExists = '1050';
-/** ER_SIGNAL_WARN. */
-const ownWarning = 1642;
-
 /** KILL QUERY, `lock_wait_timeout`, a deadlock: the client's statement would have met them too. */
-const interruptions: readonly number[] = [1317, 1205, 1213];
+const interruptions: readonly number[] = [ErrorNumber.queryInterrupted, ...lockConflicts];
 
 export function isInterrupted({ error }: OwnAnswer): boolean {
   return error !== null && interruptions.includes(error);
@@ -71,7 +68,11 @@ export function* answerOf(script: Script | null): ScriptSteps<OwnAnswer> {
 }
 
 export function refusedAnswer({ code, text }: Refusal): OwnAnswer {
-  return errorAnswer({ number: accessDenied, sqlState: '42000', message: `${code}: ${text}` });
+  return errorAnswer({
+    number: ErrorNumber.specificAccessDenied,
+    sqlState: '42000',
+    message: `${code}: ${text}`,
+  });
 }
 
 export function errorAnswer(error: ErrPacket): OwnAnswer {
@@ -79,7 +80,7 @@ export function errorAnswer(error: ErrPacket): OwnAnswer {
 }
 
 /** MySQL allows 128 characters for the text, which must contain no quote. */
-export function warningStatement(text: string, number: number = ownWarning): string {
+export function warningStatement(text: string, number: number = ErrorNumber.signalWarn): string {
   return `SIGNAL SQLSTATE '01000' SET MYSQL_ERRNO = ${number}, MESSAGE_TEXT = '${text}'`;
 }
 
@@ -87,7 +88,7 @@ export function warningStatement(text: string, number: number = ownWarning): str
 export function* withWarning(answer: OwnAnswer, text: string, number?: number): Script {
   if (answer.error !== null) return answer;
   const { rows } = answer.warnings ?? (yield 'SHOW WARNINGS LIMIT 1024');
-  if (rows.some(([, code]) => code === tableExists)) return answer;
+  if (rows.some(([, code]) => code === String(ErrorNumber.tableExists))) return answer;
   if ((yield warningStatement(text, number)).error !== null) return answer;
   const bytes = new Uint8Array(answer.bytes);
   bytes.set([1, 0], statusOffset(bytes) + 2);

@@ -1,7 +1,8 @@
 import { clusterSettings } from '../../../mysql-bridge/formats/protocol/cluster-settings.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { Script } from '../own-statements.ts';
 import { awaitReceipt, newTicket, storeAttribute } from './request-steps.ts';
-import { accessDenied, type ScriptSteps, warningStatement } from './script-steps.ts';
+import { type ScriptSteps, warningStatement } from './script-steps.ts';
 
 /** One assignment of a `SET GLOBAL` to a cluster-wide setting. */
 export interface SettingChange {
@@ -10,15 +11,16 @@ export interface SettingChange {
   readonly expression: string;
 }
 
-const wrongValue = 1231;
-
 /**
  * Runs instead of `SET GLOBAL`: stores the values with a replicated statement, and waits until the
  * primary has applied them. See mysql-bridge/server-state/settings/DESIGN.md.
  */
 export function* settingScript(changes: readonly SettingChange[], inTransaction: boolean): Script {
   if (inTransaction)
-    return refusal(accessDenied, 'SET GLOBAL would commit the open transaction; end it first');
+    return refusal(
+      ErrorNumber.specificAccessDenied,
+      'SET GLOBAL would commit the open transaction; end it first',
+    );
   const settings: Record<string, string | null> = {};
   for (const { name, expression } of changes) {
     if (/^default$/i.test(expression)) {
@@ -31,15 +33,18 @@ export function* settingScript(changes: readonly SettingChange[], inTransaction:
     if (evaluated.error !== null) return evaluated;
     const value = yield* allowedValue(name, evaluated.rows[0]?.[0] ?? '');
     if (value === null)
-      return refusal(wrongValue, `${name} must be ${clusterSettings.get(name)?.allowed}`);
+      return refusal(
+        ErrorNumber.wrongValueForVar,
+        `${name} must be ${clusterSettings.get(name)?.allowed}`,
+      );
     settings[name] = value;
   }
 
   const revision = yield* newTicket();
   const revisions = Object.fromEntries(changes.map(({ name }) => [name, revision]));
   const stored = yield* storeAttribute({ settings, revisions });
-  if (stored.error === accessDenied)
-    return refusal(accessDenied, 'only an administrator may use SET GLOBAL');
+  if (stored.error === ErrorNumber.specificAccessDenied)
+    return refusal(ErrorNumber.specificAccessDenied, 'only an administrator may use SET GLOBAL');
   if (stored.error !== null) return stored;
   if ((yield* awaitReceipt(revision)) === 'done') return 'DO 0';
   return warningStatement(

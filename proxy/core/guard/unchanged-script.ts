@@ -1,7 +1,8 @@
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { Script } from '../own-statements.ts';
 import { type Assignment, assignmentsOf } from './assignments.ts';
 import { grantablePrivileges } from './grant-script.ts';
-import { accessDenied, refusedAnswer, type ScriptSteps } from './script-steps.ts';
+import { refusedAnswer, type ScriptSteps } from './script-steps.ts';
 import { isSameValue } from './session-settings.ts';
 import { assignmentRefusal, globalRefusal } from './setting-rules.ts';
 import type { Statement } from './statement.ts';
@@ -49,7 +50,9 @@ export function* unchangedScript(statement: Statement, written: WrittenText): Sc
       .find((one) => one !== null);
     if (refusal !== undefined) return refusedAnswer(refusal);
     const answer = yield null;
-    return answer.error === accessDenied ? refusedAnswer(globalRefusal(assignment)) : answer;
+    return answer.error === ErrorNumber.specificAccessDenied
+      ? refusedAnswer(globalRefusal(assignment))
+      : answer;
   }
   return isGlobal ? 'DO 0' : null;
 }

@@ -1,4 +1,5 @@
 import { fromUtf8, latin1 } from '../../../base/bytes.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { killRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
 import { activateRole } from '../guard/script-steps.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
@@ -27,7 +28,10 @@ export interface LoginScriptContext {
 }
 
 /** The password has expired, or the account has used up its MAX_QUERIES_PER_HOUR. */
-const restrictions: readonly number[] = [1820, 1226];
+const restrictions: readonly number[] = [
+  ErrorNumber.mustChangePassword,
+  ErrorNumber.userLimitReached,
+];
 
 /** Runs between the server's OK to a login, which is `loginEnd`, and the answer to the client. */
 export function* loginScript(loginEnd: Uint8Array, context: LoginScriptContext): Script {

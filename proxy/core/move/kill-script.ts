@@ -1,4 +1,5 @@
 import { fromUtf8 } from '../../../base/bytes.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { Script } from '../own-statements.ts';
 
 // A driver ends a statement that has timed out by KILL, with the connection id that it was greeted
@@ -41,5 +42,5 @@ function* translate(
   if (only === undefined) return 'DO 0';
   if (meant.length === 1) return `KILL ${isQuery ? 'QUERY' : 'CONNECTION'} ${only[0]}`;
   const message = `PROXY_KILL_AMBIGUOUS: ${id} names several sessions since a switchover; write KILL (${id}) for the one in the process list`;
-  return `SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1094, MESSAGE_TEXT = '${message}'`;
+  return `SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = ${ErrorNumber.noSuchThread}, MESSAGE_TEXT = '${message}'`;
 }

@@ -5,6 +5,7 @@ import {
   ServerStatus,
   wirePayloadBytesMax,
 } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { ResponseShape } from './command-table.ts';
 import type { PacketWalker } from './packet-walker.ts';
 
@@ -35,8 +36,6 @@ const eofBytesMax = 8;
 const okBytesMin = 7;
 /** The mask of all known status flags. */
 const sessionStatus = Object.values(ServerStatus).reduce((all, flag) => all | flag, 0);
-/** `ER_LOCK_DEADLOCK`: the server has rolled the whole transaction back. */
-const deadlockError = 1213;
 
 /**
  * Follows one response by the first bytes of its packets, and so knows where it ends; rows are not
@@ -196,7 +195,8 @@ export class ResponseTracker {
 
   #failed(walker: PacketWalker): boolean {
     const number = (byteAt(walker, 1) | (byteAt(walker, 2) << 8)) >>> 0;
-    if (number === deadlockError) {
+    if (number === ErrorNumber.lockDeadlock) {
+      // The server has rolled the whole transaction back.
       this.#status &= ~ServerStatus.inTransaction;
     } else if ((this.#status & ServerStatus.autocommit) === 0) {
       // Outside autocommit a statement that fails may still have opened a transaction, and an ERR

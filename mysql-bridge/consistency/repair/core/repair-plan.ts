@@ -1,3 +1,4 @@
+import { ErrorNumber } from '../../../formats/protocol/error-numbers.ts';
 import { messageWithoutValues } from '../../../formats/sql/without-values.ts';
 import type { RebuildCause } from '../../../replication/role/core/role-types.ts';
 import type { Symptom } from './damage-types.ts';
@@ -16,11 +17,15 @@ export type RepairPlan =
 type Cause = Exclude<RepairCause, { readonly kind: 'condemned' }>;
 type Primary = PeerServer & { readonly id: string };
 
-/**
- * These errors show that the replica holds something that the primary lacked: DB_CREATE_EXISTS,
- * TABLE_EXISTS_ERROR, DUP_FIELDNAME, DUP_ENTRY, ROW_IS_REFERENCED_2, DUP_ENTRY_WITH_KEY_NAME.
- */
-const surplusErrors: ReadonlySet<number> = new Set([1007, 1050, 1060, 1062, 1451, 1586]);
+/** These errors show that the replica holds something that the primary lacked. */
+const surplusErrors: ReadonlySet<number> = new Set([
+  ErrorNumber.dbCreateExists,
+  ErrorNumber.tableExists,
+  ErrorNumber.dupFieldName,
+  ErrorNumber.dupEntry,
+  ErrorNumber.rowIsReferenced2,
+  ErrorNumber.dupEntryWithKeyName,
+]);
 const operatorDecides = 'choose the data to keep with `binraft repair`';
 
 /** `crashIndex` is what a server that keeps crashing had applied when it crashed. */

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../../base/clock.ts';
 import { EventType } from '../../../formats/binlog/event-types.ts';
+import { ErrorNumber } from '../../../formats/protocol/error-numbers.ts';
 import type { EventRows } from '../../../formats/rows/rows-event.ts';
 import { MySqlServerError } from '../../../server/errors.ts';
 import { columnsIn } from '../applied-table.ts';
@@ -29,7 +30,6 @@ const burstMs = 1000;
 /** After a correction, every question that gets an answer is worth its time for this long. */
 const alertMs = 3_600_000;
 const offsets = [...zoneOffsets(60), ...zoneOffsets(15)];
-const timeExceeded = 3024;
 
 /**
  * Finds the time zone for a functional index, whose values the log lacks. The server that is fed
@@ -85,7 +85,7 @@ export class IndexZones {
       return await zoneOfEntries(this.#options.ask, question);
     } catch (thrown) {
       const number = thrown instanceof MySqlServerError ? thrown.serverErrorNumber : null;
-      if (isRefusal(thrown) || number === timeExceeded) return null;
+      if (isRefusal(thrown) || number === ErrorNumber.queryTimeout) return null;
       throw thrown;
     }
   }

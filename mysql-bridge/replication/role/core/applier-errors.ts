@@ -1,4 +1,8 @@
-// Parses and classifies the errors that stop a replica's applier.
+import { ErrorNumber } from '../../../formats/protocol/error-numbers.ts';
+
+// Parses and classifies the errors that stop a replica's applier. The lists say what cures a
+// replica, so they stay apart from the classes for clients in `error-classes.ts`: an applier does
+// not log in, and a table that it misses is a difference in the data.
 
 /** The error that stopped an applier, as MySQL reports it. */
 export interface ApplierFailure {
@@ -19,13 +23,10 @@ export const diskSpace = 'room on its disk';
 const memory = 'memory';
 
 /**
- * CLIENT_QUERY_FAILURE_INVALID_NON_ROW_FORMAT: a session with all privileges has logged a statement
- * instead of its rows. The next attempt succeeds.
+ * A session with all privileges has logged a statement instead of its rows. The next attempt
+ * succeeds.
  */
-export const statementRefused = 3944;
-
-/** OUT_OF_SORTMEMORY: the binlog does not carry the `sort_buffer_size` of a session. */
-export const sortBufferTooSmall = 1038;
+export const statementRefused: number = ErrorNumber.statementNotInRowFormat;
 
 export type ApplierErrorKind =
   /**
@@ -41,52 +42,108 @@ export type ApplierErrorKind =
 
 /** The MySQL error numbers of transient errors, grouped by what the applier lacks. */
 const transientErrors: readonly (readonly [lacks: string, numbers: readonly number[]])[] = [
-  // DISK_FULL, RECORD_FILE_FULL, TEMP_FILE_WRITE_FAILURE, INNODB_UNDO_LOG_FULL
-  [diskSpace, [1021, 1114, 1878, 3019]],
-  // EE_OUTOFMEMORY, OUTOFMEMORY, OUT_OF_RESOURCES, CANT_CREATE_THREAD,
-  // ENGINE_OUT_OF_MEMORY, STD_BAD_ALLOC_ERROR, DA_OOM
-  [memory, [5, 1037, 1041, 1135, 3015, 3044, 3950]],
-  // LOCK_WAIT_TIMEOUT, LOCK_DEADLOCK, LOCK_NOWAIT,
-  // CANNOT_LOCK_USER_MANAGEMENT_CACHES
-  ['a lock', [1205, 1213, 3572, 3547]],
-  // CON_COUNT_ERROR, TOO_MANY_USER_CONNECTIONS, TOO_MANY_CONCURRENT_TRXS
-  ['a free connection', [1040, 1203, 1637]],
-  // INNODB_ONLINE_LOG_TOO_BIG
-  ['a quieter moment', [1799]],
-  // SERVER_SHUTDOWN, ABORTING_CONNECTION, QUERY_INTERRUPTED, QUERY_TIMEOUT: somebody ended the
-  // worker.
-  ['another try', [1053, 1152, 1317, 3024, statementRefused]],
+  [
+    diskSpace,
+    [
+      ErrorNumber.diskFull,
+      ErrorNumber.recordFileFull,
+      ErrorNumber.tempFileWriteFailure,
+      ErrorNumber.innodbUndoLogFull,
+    ],
+  ],
+  [
+    memory,
+    [
+      ErrorNumber.systemOutOfMemory,
+      ErrorNumber.outOfMemory,
+      ErrorNumber.outOfResources,
+      ErrorNumber.cannotCreateThread,
+      ErrorNumber.engineOutOfMemory,
+      ErrorNumber.stdBadAlloc,
+      ErrorNumber.diagnosticsOutOfMemory,
+    ],
+  ],
+  [
+    'a lock',
+    [
+      ErrorNumber.lockWaitTimeout,
+      ErrorNumber.lockDeadlock,
+      ErrorNumber.lockNowait,
+      ErrorNumber.cannotLockUserManagementCaches,
+    ],
+  ],
+  [
+    'a free connection',
+    [ErrorNumber.conCount, ErrorNumber.tooManyUserConnections, ErrorNumber.tooManyConcurrentTrxs],
+  ],
+  ['a quieter moment', [ErrorNumber.innodbOnlineLogTooBig]],
+  // Somebody ended the worker.
+  [
+    'another try',
+    [
+      ErrorNumber.serverShutdown,
+      ErrorNumber.abortingConnection,
+      ErrorNumber.queryInterrupted,
+      ErrorNumber.queryTimeout,
+      statementRefused,
+    ],
+  ],
 ];
 
-/**
- * BINLOG_FATAL_ERROR, RELAY_LOG_READ_FAILURE, RELAY_LOG_WRITE_FAILURE, MTA_INCONSISTENT_DATA and
- * REPLICA_AM_INIT_REPOSITORY, followed by their equivalents in the error log.
- */
+/** The last four are the numbers that these errors have in the error log. */
 const relayLogErrors: ReadonlySet<number> = new Set([
-  1593, 1594, 1595, 1756, 1872, 13117, 13121, 13122, 13124,
+  ErrorNumber.binlogFatalError,
+  ErrorNumber.relayLogReadFailure,
+  ErrorNumber.relayLogWriteFailure,
+  ErrorNumber.mtaInconsistentData,
+  ErrorNumber.replicaAmInitRepository,
+  ErrorNumber.replicaFatalError,
+  ErrorNumber.replicaRelayLogReadFailure,
+  ErrorNumber.replicaRelayLogWriteFailure,
+  ErrorNumber.serverReplicaAmInitRepository,
 ]);
 
 /**
- * The server lacks something that it would also need for a copy of the primary's data:
- * UNKNOWN_CHARACTER_SET, CANT_OPEN_LIBRARY, CANT_FIND_DL_ENTRY, FUNCTION_NOT_DEFINED,
- * UNKNOWN_SYSTEM_VARIABLE, UNKNOWN_COLLATION, UNKNOWN_STORAGE_ENGINE, SP_DOES_NOT_EXIST (said of a
- * component's function), PLUGIN_IS_NOT_LOADED, DISABLED_STORAGE_ENGINE, TABLESPACE_CANNOT_ENCRYPT,
- * CANNOT_FIND_KEY_IN_KEYRING
+ * The server lacks something that it would also need for a copy of the primary's data. MySQL
+ * reports the function of a missing component as a missing routine.
  */
 const missingFeatures: ReadonlySet<number> = new Set([
-  1115, 1126, 1127, 1128, 1193, 1273, 1286, 1305, 1524, 3161, 3183, 3185,
+  ErrorNumber.unknownCharacterSet,
+  ErrorNumber.cantOpenLibrary,
+  ErrorNumber.cantFindDlEntry,
+  ErrorNumber.functionNotDefined,
+  ErrorNumber.unknownSystemVariable,
+  ErrorNumber.unknownCollation,
+  ErrorNumber.unknownStorageEngine,
+  ErrorNumber.routineDoesNotExist,
+  ErrorNumber.pluginNotLoaded,
+  ErrorNumber.disabledStorageEngine,
+  ErrorNumber.tablespaceCannotEncrypt,
+  ErrorNumber.cannotFindKeyInKeyring,
 ]);
 
 /**
- * The server refuses the statement itself: ILLEGAL_HA, INVALID_DEFAULT, TOO_LONG_KEY,
- * TOO_BIG_ROWSIZE, NET_PACKET_TOO_LARGE, SPECIFIC_ACCESS_DENIED_ERROR, WRONG_VALUE_FOR_VAR,
- * NOT_SUPPORTED_YET, OPTION_PREVENTS_STATEMENT, UNKNOWN_TIME_ZONE, STACK_OVERRUN_NEED_MORE,
- * ILLEGAL_HA_CREATE_OPTION, INDEX_COLUMN_TOO_LONG, NOT_VALID_PASSWORD. Or one of its limits is too
- * low for it: OUT_OF_SORTMEMORY, LOCK_TABLE_FULL, CAPACITY_EXCEEDED
+ * The server refuses the statement itself, or one of its limits is too low for it. For example,
+ * the binlog does not carry the `sort_buffer_size` of a session.
  */
 const refusals: ReadonlySet<number> = new Set([
-  1031, 1067, 1071, 1118, 1153, 1227, 1231, 1235, 1290, 1298, 1436, 1478, 1709, 1819, 1038, 1206,
-  3170,
+  ErrorNumber.unsupportedByEngine,
+  ErrorNumber.invalidDefault,
+  ErrorNumber.tooLongKey,
+  ErrorNumber.tooBigRowSize,
+  ErrorNumber.netPacketTooLarge,
+  ErrorNumber.specificAccessDenied,
+  ErrorNumber.wrongValueForVar,
+  ErrorNumber.notSupportedYet,
+  ErrorNumber.optionPreventsStatement,
+  ErrorNumber.unknownTimeZone,
+  ErrorNumber.stackOverrunNeedMore,
+  ErrorNumber.createOptionUnsupportedByEngine,
+  ErrorNumber.indexColumnTooLong,
+  ErrorNumber.notValidPassword,
+  ErrorNumber.outOfSortMemory,
+  ErrorNumber.lockTableFull,
+  ErrorNumber.capacityExceeded,
 ]);
 
 /**
@@ -95,7 +152,16 @@ const refusals: ReadonlySet<number> = new Set([
 const noDiskSpace = /\berr(?:or|no):? (?:28|122)\b|No space left|quota exceeded/i;
 const noMemory = /\berr(?:or|no):? 12\b|Cannot allocate memory/i;
 /** These errors quote a duplicate or a wrong value, which can be any text. */
-const valueErrors: ReadonlySet<number> = new Set([1062, 1292, 1366, 1411, 1525, 1586, 1761, 1762]);
+const valueErrors: ReadonlySet<number> = new Set([
+  ErrorNumber.dupEntry,
+  ErrorNumber.truncatedWrongValue,
+  ErrorNumber.truncatedWrongValueForField,
+  ErrorNumber.wrongValueForType,
+  ErrorNumber.wrongValue,
+  ErrorNumber.dupEntryWithKeyName,
+  ErrorNumber.foreignDuplicateKeyWithChildInfo,
+  ErrorNumber.foreignDuplicateKeyWithoutChildInfo,
+]);
 const unloadedPlugin = /^Plugin '([A-Za-z][A-Za-z0-9_]{0,63})' is not loaded/;
 
 /**
