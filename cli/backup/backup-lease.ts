@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Server } from 'node:net';
 import { hostname } from 'node:os';
+import { cutText } from '../../base/cut-text.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf } from '../../base/errors.ts';
 import { makeDirectory } from '../../base/make-directory.ts';
@@ -165,5 +166,5 @@ function gapOf({ faults, segments, identity }: StoredBackup, nowMs: number): str
 }
 
 function printable(text: string | null): string | null {
-  return text?.replaceAll(/\p{Cc}+/gu, ' ').slice(0, textLengthMax) || null;
+  return cutText(text?.replaceAll(/\p{Cc}+/gu, ' ') ?? '', textLengthMax) || null;
 }

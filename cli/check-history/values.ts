@@ -1,3 +1,4 @@
+import { cutText } from '../../base/cut-text.ts';
 import type { HistoryValue } from './history.ts';
 
 /** A `Map` key that is equal exactly for equal values. */
@@ -37,7 +38,7 @@ export function isArray(value: HistoryValue): value is readonly HistoryValue[] {
  */
 export function formatValue(value: HistoryValue, charactersMax: number = 200): string {
   const text = write(value, charactersMax);
-  return text.length <= charactersMax ? text : `${text.slice(0, charactersMax - 1)}…`;
+  return text.length <= charactersMax ? text : `${cutText(text, charactersMax - 1)}…`;
 }
 
 function compoundKey(value: HistoryValue): string {

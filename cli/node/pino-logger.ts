@@ -17,12 +17,22 @@ export function createLogger(
     base: fields,
     messageKey: 'event',
     timestamp: pino.stdTimeFunctions.isoTime,
-    hooks: { streamWrite: visibleText },
+    hooks: { streamWrite: (line: string) => visibleText(wellFormedJson(line)) },
     formatters: { level: (label: string) => ({ level: label }), log: withoutValues },
   };
   const logger = wrap(pino(options, output));
   output.onDropped = (lines) => logger.error('log-lines-dropped', { lines });
   return logger;
+}
+
+/**
+ * Replaces halves of surrogate pairs, at which strict readers stop. `JSON.stringify` escapes those,
+ * and never a whole pair. An escaped backslash is matched so that it cannot begin an escape.
+ */
+function wellFormedJson(json: string): string {
+  return json
+    .toWellFormed()
+    .replaceAll(/\\\\|\\ud[89a-f][\da-f]{2}/g, (found) => (found === '\\\\' ? found : '\ufffd'));
 }
 
 function wrap(logger: Pino): Logger {

@@ -1,4 +1,5 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { cutText } from '../../base/cut-text.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { RequestGuard } from './request-guard.ts';
 import { forwardedByHeader } from './route.ts';
@@ -66,5 +67,5 @@ export function recordRequests(http: FastifyInstance, guard: RequestGuard, logge
 
 /** The body has not been validated yet. */
 export function nameOf(value: unknown, otherwise = 'no node'): string {
-  return typeof value === 'string' ? value.slice(0, 64) : otherwise;
+  return typeof value === 'string' ? cutText(value, 64) : otherwise;
 }

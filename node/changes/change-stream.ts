@@ -1,3 +1,4 @@
+import { cutText } from '../../base/cut-text.ts';
 import type { ReadScope } from '../../mysql-bridge/consumers/read-scope.ts';
 import type { GtidSet } from '../../mysql-bridge/formats/binlog/gtid-set.ts';
 import { isConsumerName } from '../../mysql-bridge/replication/source/consumer-position.ts';
@@ -51,7 +52,7 @@ export async function* streamChanges(
 ): AsyncGenerator<ChangeBatch, void> {
   const { name, eventBytesMax, isGrouped, debezium } = request;
   if (name !== '' && !isConsumerName(name)) {
-    const message = `the name ${JSON.stringify(name.slice(0, 80))} must be 1 to 64 letters, digits, dots, dashes and underscores`;
+    const message = `the name ${JSON.stringify(cutText(name, 80))} must be 1 to 64 letters, digits, dots, dashes and underscores`;
     throw new ChangesError('CHANGES_BAD_REQUEST', message);
   }
   const tables = new TableChoice(request.tables, false, cluster.scope);

@@ -1,5 +1,6 @@
 import { backgroundTasks } from '../../base/background-tasks.ts';
 import type { Clock } from '../../base/clock.ts';
+import { cutText } from '../../base/cut-text.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type CheckReporting, RepeatedCheck } from '../../base/failing-checks.ts';
 import type { Logger } from '../../base/logger.ts';
@@ -167,5 +168,5 @@ export function reasonText({ reason, problems }: ClusterSummary): string {
       .map(({ nodes, text }) => `${nodes.join(', ')}: ${text}`),
   ]);
   const all = [...texts].join('; ').replaceAll(/\s+/g, ' ');
-  return all.length <= reasonLengthMax ? all : `${all.slice(0, reasonLengthMax - 1)}…`;
+  return all.length <= reasonLengthMax ? all : `${cutText(all, reasonLengthMax - 1)}…`;
 }

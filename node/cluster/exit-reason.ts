@@ -1,3 +1,4 @@
+import { cutText } from '../../base/cut-text.ts';
 import { scaledDeadline } from '../../base/deadline.ts';
 import type { AdminPeer, ClusterLink } from './cluster-link.ts';
 import type { ExitError } from './status/node-status.ts';
@@ -20,7 +21,7 @@ export function exitReasonOf(body: unknown): ExitReason | null {
   if (typeof node !== 'string' || typeof code !== 'string' || typeof message !== 'string')
     return null;
   return codePattern.test(code)
-    ? { node, code, message: message.slice(0, messageLengthMax) }
+    ? { node, code, message: cutText(message, messageLengthMax) }
     : null;
 }
 
@@ -30,7 +31,7 @@ export async function announceExit(
   { node, code, message }: ExitReason,
   link: ClusterLink,
 ): Promise<void> {
-  const reason = { code, message: message.slice(0, messageLengthMax) };
+  const reason = { code, message: cutText(message, messageLengthMax) };
   await Promise.all(
     others.map((other) => link.send(other, { kind: 'exit-reason', node, reason }, { timeoutMs })),
   );

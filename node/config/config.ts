@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { z } from 'zod';
 import { counted } from '../../base/counted.ts';
+import { cutText } from '../../base/cut-text.ts';
 import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { type ReadFile, readBlocking } from '../../base/file-reader.ts';
@@ -244,5 +245,5 @@ function valueAt(input: unknown, path: readonly PropertyKey[]): unknown {
 
 function shortJson(value: unknown): string {
   const text = JSON.stringify(value) ?? 'absent';
-  return text.length > 80 ? `${text.slice(0, 77)}…` : text;
+  return text.length > 80 ? `${cutText(text, 77)}…` : text;
 }

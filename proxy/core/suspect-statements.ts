@@ -1,3 +1,4 @@
+import { cutText } from '../../base/cut-text.ts';
 import type { ProxyClientError } from './client-error.ts';
 
 /** A statement that was running when a server crashed. */
@@ -13,7 +14,7 @@ export interface SuspectDigest {
 const namedLengthMax = 200;
 
 function nameOf(digest: string): string {
-  return digest.length > namedLengthMax ? `${digest.slice(0, namedLengthMax)}…` : digest;
+  return digest.length > namedLengthMax ? `${cutText(digest, namedLengthMax)}…` : digest;
 }
 
 /**

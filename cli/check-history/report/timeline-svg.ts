@@ -1,3 +1,4 @@
+import { cutText } from '../../../base/cut-text.ts';
 import type { Operation } from '../history.ts';
 import { formatValue } from '../values.ts';
 import type { Anomaly } from '../verdict.ts';
@@ -64,7 +65,7 @@ function namesSvg({ lanes }: TimelineLayout, height: number): string {
   const { left, top, laneHeight } = geometry;
   const names = lanes.map((process, lane) => {
     const text = String(process);
-    const name = escaped(/^-?\d+$/.test(text) ? `process ${text}` : text.slice(0, 12));
+    const name = escaped(/^-?\d+$/.test(text) ? `process ${text}` : cutText(text, 12));
     return `<text class="lane-name" x="8" y="${top + (lane + 0.5) * laneHeight + 4}">${name}</text>`;
   });
   return `<g id="names"><rect class="names-back" x="0" y="0" width="${left - 4}" height="${height}"/>${names.join('')}</g>`;

@@ -1,3 +1,4 @@
+import { cutText } from '../../../base/cut-text.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import { sqlStateOf } from '../../scratch/sql-target.ts';
 
@@ -26,7 +27,7 @@ export function endingOf(thrown: unknown): Ending {
   const code = codeOf(thrown);
   const message = messageOf(thrown);
   const text = code === undefined || message.includes(code) ? message : `${code}: ${message}`;
-  return { type: isDefinite ? 'fail' : 'info', error: text.slice(0, errorCharactersMax) };
+  return { type: isDefinite ? 'fail' : 'info', error: cutText(text, errorCharactersMax) };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { cutText } from '../../../base/cut-text.ts';
 import { quoteName } from '../../../base/quote-name.ts';
 import { wordsOf } from '../../../mysql-bridge/consistency/compare/core/mentions.ts';
 import {
@@ -40,7 +41,7 @@ const shownLengthMax = 300;
 export async function applyDdlOnce(ddl: FollowedDdl, context: DdlContext): Promise<void> {
   const { writer, reader, scope, sessionSql, earlier } = context;
   const { sql, target, currentSchema } = ddl;
-  const shown = decodeText(wireText(sql.edited), sql.dialect.encoding).slice(0, shownLengthMax);
+  const shown = cutText(decodeText(wireText(sql.edited), sql.dialect.encoding), shownLengthMax);
   try {
     if (earlier === null) await checkRepeatable(ddl, context);
     if (sql.word(0) === 'rename') {

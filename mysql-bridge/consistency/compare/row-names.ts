@@ -1,3 +1,4 @@
+import { cutText } from '../../../base/cut-text.ts';
 import type { Key, RowRange } from '../../formats/sql/table-sql.ts';
 import type { ComparedTable } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
@@ -30,7 +31,7 @@ export async function nameRows(
 
 export function keyText(key: Key): string {
   const parts = key.map(({ shown }) =>
-    shown.length > shownLengthMax ? `${shown.slice(0, shownLengthMax)}…` : shown,
+    shown.length > shownLengthMax ? `${cutText(shown, shownLengthMax)}…` : shown,
   );
   return parts.join(', ');
 }

@@ -1,3 +1,4 @@
+import { cutText } from '../../../base/cut-text.ts';
 import { BinlogError } from './binlog-error.ts';
 import { gtidNumberMax, isGtidTag, isServerUuid } from './gtid.ts';
 import type { GtidInterval } from './gtid-intervals.ts';
@@ -68,7 +69,7 @@ function formatInterval({ first, last }: GtidInterval): string {
 }
 
 function quote(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
+  return JSON.stringify(text.length > 80 ? `${cutText(text, 80)}…` : text);
 }
 
 function malformed(reason: string): BinlogError {

@@ -1,3 +1,4 @@
+import { cutText } from '../../../base/cut-text.ts';
 import type { RepairStatus } from '../../consistency/repair/core/repair-types.ts';
 import { messageWithoutValues, statementWithoutValues } from '../../formats/sql/without-values.ts';
 import { classifyApplierError, diskSpace, isCuredByCopy } from './core/applier-errors.ts';
@@ -66,5 +67,5 @@ function rebuildText({ isReplayed }: ReplicationStop, { state, waitsFor }: Repai
 /** Collapses the text to one line, and truncates it. */
 function shortened(text: string, charactersMax: number): string {
   const line = text.replaceAll(/\s+/g, ' ').trim();
-  return line.length <= charactersMax ? line : `${line.slice(0, charactersMax - 1)}…`;
+  return line.length <= charactersMax ? line : `${cutText(line, charactersMax - 1)}…`;
 }

@@ -1,3 +1,4 @@
+import { cutText } from '../../../base/cut-text.ts';
 import type { ConsumerRefusal } from '../../consumers/consumer-access.ts';
 import type { ErrPacket } from '../../formats/protocol/err-packet.ts';
 import { ErrorNumber } from '../../formats/protocol/error-numbers.ts';
@@ -11,7 +12,7 @@ export function accessDenied(user: string): ErrPacket {
   return {
     number: ErrorNumber.accessDenied,
     sqlState: '28000',
-    message: `Access denied for user '${user.slice(0, 32)}' on the binlog port`,
+    message: `Access denied for user '${cutText(user, 32)}' on the binlog port`,
   };
 }
 

@@ -2,6 +2,7 @@ import { lstat, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { decodeChecked, encodeChecked } from '../../../base/checked-json.ts';
+import { cutText } from '../../../base/cut-text.ts';
 import { replaceFile, syncDirectory, unfinishedPathOf } from '../../../base/durable-files.ts';
 import { codeOf, messageOf } from '../../../base/errors.ts';
 import { rebuildCauseOf } from '../../replication/role/core/role-types.ts';
@@ -100,7 +101,7 @@ function encodeMark(mark: RebuildMark): string {
   const fields: z.input<typeof markSchema> = {
     version,
     ...rebuildCauseOf(mark),
-    reason: reason.slice(0, textCharactersMax),
+    reason: cutText(reason, textCharactersMax),
     gtids: gtids.slice(0, textCharactersMax),
     wasPrimary,
     heldGtids,

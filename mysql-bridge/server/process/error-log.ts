@@ -1,5 +1,6 @@
 import { copyFile, open, rename, rm, stat, truncate } from 'node:fs/promises';
 import type { Clock } from '../../../base/clock.ts';
+import { cutText } from '../../../base/cut-text.ts';
 import type { Logger } from '../../../base/logger.ts';
 import { schedule } from '../../../base/scheduler.ts';
 import { messageWithoutValues } from '../../formats/sql/without-values.ts';
@@ -43,7 +44,7 @@ export async function lastErrorsOf(path: string): Promise<readonly string[]> {
     .toString()
     .split('\n')
     .filter((line) => explaining.test(line));
-  return lines.slice(-linesMax).map((line) => lineWithoutValues(line).slice(0, lineCharactersMax));
+  return lines.slice(-linesMax).map((line) => cutText(lineWithoutValues(line), lineCharactersMax));
 }
 
 /** The end of the log as it is, including any of users' data. */

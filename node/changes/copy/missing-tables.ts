@@ -1,4 +1,5 @@
 import { after, type Clock } from '../../../base/clock.ts';
+import { cutText } from '../../../base/cut-text.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { ChangesError } from '../errors.ts';
 import type { NodePorts } from '../node-turns.ts';
@@ -49,7 +50,7 @@ export async function missingTableWarnings(
   const names = missing ?? choice.names;
   if (names.length === 0) return [];
   const all = names.join(', ');
-  const list = all.length > listedCharactersMax ? `${all.slice(0, listedCharactersMax)}…` : all;
+  const list = all.length > listedCharactersMax ? `${cutText(all, listedCharactersMax)}…` : all;
   const warning =
     missing === null
       ? `the spelling of ${list} was not checked, because that needs the primary and the account administrator`

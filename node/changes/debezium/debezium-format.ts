@@ -1,3 +1,4 @@
+import { cutText } from '../../../base/cut-text.ts';
 import { JsonBytes } from '../../../base/json-bytes.ts';
 import type { SchemaChange } from '../decode/statements.ts';
 import { insertCursor, sourceMembers, tableFields } from '../envelope.ts';
@@ -73,7 +74,7 @@ export class DebeziumFormat implements EventFormat {
     { gtid }: ChangePosition,
   ): boolean {
     if (effect === 'none') return false;
-    const cut = ddl.length > quotedCharactersMax ? `${ddl.slice(0, quotedCharactersMax)}…` : ddl;
+    const cut = ddl.length > quotedCharactersMax ? `${cutText(ddl, quotedCharactersMax)}…` : ddl;
     const action = effect === 'removes' ? 'removes or replaces rows' : 'may change values';
     const problem = `${JSON.stringify(cut)} ${action}, and Debezium's format has no event for it`;
     if (effect === 'removes' && !this.#options.keepsGoing) {

@@ -17,6 +17,7 @@ import {
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation } from 'grpc-health-check';
 import type { Clock } from '../../../base/clock.ts';
+import { cutText } from '../../../base/cut-text.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { hostResolver } from '../../../base/host-resolver.ts';
 import { type ConsumerLogin, userOfLogin } from '../../../mysql-bridge/consumers/consumer-list.ts';
@@ -160,7 +161,7 @@ export class GrpcService {
     const { login, signal } = stream;
     const { name, tables } = call.request;
     using _place = this.#takeSlot(name, login);
-    using _listed = this.#register(stream, `consumer ${name.slice(0, 64)}`.trim(), tables);
+    using _listed = this.#register(stream, `consumer ${cutText(name, 64)}`.trim(), tables);
     const batches = streamChanges(requestOf(call.request), this.#accessFor(login, signal));
     const send = senderOf(call, signal);
     for await (const batch of batches) await send(batch);

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
+import { cutText } from '../../../base/cut-text.ts';
 import { sentenceWithoutValues } from '../status/private-values.ts';
 import type { EventDraft, TimelineEvent, TimelinePart } from './timeline-event.ts';
 
@@ -109,5 +110,5 @@ function isSameChange(entry: Entry | undefined, { change }: TimelineEvent): bool
 
 function shortened(text: string): string {
   const line = text.replaceAll(/\s+/g, ' ').trim();
-  return line.length <= textLengthMax ? line : `${line.slice(0, textLengthMax - 1)}…`;
+  return line.length <= textLengthMax ? line : `${cutText(line, textLengthMax - 1)}…`;
 }

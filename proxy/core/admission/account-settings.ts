@@ -1,3 +1,5 @@
+import { cutText } from '../../../base/cut-text.ts';
+
 /** A fault that is injected into the sessions of an account until a given time. */
 export interface Drill {
   /** When the drill ends: an ISO 8601 time with a time zone. */
@@ -108,5 +110,5 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 
 function quoted(value: unknown): string {
   const text = JSON.stringify(value);
-  return text.length <= quotedLengthMax ? text : `${text.slice(0, quotedLengthMax)}…`;
+  return text.length <= quotedLengthMax ? text : `${cutText(text, quotedLengthMax)}…`;
 }

@@ -1,4 +1,5 @@
 import { ByteReader, BytesError } from '../../../../base/bytes.ts';
+import { cutText } from '../../../../base/cut-text.ts';
 import { quoteName } from '../../../../base/quote-name.ts';
 import {
   type EventHeader,
@@ -94,7 +95,7 @@ class Listing implements EventSink {
 
   #add(line: string): void {
     this.lines.push(
-      line.length > lineCharactersMax ? `${line.slice(0, lineCharactersMax)}…` : line,
+      line.length > lineCharactersMax ? `${cutText(line, lineCharactersMax)}…` : line,
     );
   }
 }
