@@ -35,6 +35,10 @@ export interface AuditRecord {
   /** MySQL's error number or binraft's error code. A message could quote values. */
   readonly error?: string | undefined;
   readonly gtid?: string | undefined;
+  /** The transactions of the statements that the proxy has added to a change. */
+  readonly addedGtids?: readonly string[] | undefined;
+  /** The change was read from the Raft log after a crash, and may have another record. */
+  readonly recovered?: true | undefined;
 }
 
 /** Records from one source, such as a worker thread of the proxy. */
@@ -59,8 +63,9 @@ const unsafe = /[\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 /** Encodes a record as one line of JSON. A very long statement continues in further lines. */
 export function auditLines(node: string, record: AuditRecord): string {
-  const { accountHost, audit, client, connectionId, error, gtid, outcome, port, session, unread } =
-    record;
+  const { accountHost, audit, client, connectionId, port, session } = record;
+  const { addedGtids, error, gtid, outcome, recovered, unread } = record;
+  const result = { unread, outcome, error, gtid, addedGtids, recovered };
   const time = new Date(record.timeMs).toISOString();
   const account = record.account && cutText(record.account, nameLengthMax);
   const schema = record.schema && cutText(record.schema, nameLengthMax);
@@ -68,7 +73,7 @@ export function auditLines(node: string, record: AuditRecord): string {
   const lines = parts.map((statement, index) => {
     const part = parts.length === 1 ? undefined : index + 1;
     const who = { time, node, audit, port, session, account, accountHost, client, connectionId };
-    return `${JSON.stringify({ ...who, schema, statement, part, unread, outcome, error, gtid })}\n`;
+    return `${JSON.stringify({ ...who, schema, statement, part, ...result })}\n`;
   });
   return lines.join('').replace(unsafe, escaped);
 }

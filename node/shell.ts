@@ -14,6 +14,7 @@ import type { AdminServerOptions } from './admin/admin-server.ts';
 import type { AdminAccess } from './admin/request-guard.ts';
 import type { RetireOptions } from './admin/retire-route.ts';
 import type { AuditLog } from './audit/audit-log.ts';
+import { FeedPosition } from './audit/feed-position.ts';
 import { SettingChanges } from './audit/setting-changes.ts';
 import { BackupLeases } from './cluster/backup-leases.ts';
 import { BackupRecordFile } from './cluster/backup-records.ts';
@@ -223,7 +224,11 @@ export class NodeShell {
       logger: this.logger,
     };
     const proxy = createProxy(options, this.#options.world.proxyPlatform);
-    if (this.audit && raft) this.lifetime.own(statementFeed(proxy, { raft, clock: this.clock }));
+    if (this.audit && raft) {
+      const { clock, config } = this;
+      const position = new FeedPosition(dataPath(config.dataDirectory, 'auditPosition'), clock);
+      this.lifetime.own(statementFeed(proxy, { raft, clock, position }));
+    }
     return proxy;
   }
 

@@ -77,6 +77,7 @@ export class NodeProxy implements ProxyContract {
   readonly #services: MainServices;
   readonly #admission: AdmissionService | null;
   #pool: Workers | null = null;
+  readonly #opening = Promise.withResolvers<void>();
   #addresses: ProxyOptions['addresses'];
   #view: ProxyView = { readWrite: null, readOnly: null };
   #stopLeaseCopies: (() => void) | null = null;
@@ -190,6 +191,7 @@ export class NodeProxy implements ProxyContract {
       throw thrown;
     }
     this.#pool = pool;
+    this.#opening.resolve();
     this.#admission?.open();
     pool.postAll({ kind: 'view', view: this.#view });
     if (readMode === 'lease') {
@@ -240,7 +242,12 @@ export class NodeProxy implements ProxyContract {
     this.#gate.setCommitIndex(commitIndex);
   }
 
-  /** Takes the committed statements of the Raft log, for the audit log. */
+  /** Resolves when the workers run. */
+  get opened(): Promise<void> {
+    return this.#opening.promise;
+  }
+
+  /** Takes the committed statements of the Raft log, for the audit log, once it is `opened`. */
   followStatements(batch: StatementBatch): void {
     this.#pool?.postAll({ kind: 'statements', batch });
   }

@@ -1,31 +1,48 @@
 const slots = 65_536;
+const idBytes = slots * Int32Array.BYTES_PER_ELEMENT;
+const indexBytes = slots * Float64Array.BYTES_PER_ELEMENT;
+
+/** A connection to the primary of a term. */
+interface ServedId {
+  readonly term: number;
+  readonly connectionId: number;
+}
 
 /**
  * The connections to the local primary on which clients have lately sent commands, in memory that
  * the workers share. The audit log asks it whether a statement in the Raft log came through a port.
+ * The id alone does not say so, because a binlog that root replays brings its own ids along.
  *
  * A connection gives way to one whose id is a multiple of 65,536 higher. Its statement is then
  * recorded twice, and is never left out.
  */
 export class SharedServedIds {
   readonly buffer: SharedArrayBuffer;
-  readonly #cells: Int32Array;
+  readonly #ids: Int32Array;
+  readonly #upTo: Float64Array;
 
   constructor(buffer: SharedArrayBuffer) {
     this.buffer = buffer;
-    this.#cells = new Int32Array(buffer);
+    this.#ids = new Int32Array(buffer, 0, slots);
+    this.#upTo = new Float64Array(buffer, idBytes, slots);
   }
 
   static allocate(): SharedServedIds {
-    return new SharedServedIds(new SharedArrayBuffer(slots * Int32Array.BYTES_PER_ELEMENT));
+    return new SharedServedIds(new SharedArrayBuffer(idBytes + indexBytes));
   }
 
-  add(term: number, connectionId: number): void {
-    Atomics.store(this.#cells, connectionId % slots, cellOf(term, connectionId));
+  /** The connection's commands end at or before the log index `upTo`: Infinity while one runs. */
+  mark({ connectionId, term }: ServedId, upTo: number): void {
+    const slot = connectionId % slots;
+    this.#upTo[slot] = upTo;
+    // The atomic store also makes the index visible to the other threads.
+    Atomics.store(this.#ids, slot, cellOf(term, connectionId));
   }
 
-  has(term: number, connectionId: number): boolean {
-    return Atomics.load(this.#cells, connectionId % slots) === cellOf(term, connectionId);
+  covers({ connectionId, term }: ServedId, index: number): boolean {
+    const slot = connectionId % slots;
+    const isServed = Atomics.load(this.#ids, slot) === cellOf(term, connectionId);
+    return isServed && index <= (this.#upTo[slot] ?? 0);
   }
 }
 

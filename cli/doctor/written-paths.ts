@@ -1,4 +1,4 @@
-import { access, constants, open, realpath, rm, stat, writeFile } from 'node:fs/promises';
+import { access, constants, lstat, open, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
@@ -66,6 +66,8 @@ async function auditFault(
     return `it is a directory. Name a file, such as ${join(file, 'audit.log')}`;
   if (found?.isFile() === false)
     return 'it is not a regular file. For standard output, write `to: journal`';
+  if (found === null && (await lstat(file).catch(() => null))?.isSymbolicLink())
+    return 'it is a symbolic link to a file that does not exist. Name that file itself';
   const directory = dirname(file);
   const fault = await directoryFault(directory, unit, true);
   if (fault !== null) return fault;

@@ -7,6 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { type ReadFile, readBlocking } from '../../base/file-reader.ts';
 import type { AppAccount } from '../../mysql-bridge/server/accounts/app-account.ts';
+import { auditFileConflicts } from './audit-file.ts';
 import { type NodeConfig, nodeSchema } from './config-schema.ts';
 import { type ConfigText, parseConfigText } from './config-text.ts';
 import { environment } from './environment.ts';
@@ -114,9 +115,13 @@ export function configOf(input: unknown, path: string): NodeConfig {
 
 function validateSettings(input: unknown, path: string): ValidatedConfig {
   const config = parseNodeConfig(input);
-  if (!isFaults(config)) return { input, config: withAbsolutePaths(config, path), faults: [] };
-  const faults = config.map((fault) => `${fault.path}: is ${fault.was}; ${fault.allowed}`);
-  return { input, config: null, faults };
+  if (isFaults(config)) {
+    const faults = config.map((fault) => `${fault.path}: is ${fault.was}; ${fault.allowed}`);
+    return { input, config: null, faults };
+  }
+  const whole = withAbsolutePaths(config, path);
+  const faults = auditFileConflicts(whole, path);
+  return { input, config: faults.length === 0 ? whole : null, faults };
 }
 
 /**

@@ -1,12 +1,14 @@
 import { basename } from 'node:path';
 import { accountListForm, patternFaults } from './account-list.ts';
+import { auditFileAmongData } from './audit-file.ts';
 import type { NodeConfig } from './config-schema.ts';
 
 // Finds settings that are valid, but do not do what their author has most likely meant. Earlier
 // releases ran with them, so none stops a start. Pure.
 
 /** Those that would cost records of the audit log. `binraft node --check` refuses them. */
-export function auditMistakes({ audit }: NodeConfig): readonly string[] {
+export function auditMistakes(config: NodeConfig): readonly string[] {
+  const { audit } = config;
   if (audit === null) return [];
   const file = audit.file ?? '';
   const isKeyword = /^(?:journald?|syslog|stdout|stderr|console|-|none|off)$/i.test(basename(file));
@@ -17,6 +19,10 @@ export function auditMistakes({ audit }: NodeConfig): readonly string[] {
     ...(isKeyword
       ? [`audit.file: "${basename(file)}" would be the name of a file. ${remedy}`]
       : []),
+    ...(/\/[a-z]{3,}:\//i.test(file)
+      ? [`audit.file: is an address, but the node sends no records itself. ${remedy}`]
+      : []),
+    ...auditFileAmongData(config),
     ...unexpanded('audit.file', file),
   ];
 }

@@ -41,6 +41,8 @@ export const dataLayout = {
   auditLog: 'audit/audit.log',
   /** Exists while the audit log is open. It has the records of the statements that are running. */
   auditRunning: 'audit-running.jsonl',
+  /** Exists while the node runs with an audit log: up to where that has the Raft log's changes. */
+  auditPosition: 'audit-position',
   /** The settings with which the node last ran with an audit log, to record their changes. */
   auditSettings: 'audit-settings.json',
   /** The current members, for the next start and for commands on this host. */

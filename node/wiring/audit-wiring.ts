@@ -10,6 +10,7 @@ import { loggedDialect } from '../../mysql-bridge/replication/replay/statements/
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { ProxyAudit } from '../../proxy/options.ts';
 import type { AuditLog } from '../audit/audit-log.ts';
+import type { FeedPosition } from '../audit/feed-position.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
 
 /** Connects the proxy to the audit log. */
@@ -22,14 +23,25 @@ export function proxyAudit({ node, audit }: NodeConfig, log: AuditLog): ProxyAud
 
 /** Tells the proxy which statements the log has, so that it can record those it could not read. */
 export function statementFeed(
-  proxy: Pick<NodeProxy, 'followStatements'>,
-  options: Omit<StatementFeedOptions, 'onBatch'>,
-): StatementFeed {
-  return new StatementFeed({
+  proxy: Pick<NodeProxy, 'followStatements'> & Partial<Pick<NodeProxy, 'opened'>>,
+  options: Pick<StatementFeedOptions, 'clock' | 'raft'> & { readonly position?: FeedPosition },
+): { close(): Promise<void> } {
+  const { position } = options;
+  const feed = new StatementFeed({
     ...options,
-    onBatch: (batch) =>
-      proxy.followStatements({ ...batch, statements: batch.statements.map(committedStatement) }),
+    ready: proxy.opened,
+    resumeAfter: position?.left,
+    onBatch: (batch) => {
+      proxy.followStatements({ ...batch, statements: batch.statements.map(committedStatement) });
+      position?.advance(batch.upTo);
+    },
   });
+  return {
+    close: async () => {
+      feed.close();
+      await position?.close({ keepsFile: feed.isRecovering });
+    },
+  };
 }
 
 function committedStatement({ query, ...origin }: FedStatement): CommittedStatement {

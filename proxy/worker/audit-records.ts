@@ -13,9 +13,10 @@ export type AuditedAction = Pick<
 >;
 
 const gtidLengthMax = 1000;
+const addedGtidsMax = 20;
 
 export function recordOf(action: AuditedAction, event: AuditEvent): AuditRecord {
-  const { characterSet, error, gtid, outcome, text } = event;
+  const { addedGtids = [], characterSet, error, gtid, outcome, text } = event;
   return {
     ...action,
     audit: event.kind,
@@ -25,6 +26,7 @@ export function recordOf(action: AuditedAction, event: AuditEvent): AuditRecord 
     outcome,
     error,
     gtid: gtid && shortened(gtid),
+    addedGtids: addedGtids.length === 0 ? undefined : addedGtids.slice(0, addedGtidsMax),
   };
 }
 

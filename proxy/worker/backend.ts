@@ -120,8 +120,10 @@ export class Backend {
   }
 
   #markServed(connectionId: number | null): void {
-    if (this.isLocal && this.#mark !== null && connectionId !== null)
-      this.#host.audit?.servedIds.add(this.#mark.term, connectionId);
+    const { audit, gate } = this.#host;
+    if (!audit || !this.isLocal || this.#mark === null || connectionId === null) return;
+    const upTo = this.#isBusy ? Number.POSITIVE_INFINITY : gate.commitIndex;
+    audit.servedIds.mark({ term: this.#mark.term, connectionId }, upTo);
   }
 
   /** The query for the latest command's commit in the log; null if the log cannot be searched. */

@@ -225,10 +225,11 @@ export class WorkerAudit {
   /** The primary's node records what root, an event or the node itself has changed. */
   #recordUnserved(statements: readonly CommittedStatement[]): void {
     for (const statement of statements) {
-      const { connectionId, isOwnTerm, term } = statement;
-      if (!isOwnTerm || this.servedIds.has(term, connectionId)) continue;
+      const { connectionId, index, isOwnTerm, isRecovered } = statement;
+      if (!isRecovered && (!isOwnTerm || this.servedIds.covers(statement, index))) continue;
       const action = { ...nobody, connectionId, timeMs: this.#options.wallMs() };
-      this.#batches.add(recordOf(action, loggedEvent(statement)));
+      const record = recordOf(action, loggedEvent(statement));
+      this.#batches.add(isRecovered ? { ...record, recovered: true } : record);
     }
   }
 }

@@ -107,7 +107,7 @@ test('a text that the server has built is taken from the log, without its passwo
     return found.length > 0 ? found : null;
   }, 'the lookup has ended');
   expect(records.map(summaryOf)).toEqual([
-    "change ok gtid: CREATE USER 'built'@'%' IDENTIFIED WITH ? AS ?",
+    "change ok gtid: CREATE USER 'built'@'%' IDENTIFIED WITH 'caching_sha2_password' AS ?",
   ]);
   expect(await recordsWith('hunter2')).toEqual([]);
 });
@@ -190,6 +190,25 @@ test("a change that dies with its client's node is recorded as unknown when that
   await cluster.whileDown(follower.id, () => Promise.resolve());
   expect((await recordsWith(drop)).map(summaryOf)).toEqual([`change unknown: ${drop}`]);
   expect(await recordsWith('"audit":"lost"')).toMatchObject([{ node: follower.id, count: null }]);
+});
+
+test("no acknowledged change of a procedure goes unrecorded when its client's node dies", async () => {
+  const { follower } = await roles();
+  await using app = await connectApp(cluster, follower.readWritePort);
+  await app.query(`CREATE PROCEDURE shop.make(n INT) BEGIN
+    SET @q = CONCAT('CREATE VIEW shop.made', n, ' AS SELECT 1'); PREPARE s FROM @q; EXECUTE s; END`);
+  let made = 0;
+  const making = (async () => {
+    for (; ; made += 1) await app.query(`CALL shop.make(${made})`);
+  })().catch(() => null);
+  await until(() => made >= 20, 'the procedure has made some views');
+  await cluster.whileDown(follower.id, async () => void (await making));
+  const records = await recordsWith('`made');
+  const numbers = records.map(({ statement = '' }) => Number(/made(\d+)/.exec(statement)?.[1]));
+  expect(numbers).toEqual(expect.arrayContaining([...Array(made).keys()]));
+  const ordinary = numbers.filter((_, at) => records[at]?.['recovered'] !== true);
+  expect(ordinary).toEqual([...new Set(ordinary)]);
+  expect(records.length).toBeGreaterThan(ordinary.length);
 });
 
 test('each node records a new password that it checks itself', async () => {

@@ -141,6 +141,7 @@ describe.each(bothWays)('%s', (_title, node) => {
   const changes = [
     'CREATE TABLE § (id INT PRIMARY KEY)',
     'CREATE TABLE § (PRIMARY KEY (id)) SELECT 1 AS id',
+    "CREATE TABLE § (PRIMARY KEY (id)) SELECT 1 AS id, 'hunter2'",
     "CREATE USER § IDENTIFIED BY 'hunter2'",
     'CREATE USER § IDENTIFIED BY RANDOM PASSWORD',
     'ANALYZE TABLE t, §',
@@ -194,7 +195,8 @@ describe.each(bothWays)('%s', (_title, node) => {
       await server.sendBytes(node, commands.map(sqlCommand), { deprecatesEof });
 
       const records = (await server.recorded()).filter(
-        ({ audit, outcome, unread }) => audit === 'change' && outcome === 'ok' && !unread,
+        ({ audit, gtid, outcome, unread }) =>
+          audit === 'change' && outcome === 'ok' && (gtid !== undefined || !unread),
       );
       const found = records.map(({ account, gtid, statement: text = '' }) => [
         account,

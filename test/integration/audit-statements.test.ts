@@ -41,11 +41,23 @@ test("the primary's node records a change that has come through no port", async 
     audit: 'change',
     connectionId: root.threadId,
     schema: 'app',
-    statement: "CREATE USER 'bob'@'%' IDENTIFIED WITH ? AS ?",
+    statement: "CREATE USER 'bob'@'%' IDENTIFIED WITH 'caching_sha2_password' AS ?",
     outcome: 'ok',
     gtid: server.loggedGtids[0],
   });
   expect(drop).toMatchObject({ ...nobody, schema: 'app', gtid: server.loggedGtids[2] });
+});
+
+test("a change that root replays under the id of a client's connection is recorded", async () => {
+  await server.reset();
+  const client = await server.connect('n1');
+  onTestFinished(() => client.destroy());
+  const id = await scalarOf(client, 'SELECT CONNECTION_ID()');
+  const replaying = await server.connectDirectly();
+  onTestFinished(() => replaying.destroy());
+  await replaying.query(`SET pseudo_thread_id = ${id}; CREATE DATABASE IF NOT EXISTS app`);
+  const changes = (await server.recorded()).filter(({ audit }) => audit === 'change');
+  expect(changes).toMatchObject([{ port: null, statement: 'CREATE DATABASE IF NOT EXISTS app' }]);
 });
 
 describe.each(bothWays)('%s', (_title, node) => {
@@ -187,8 +199,8 @@ describe.each(bothWays)('%s', (_title, node) => {
       'change failed 1064: ...',
       'change refused PROXY_STATEMENT_REFUSED: CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD ...',
       'change refused PROXY_ACCOUNT_PROTECTED: ALTER USER binraft IDENTIFIED ...',
-      "change ok gtid: ALTER USER 'bob'@'%' IDENTIFIED WITH ? AS ?",
-      "change ok gtid: ALTER USER 'eve'@'%' IDENTIFIED WITH ? AS ?",
+      "change ok gtid: ALTER USER 'bob'@'%' IDENTIFIED WITH 'caching_sha2_password' AS ?",
+      "change ok gtid: ALTER USER 'eve'@'%' IDENTIFIED WITH 'caching_sha2_password' AS ?",
     ]);
   });
 
@@ -234,7 +246,7 @@ describe.each(bothWays)('%s', (_title, node) => {
       ...built('DROP TABLE gone').split(';'),
     ];
     expect(await recordsOf(work)).toEqual([
-      "change ok gtid: CREATE USER 'bob'@'%' IDENTIFIED WITH ? AS ?",
+      "change ok gtid: CREATE USER 'bob'@'%' IDENTIFIED WITH 'caching_sha2_password' AS ?",
       'change ok gtid: ALTER TABLE t ADD a INT',
       'change ok gtid: ALTER TABLE t ADD b INT',
       'change ok unread: EXECUTE s',
@@ -350,11 +362,41 @@ describe.each(bothWays)('%s', (_title, node) => {
 
   test('a statement to which the proxy adds its own is recorded once, as it was sent', async () => {
     const sql = 'ALTER TABLE k ADD n INT AUTO_INCREMENT PRIMARY KEY, ADD d DECIMAL(10,2)';
-    const records = await recordsOf(['CREATE TABLE k (v VARCHAR(9) DEFAULT 5)', sql]);
+    const records = await recordsOf([
+      'CREATE TABLE k (v VARCHAR(9) DEFAULT 5)',
+      'INSERT INTO k VALUES (2), (1)',
+      sql,
+    ]);
     expect(records).toEqual([
       'change ok gtid: CREATE TABLE k (v VARCHAR(9) DEFAULT ?)',
       `change ok gtid: ${sql}`,
     ]);
+    const gtids = (await recorded()).flatMap((line) => [line.gtid ?? [], line['addedGtids'] ?? []]);
+    expect(server.loggedGtids.length).toBeGreaterThan(2);
+    expect(gtids.flat().toSorted()).toEqual(server.loggedGtids.toSorted());
+  });
+
+  test('the values of a query do not get into the record as the columns of its table', async () => {
+    const create = (name: string): string =>
+      `CREATE TABLE ${name} (PRIMARY KEY (id)) SELECT 1 AS id, '${secret}'`;
+    const work = [
+      `PREPARE s FROM "${create('a')}"; EXECUTE s`,
+      `SET @q = "${create('`b (`')}"; PREPARE s FROM @q; EXECUTE s`,
+    ];
+    expect(await recordsOf(work)).toEqual([
+      'change ok gtid: CREATE TABLE a (PRIMARY KEY (id)) SELECT ? AS id, ?',
+      'change ok gtid unread: CREATE TABLE `b (` ...',
+    ]);
+  });
+
+  test('a call of a procedure does not turn a prepared write into a change', async () => {
+    const work = [
+      'CREATE PROCEDURE p() DO 1',
+      "PREPARE s FROM 'DELETE FROM t WHERE id = 7'",
+      'CALL p()',
+      'EXECUTE s',
+    ];
+    expect(await recordsOf(work)).toEqual(['change ok gtid: CREATE PROCEDURE p() DO ?']);
   });
 
   const drop = 'DROP TABLE Orders';

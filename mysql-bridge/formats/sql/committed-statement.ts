@@ -7,6 +7,8 @@ export interface StatementOrigin {
   readonly term: number;
   /** This node was the leader of that term. */
   readonly isOwnTerm: boolean;
+  /** It was committed around a crash of this node, which may have lost its record. */
+  readonly isRecovered: boolean;
   readonly connectionId: number;
   readonly gtid: string;
 }

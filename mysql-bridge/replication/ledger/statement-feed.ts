@@ -17,8 +17,12 @@ export interface FedStatement extends StatementOrigin {
 }
 
 export interface StatementFeedOptions {
-  readonly raft: ReadableLog & Pick<Raft, 'onChange' | 'progress' | 'status'>;
+  readonly raft: ReadableLog & Pick<Raft, 'onChange' | 'progress' | 'readIndexOfLeader' | 'status'>;
+  /** After a crash: the index up to which the last process had dealt with the statements. */
+  readonly resumeAfter?: number | undefined;
   readonly clock: Clock;
+  /** No statement is reported before this resolves. */
+  readonly ready?: Promise<void> | undefined;
   readonly onBatch: (batch: StatementBatch<FedStatement>) => void;
 }
 
@@ -28,7 +32,8 @@ const statementBytesMax = 16 * 1024 * 1024;
 
 /**
  * Reports the DDL and account statements of the log as they are committed. It begins when the node
- * first sees a commit of the current term. Entries that it cannot read leave a gap between batches.
+ * first sees a commit of the current term, or after a crash at `resumeAfter`. Entries that it
+ * cannot read leave a gap between batches.
  */
 export class StatementFeed {
   readonly #options: StatementFeedOptions;
@@ -36,6 +41,9 @@ export class StatementFeed {
   readonly #unsubscribe: readonly (() => void)[];
   /** The newest entry that was read; null before the beginning. */
   #index: number | null = null;
+  /** The leader's commit index at the first contact after a crash. */
+  #recoveredUpTo = 0;
+  #isAskingLeader = false;
   #scan = new TransactionScan(logIndex(0));
   /** The first events of the latest transaction, and the statement in them. */
   #head: Uint8Array = new Uint8Array();
@@ -53,7 +61,11 @@ export class StatementFeed {
       raft.onProgress(() => this.#planRead()),
     ];
     this.#followStatus();
-    this.#planRead();
+  }
+
+  /** The feed has not yet reported all that was committed around a crash. */
+  get isRecovering(): boolean {
+    return this.#options.resumeAfter !== undefined && (this.#index ?? -1) < this.#recoveredUpTo;
   }
 
   close(): void {
@@ -66,19 +78,41 @@ export class StatementFeed {
     const { role, term } = this.#options.raft.status;
     const [latest = 0] = this.#ownTerms;
     if (role === 'leader' && term !== latest) this.#ownTerms = [term, latest];
+    this.#planRead();
   }
 
   #planRead(): void {
     const { clock, raft } = this.#options;
-    if (this.#index === null && raft.status.isTailDecided) this.#skipTo(raft.progress.commitIndex);
+    if (this.#index === null && raft.status.isTailDecided) this.#begin();
     const from = this.#index;
     if (from === null || this.#cancelRead !== null || raft.progress.commitIndex <= from) return;
     this.#cancelRead = after(clock, delayMs, () => void this.#readAfter(from));
   }
 
+  #begin(): void {
+    const { onBatch, raft, resumeAfter } = this.#options;
+    if (resumeAfter === undefined) {
+      const upTo = raft.progress.commitIndex;
+      this.#skipTo(upTo);
+      onBatch({ after: upTo, upTo, statements: [] });
+    } else if (!this.#isAskingLeader) void this.#resume(resumeAfter);
+  }
+
+  /** This node's own commit index may still be below the last changes of its former clients. */
+  async #resume(index: number): Promise<void> {
+    this.#isAskingLeader = true;
+    const upTo = await this.#options.raft.readIndexOfLeader().catch(() => null);
+    this.#isAskingLeader = false;
+    if (upTo === null || this.#closing.signal.aborted) return;
+    this.#recoveredUpTo = upTo;
+    this.#skipTo(Math.min(index, upTo));
+    this.#planRead();
+  }
+
   async #readAfter(index: number): Promise<void> {
-    const { raft } = this.#options;
+    const { raft, ready } = this.#options;
     const { signal } = this.#closing;
+    await ready;
     const last = raft.progress.commitIndex;
     try {
       for await (const entries of readLog(raft, { first: logIndex(index + 1), last, signal }))
@@ -115,7 +149,8 @@ export class StatementFeed {
     if (transaction === null || !this.#found?.query) return null;
     const { index, term } = entry;
     const { query, isCut } = this.#found;
-    const origin = { index, term, isOwnTerm: this.#ownTerms.includes(term) };
+    const isRecovered = index <= this.#recoveredUpTo;
+    const origin = { index, term, isOwnTerm: this.#ownTerms.includes(term), isRecovered };
     const gtid = formatGtid(transaction.gtid);
     return { ...origin, connectionId: query.threadId, gtid, query, isCut };
   }

@@ -20,6 +20,8 @@ export interface AuditEvent extends StatementContext, AuditEnding {
   readonly text: string | null;
   /** What the server has reported as committed by this statement. */
   readonly gtid?: string | undefined;
+  /** See `AuditRecord.addedGtids`. */
+  readonly addedGtids?: readonly string[];
   /** See `AuditRecord.unread`. */
   readonly isUnread?: boolean;
   /**

@@ -1,3 +1,4 @@
+import { fromLatin1 } from '../../../base/bytes.ts';
 import type { CommittedStatement } from '../../../mysql-bridge/formats/sql/committed-statement.ts';
 import type { AuditEvent, AuditedEnd } from './audit-event.ts';
 import { readStatements } from './command-reader.ts';
@@ -7,11 +8,22 @@ import { lastNumberOf } from './reported-gtids.ts';
 // Compares the events of a command with the statements that its connection has committed meanwhile.
 // Each of those gives its GTID to an event, replaces one that is in doubt, or becomes a new one.
 
+/**
+ * MySQL logs CREATE TABLE … SELECT with a list of columns and without the query. A column that has
+ * no alias is named after its expression, values included.
+ */
+const createdBySelectEnd = ' START TRANSACTION';
+const upToTableName = /^CREATE TABLE(?: ?(?:`[^`]*`|"[^"]*"|[^ (`"]))*/;
+
 /** The event for a statement as the Raft log has it. */
 export function loggedEvent(statement: CommittedStatement): AuditEvent {
-  const { collation, dialect, gtid, isCut, schema, text } = statement;
+  const { collation, dialect, gtid, schema, text } = statement;
   const [read] = readStatements(text, { dialect, unknown: [] });
-  const parsed = read?.texts?.parsed ?? null;
+  const whole = read?.texts?.parsed ?? null;
+  const isBySelect = fromLatin1(text.subarray(-createdBySelectEnd.length)) === createdBySelectEnd;
+  const head = isBySelect ? upToTableName.exec(whole ?? '')?.[0] : undefined;
+  const parsed = head ?? whole;
+  const isCut = statement.isCut || head !== undefined;
   return {
     kind: 'change',
     schema,
@@ -25,8 +37,7 @@ export function loggedEvent(statement: CommittedStatement): AuditEvent {
 
 /** Whether the log can add to these events, or correct them. */
 export function needsLog({ events, ran }: AuditedEnd): boolean {
-  const isOpen = ({ doubt, gtid, kind }: AuditEvent): boolean =>
-    doubt !== undefined || (kind === 'change' && gtid === undefined);
+  const isOpen = ({ doubt, kind }: AuditEvent): boolean => doubt !== undefined || kind === 'change';
   return ran === 'several' || (ran === 'one' && events.some(isOpen));
 }
 
@@ -39,10 +50,13 @@ export function reconciled(
   const [sole] = events;
   if (ran === 'one' && sole?.kind === 'change' && sole.outcome === 'ok' && !isInDoubt(sole))
     return [withScriptGtid(sole, logged)];
-  const reported = new Set(events.map(({ gtid }) => lastNumberOf(gtid)));
+  const claimed = lastNumbersOf(events);
+  // A procedure also reports the GTID of an earlier statement whose rows have ended without one.
+  const certain = lastNumbersOf(events.filter(({ doubt }) => doubt === undefined));
   const result: AuditEvent[] = [];
   let next = 0;
   for (const event of events) {
+    const reported = event.doubt === undefined ? certain : claimed;
     const own = ownStatement(event, logged, { from: next, reported });
     const last = lastNumberOf((own ?? event).gtid);
     for (let one = logged[next]; one && lastNumberOf(one.gtid) < last; one = logged[++next])
@@ -53,6 +67,10 @@ export function reconciled(
   return [...result, ...logged.slice(next)];
 }
 
+function lastNumbersOf(events: readonly AuditEvent[]): ReadonlySet<number> {
+  return new Set(events.map(({ gtid }) => lastNumberOf(gtid)));
+}
+
 function isInDoubt({ doubt, isUnread }: AuditEvent): boolean {
   return doubt !== undefined || isUnread === true;
 }
@@ -60,10 +78,12 @@ function isInDoubt({ doubt, isUnread }: AuditEvent): boolean {
 /** The proxy may run several statements for one change. They count as parts of that change. */
 function withScriptGtid(event: AuditEvent, logged: readonly AuditEvent[]): AuditEvent {
   const own = logged.findLast((one) => headOf(one) === headOf(event)) ?? logged.at(-1);
-  return { ...event, gtid: event.gtid ?? own?.gtid };
+  const gtid = event.gtid ?? own?.gtid;
+  const addedGtids = logged.flatMap((one) => (one.gtid === gtid ? [] : (one.gtid ?? [])));
+  return { ...event, gtid, addedGtids };
 }
 
-/** The event's logged statement, if any. `reported` has the last GTID number of each event. */
+/** The event's logged statement, if any. `reported` has the GTID numbers of other events. */
 function ownStatement(
   event: AuditEvent,
   logged: readonly AuditEvent[],
@@ -88,8 +108,9 @@ function fits(event: AuditEvent, logged: AuditEvent): boolean {
 
 function merged(event: AuditEvent, logged: AuditEvent): readonly AuditEvent[] {
   if (event.doubt === 'inside') return event.isUnwanted === true ? [logged] : [logged, event];
-  if (isInDoubt(event) || event.kind !== 'change' || event.outcome !== 'ok') return [logged];
-  return [{ ...event, gtid: logged.gtid }];
+  if (event.kind !== 'change' || event.outcome !== 'ok') return [logged];
+  const showsMore = logged.isUnread && !event.isUnread && headOf(event) === headOf(logged);
+  return [isInDoubt(event) && !showsMore ? logged : { ...event, gtid: logged.gtid }];
 }
 
 function unmatched(event: AuditEvent, isLogComplete: boolean): readonly AuditEvent[] {

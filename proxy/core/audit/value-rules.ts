@@ -38,6 +38,8 @@ const beforeExpression =
 const characterSet =
   /^(?:ascii|big5|binary|cp\d{3,4}|euc(?:jpms|kr)|gb(?:k|2312|18030)|koi8[ru]|latin\d|[su]jis|ucs2|utf(?:8(?:mb[34])?|16(?:le)?|32))$/i;
 const engine = /^(?:innodb|myisam|memory|archive|csv|blackhole)$/i;
+const loginPlugin =
+  /^(?:(?:caching_sha2|sha256|mysql_native)_password|mysql_no_login|auth_socket|authentication_[a-z_]+)$/i;
 
 /**
  * Tells the values in a statement from its names, token by token. Nothing tells a secret from
@@ -166,11 +168,12 @@ export class ValueRules {
     return accountStatement.test(this.#head) && beforeAccount.test(last);
   }
 
-  /** The name of a character set, a collation or an engine can be written as a string. */
+  /** The name of a character set, a collation, an engine or a plugin can be written as a string. */
   #isNameOfOption(text: string): boolean {
     const [last, second] = this.#before;
     const option = last === '=' ? second : last;
     if (option === 'engine') return this.#isDefinition && engine.test(text);
+    if (option === 'with') return second === 'identified' && loginPlugin.test(text);
     if (option === 'collate') return true;
     const isCharacterSet = /^(?:set|charset|names)$/.test(option);
     return isCharacterSet && characterSet.test(text);

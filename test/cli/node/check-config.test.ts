@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkConfig } from '../../../cli/node/check-config.ts';
@@ -109,7 +109,14 @@ test.each([
   ['journal', 'Write `to: journal`'],
   ['~/audit.log', '~ and variables are not expanded'],
   ['$LOGS/audit.log', '~ and variables are not expanded'],
+  ['tcp://logs:514', 'the node sends no records itself'],
+  ['node.yaml', 'which the node needs for something else'],
+  ['./cluster.secret', 'which the node needs for something else'],
+  ['data/ledger.json', 'which the node needs for something else'],
+  ['data/mysql/data/audit.log', 'which a rebuild empties'],
+  ['link.log', 'a symbolic link to a file that does not exist'],
 ])('the audit file %s is refused', async (file, reason) => {
+  symlinkSync('/nowhere/audit.log', join(directory.path, 'link.log'));
   await expect(check({ ...valid, audit: { file } })).rejects.toThrow(reason);
 });
 
