@@ -88,9 +88,9 @@ export const twinsOfRows: Readonly<Record<string, readonly Twin[]>> = {
   ],
   'tables have nearly filled the disk': [
     {
-      file: 'test/mysql-bridge/storage/space/core/disk-account.test.ts',
-      falseAlarm: 'writes go on although it was noticed late',
-      trueAlarm: 'none is ended if another process fills the disk',
+      file: 'test/node/cluster/rank-watch.test.ts',
+      falseAlarm: 'a primary with a little more free space than the limit stays',
+      trueAlarm: 'a primary with a little less free space than the limit hands over',
     },
   ],
   "MySQL's disk is full or fails for 3 s, or hangs for 5 s": [

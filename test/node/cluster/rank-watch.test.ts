@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../../../base/logger.ts';
 import type { Ruling } from '../../../mysql-bridge/consistency/repair/core/verdict.ts';
 import type { RoleState } from '../../../mysql-bridge/replication/role/core/role-types.ts';
+import { levelOf } from '../../../mysql-bridge/storage/space/core/space-limits.ts';
 import type { TransferReport } from '../../../node/cluster/local-member.ts';
 import { RankWatch } from '../../../node/cluster/rank-watch.ts';
 import { clusterWith, type NodeChange, syncing } from '../../support/cluster-status.ts';
@@ -185,6 +186,16 @@ test('a node whose disk was slow gets the lead back only five minutes later', as
   await watched.sees(310, syncing(1), {}, { ...syncing(1), priority: 5 });
 
   expect(watched.transfers).toEqual(['395 n3 priority']);
+});
+
+test.each([
+  ['a primary with a little more free space than the limit stays', 49, []],
+  ['a primary with a little less free space than the limit hands over', 47, ['0 n2 full-disk']],
+])('%s', async (_what, freeMiB, transfers) => {
+  const level = levelOf({ freeBytes: freeMiB * 2 ** 20, totalBytes: 10 * 2 ** 30 });
+  const space = { level, refusesWrites: level === 'full' };
+
+  expect((await new Watched().sees(30, { space }, {}, {})).transfers).toEqual(transfers);
 });
 
 test('a primary with a full disk hands over only to a node that has space', async () => {
