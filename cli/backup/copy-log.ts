@@ -105,9 +105,7 @@ export class LogCopy {
     try {
       if (!(await this.#awaitLease(signal))) return null;
       await (this.#options.isFollowed ? this.#copy(signal) : this.#copyOnce(signal));
-      await this.#open?.writer.save(
-        this.#completeUntil === null ? null : Date.parse(this.#completeUntil),
-      );
+      await this.#open?.writer.save(this.#completeMs);
       if (!signal.aborted) await this.#maintain(signal);
       this.#failure = null;
       return this.#open?.writer ?? null;
@@ -168,6 +166,10 @@ export class LogCopy {
     this.#holderIndex = index;
     this.#recordFailures([running]);
     return false;
+  }
+
+  get #completeMs(): number | null {
+    return this.#completeUntil === null ? null : Date.parse(this.#completeUntil);
   }
 
   async #findNodes(): Promise<readonly LogNode[]> {
@@ -409,7 +411,8 @@ export class LogCopy {
       const { entry } = frame;
       const next = writer.ledger.index + 1;
       if (entry.index > next) throw new Error(`it sent log index ${entry.index}, not ${next}`);
-      if (entry.index === next) await writer.add(entry, frame.bytes, this.#time.nowMs);
+      const arrival = { afterMs: this.#completeMs, byMs: this.#time.nowMs };
+      if (entry.index === next) await writer.add(entry, frame.bytes, arrival);
       else checkSame(entry, writer, this.#options.store.location);
       return false;
     }

@@ -14,7 +14,7 @@ import { type SegmentManifest, settledBefore } from '../../node/backup/manifests
 import type { StoredBackup } from '../../node/backup/stored-backup.ts';
 import { type LogIndex, logIndex } from '../../raft/core/types.ts';
 import { asTyped } from '../text/own-command.ts';
-import { findTime, type WantedTime } from './find-time.ts';
+import { findTime, type RestorePoint, type WantedTime } from './find-time.ts';
 import { statementMatcher } from './statement-search.ts';
 import { transactionTable } from './transaction-text.ts';
 
@@ -37,23 +37,23 @@ export type SearchWatch = (share: number, newestMatch: BackupTransaction | undef
 /** If several statements match, at most this many of the newest are listed. */
 const matchesMax = 50;
 
-/** The last log index to restore. Rejects with RESTORE_MOMENT_UNKNOWN or BACKUP_DAMAGED. */
+/** Rejects with RESTORE_MOMENT_UNKNOWN or BACKUP_DAMAGED. */
 export async function findRestorePoint(
   backup: StoredBackup,
   wanted: WantedRestorePoint,
   watch?: SearchWatch,
-): Promise<LogIndex> {
+): Promise<RestorePoint> {
   switch (wanted.kind) {
     case 'end':
-      return endOfLog(backup);
+      return { last: endOfLog(backup) };
     case 'to-time':
       return await findTime(backup, wanted);
     case 'to-gtid':
-      return (await findGtid(backup, wanted.gtid)).finalIndex;
+      return { last: (await findGtid(backup, wanted.gtid)).finalIndex };
     case 'before-gtid':
-      return before(await findGtid(backup, wanted.gtid));
+      return { last: before(await findGtid(backup, wanted.gtid)) };
     case 'before':
-      return before(await findStatement(backup, wanted.statement, watch));
+      return { last: before(await findStatement(backup, wanted.statement, watch)) };
     default:
       return assertNever(wanted);
   }

@@ -1,4 +1,5 @@
-import { ageOf } from '../../base/wall-time.ts';
+import { spanText } from '../../base/span-text.ts';
+import { ageOf, clockSkewMsMax } from '../../base/wall-time.ts';
 import { decodeEntryPayload } from '../../mysql-bridge/formats/binlog/entry-payload.ts';
 import { formatGtid } from '../../mysql-bridge/formats/binlog/gtid.ts';
 import { readLog } from '../../mysql-bridge/replication/ledger/log-reader.ts';
@@ -16,10 +17,28 @@ import { timeText } from '../text/time-text.ts';
 // Finds the restore point for `--to-time`, from the manifests and at most three segments. A wrong
 // clock can make that point ambiguous. The operator must then choose a GTID.
 
+/** A clock that is wrong by no more than this has drifted, and its dates are still of use. */
+const slightErrorMsMax = 60_000;
+
 export interface WantedTime {
   readonly ms: number;
   /** The time on this host. It exposes dates that have not come yet. */
   readonly nowMs?: number;
+}
+
+export interface RestorePoint {
+  /** The last log index to restore. */
+  readonly last: LogIndex;
+  /** Names the transactions that a slightly wrong clock may have put on the wrong side. */
+  readonly clockWarning?: string;
+}
+
+type Time = string | null | undefined;
+
+interface Doubt {
+  /** A slight doubt causes a warning, and any other one a refusal. */
+  readonly isSlight: boolean;
+  readonly text: string;
 }
 
 interface Commit {
@@ -35,8 +54,8 @@ interface Cut {
   readonly after: readonly Commit[];
 }
 
-/** The last log index to restore. Rejects with RESTORE_MOMENT_UNKNOWN or BACKUP_DAMAGED. */
-export async function findTime(backup: StoredBackup, wanted: WantedTime): Promise<LogIndex> {
+/** Rejects with RESTORE_MOMENT_UNKNOWN or BACKUP_DAMAGED. */
+export async function findTime(backup: StoredBackup, wanted: WantedTime): Promise<RestorePoint> {
   const { ms } = wanted;
   const cut = await cutAt(backup, ms);
   const [previous, next] = [cut.before.at(-1), cut.after[0]];
@@ -51,18 +70,23 @@ export async function findTime(backup: StoredBackup, wanted: WantedTime): Promis
     );
   }
   const last = logIndex(Math.min(end.last, (next?.index ?? Infinity) - 1));
-  const doubt =
-    (await laterCommitDoubt(backup, cut, ms)) ??
-    (last < end.last ? nextCommitDoubt(backup, cut, wanted) : endDoubt(backup, end, wanted)) ??
-    previousCommitDoubt(backup, cut);
-  if (doubt !== null)
+  const doubts = [
+    await laterCommitDoubt(backup, cut, ms),
+    last < end.last ? nextCommitDoubt(backup, cut, wanted) : endDoubt(backup, end, wanted),
+    previousCommitDoubt(backup, cut, ms),
+  ].filter((one) => one !== null);
+  const doubt = doubts.find(({ isSlight }) => !isSlight);
+  if (doubt !== undefined)
     throw unknown(
-      `a clock was wrong, so it is not certain what had committed by ${timeText(ms)}. ${doubt}. \`${asTyped('binraft backup log')}\` lists the transactions in their true order`,
+      `a clock was wrong, so it is not certain what had committed by ${timeText(ms)}. ${doubt.text}. \`${asTyped('binraft backup log')}\` lists the transactions in their true order`,
     );
   const hasCommit = (previous?.index ?? 0) >= (stretch[0]?.first ?? 1);
   if (!hasCommit || startsFor(last, stretch, backup.identity).length === 0)
     checkStart(backup, stretch, ms);
-  return last;
+  const [slight] = doubts;
+  if (slight === undefined) return { last };
+  const clockWarning = `the clocks differed, and the restore goes by that of the primary. ${slight.text}.`;
+  return { last, clockWarning };
 }
 
 async function cutAt(backup: StoredBackup, ms: number): Promise<Cut> {
@@ -98,63 +122,87 @@ async function laterCommitDoubt(
   backup: StoredBackup,
   { after }: Cut,
   ms: number,
-): Promise<string | null> {
+): Promise<Doubt | null> {
   const [next] = after;
   if (next === undefined) return null;
-  const segment = backup.segments.findLast(
-    ({ first, earliestCommit }) => first > next.index && Date.parse(earliestCommit ?? '') <= ms,
-  );
-  const commits = [...after, ...(await commitsIn(backup, segment))];
-  const later = commits.findLast(({ time }) => Date.parse(time) <= ms);
+  const following = backup.segments.filter(({ first }) => first > next.index);
+  const at = following.findLastIndex(({ earliestCommit }) => msOf(earliestCommit) <= ms);
+  const commits = [...after, ...(await commitsIn(backup, following[at]))];
+  const later = commits.findLast(({ time }) => msOf(time) <= ms);
   if (later === undefined) return null;
-  return `${datedText(next)}, but the later ${datedText(later)}. Give --to-gtid ${later.gtid} to include both, or --before-gtid ${next.gtid} to include neither`;
+  const times = [
+    ...commits.filter(({ index }) => index <= later.index).map(({ time }) => time),
+    ...following.slice(0, Math.max(at, 0)).map(({ latestCommit }) => latestCommit),
+  ];
+  return {
+    // The clocks of two primaries always differ a little.
+    isSlight: latestOf(times) - earliestOf(times) <= clockSkewMsMax,
+    text: `${datedText(next)}, but the later ${datedText(later)}. Give --to-gtid ${later.gtid} to include both, or --before-gtid ${next.gtid} to include neither`,
+  };
 }
 
 /** The first commit that is left out is dated too late, so it may belong to the restore. */
-function nextCommitDoubt(backup: StoredBackup, { after }: Cut, wanted: WantedTime): string | null {
+function nextCommitDoubt(backup: StoredBackup, { after }: Cut, wanted: WantedTime): Doubt | null {
   const [next] = after;
   if (next === undefined) return null;
-  const isMisdated =
-    after.some(({ time }) => isClearlyBefore(time, Date.parse(next.time))) ||
-    backup.segments.some(
-      ({ datedAhead }) => datedAhead && datedAhead[0] <= next.index && next.index <= datedAhead[1],
-    ) ||
-    isContradicted(backup, next, wanted);
-  return isMisdated ? `${datedText(next)}, but committed earlier. ${choiceText(next)}` : null;
+  const nextMs = msOf(next.time);
+  const ahead = backup.segments
+    .flatMap(({ datedAhead }) => datedAhead ?? [])
+    .find(({ first, last }) => first <= next.index && next.index <= last);
+  if (nextMs - (ahead?.mostMs ?? Infinity) > wanted.ms) return null;
+  const errorMs = Math.max(
+    ahead?.leastMs ?? 0,
+    nextMs - earliestOf(after.map(({ time }) => time)),
+    provenErrorMs(backup, next, wanted),
+  );
+  const isSlight = errorMs <= slightErrorMsMax;
+  if (errorMs <= clockSkewMsMax || (isSlight && nextMs - slightErrorMsMax > wanted.ms)) return null;
+  return {
+    isSlight,
+    text: `${datedText(next)}, but committed at least ${spanText(errorMs)} earlier. ${choiceText(next)}`,
+  };
 }
 
 /** Nothing is left out, but the backup may lack commits, because its end is dated too late. */
-function endDoubt(backup: StoredBackup, end: SegmentManifest, wanted: WantedTime): string | null {
+function endDoubt(backup: StoredBackup, end: SegmentManifest, wanted: WantedTime): Doubt | null {
   const time = endOf(end);
-  if (time === null || !isContradicted(backup, { index: end.last, time }, wanted)) return null;
-  return `The log up to index ${end.last} is marked as complete until ${timeText(time)}, but ended earlier. Give --to-gtid with the last transaction that you want`;
+  if (time === null || provenErrorMs(backup, { index: end.last, time }, wanted) <= clockSkewMsMax)
+    return null;
+  return {
+    isSlight: false,
+    text: `The log up to index ${end.last} is marked as complete until ${timeText(time)}, but ended earlier. Give --to-gtid with the last transaction that you want`,
+  };
 }
 
 /** The last included commit is dated too early, so it may have come after the wanted time. */
-function previousCommitDoubt({ segments }: StoredBackup, { before }: Cut): string | null {
+function previousCommitDoubt(
+  { segments }: StoredBackup,
+  { before }: Cut,
+  ms: number,
+): Doubt | null {
   const previous = before.at(-1);
   if (previous === undefined) return null;
+  const previousMs = msOf(previous.time);
   const earlier = segments.findLast((one) => one.last < previous.index && hasCommits(one));
-  const times = [earlier?.latestCommit ?? '', ...before.map(({ time }) => time)];
-  return times.some((time) => isClearlyBefore(previous.time, Date.parse(time)))
-    ? `${datedText(previous)}, but an earlier transaction has a later date. ${choiceText(previous)}`
-    : null;
+  const errorMs = latestOf([earlier?.latestCommit, ...before.map(({ time }) => time)]) - previousMs;
+  const isSlight = errorMs <= slightErrorMsMax;
+  if (errorMs <= clockSkewMsMax || (isSlight && previousMs + slightErrorMsMax <= ms)) return null;
+  return {
+    isSlight,
+    text: `${datedText(previous)}, but an earlier transaction has a later date. ${choiceText(previous)}`,
+  };
 }
 
-/** Whether something that happened after this log index has an earlier date. */
-function isContradicted(
+/** By how much a date is later than that of something that happened after its log index. */
+function provenErrorMs(
   { segments }: StoredBackup,
   { index, time }: Pick<Commit, 'index' | 'time'>,
   { ms, nowMs = Infinity }: WantedTime,
-): boolean {
+): number {
   const later = segments.filter(({ first }) => first > index).map((one) => one.earliestCommit);
-  return (
-    [...later, segments.at(-1)?.completeUntil].some((one) =>
-      isClearlyBefore(one, Date.parse(time)),
-    ) ||
-    // A host on which the wanted time has not come yet may have a wrong clock itself.
-    (ms <= nowMs && ageOf(time, nowMs) === null)
-  );
+  // A host on which the wanted time has not come yet may have a wrong clock itself.
+  const hostMs = ms <= nowMs && ageOf(time, nowMs) === null ? nowMs : Infinity;
+  return msOf(time) - Math.min(hostMs, earliestOf([...later, segments.at(-1)?.completeUntil]));
 }
 
 /** Throws unless the date of the oldest snapshot shows that these segments cover the time. */
@@ -174,6 +222,19 @@ function checkStart(backup: StoredBackup, stretch: readonly SegmentManifest[], m
 
 function hasCommits({ latestCommit }: SegmentManifest): boolean {
   return latestCommit !== null;
+}
+
+/** NaN for no time, which fails every comparison. */
+function msOf(time: Time): number {
+  return Date.parse(time ?? '');
+}
+
+function earliestOf(times: readonly Time[]): number {
+  return times.map(msOf).reduce((least, ms) => (ms < least ? ms : least), Infinity);
+}
+
+function latestOf(times: readonly Time[]): number {
+  return times.map(msOf).reduce((most, ms) => (ms > most ? ms : most), -Infinity);
 }
 
 function datedText({ gtid, time }: Commit): string {

@@ -27,6 +27,7 @@ export interface RestorePlan extends RestorePointNeighbours {
   /** The backup, without the damaged parts that were found. */
   readonly backup: StoredBackup;
   readonly last: number;
+  readonly clockWarning?: string | undefined;
   readonly source: RestoreSource;
 }
 
@@ -96,9 +97,9 @@ async function planIn(
       'RESTORE_MOMENT_UNKNOWN',
       `the backup in ${backup.store.location} has nothing yet`,
     );
-  const last = await findRestorePoint(backup, point, watch);
+  const { last, clockWarning } = await findRestorePoint(backup, point, watch);
   const source = await backupSource(backup, last, options);
-  return { backup, last, source, ...(await neighboursOf(backup, last)) };
+  return { backup, last, clockWarning, source, ...(await neighboursOf(backup, last)) };
 }
 
 async function advice(backup: StoredBackup): Promise<string> {
@@ -173,6 +174,7 @@ function warningsOf(plan: RestorePlan, point: WantedRestorePoint): readonly stri
     ...rebuilt.map((name) => `${name} is damaged or missing, and was rebuilt from other objects.`),
     ...changes,
     ...untrusted,
+    ...(plan.clockWarning === undefined ? [] : [plan.clockWarning]),
     ...(point.kind === 'to-time' ? dateWarnings(plan, point.ms) : []),
   ];
 }

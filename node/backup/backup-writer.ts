@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
-import { clockSkewMsMax } from '../../base/wall-time.ts';
 import { emptyRecord, LedgerState } from '../../mysql-bridge/replication/ledger/ledger-state.ts';
 import type { SnapshotManifest } from '../../mysql-bridge/server/copy/snapshot-manifest.ts';
 import { recordOf } from '../../mysql-bridge/server/copy/snapshot-manifest.ts';
@@ -13,6 +12,7 @@ import { checkOwner, claimBackup, putIdentity } from './backup-owner.ts';
 import { repairManifest, snapshotName, unfinishedSnapshotOf } from './backup-snapshot.ts';
 import { BackupError } from './errors.ts';
 import { encodeFrames } from './log-frames.ts';
+import { type Arrival, withDatedAhead } from './log-times.ts';
 import type { BackupIdentity, SegmentManifest } from './manifests.ts';
 import {
   encodeBefore,
@@ -119,14 +119,11 @@ export class BackupWriter {
     return this.#ledger;
   }
 
-  /**
-   * Adds the next entry of the log, which has arrived by `nowMs`. It is durable once `save` has
-   * resolved.
-   */
+  /** Adds the next entry of the log. It is durable once `save` has resolved. */
   async add(
     entry: Entry,
     frame: Uint8Array = encodeFrames([entry]),
-    nowMs = Number.POSITIVE_INFINITY,
+    arrival?: Arrival,
   ): Promise<void> {
     // A full segment stays open until the next entry, so that its `completeUntil` keeps advancing.
     const { bytes = 0, parts = [] } = this.#segment ?? {};
@@ -140,8 +137,8 @@ export class BackupWriter {
       const time = new Date(commitMs).toISOString();
       if (time <= (segment.earliestCommit ?? time)) segment.earliestCommit = time;
       if (time >= (segment.latestCommit ?? time)) segment.latestCommit = time;
-      if (commitMs > nowMs + clockSkewMsMax)
-        segment.datedAhead = [segment.datedAhead?.[0] ?? entry.index, entry.index];
+      const ahead = arrival && withDatedAhead(segment.datedAhead, entry.index, commitMs, arrival);
+      if (ahead) segment.datedAhead = ahead;
     }
     this.#waiting ??= new PartBuilder({ isCompressed: this.#isCompressed, crc32: segment.crc32 });
     this.#waiting.add(frame);

@@ -38,3 +38,29 @@ export function crossingOf(segments: readonly SegmentManifest[], ms: number): Cr
 export function isClearlyBefore(time: string | null | undefined, ms: number): boolean {
   return Date.parse(time ?? '') < ms - clockSkewMsMax;
 }
+
+/** When a commit reached the backup, by the clocks of most nodes. */
+export interface Arrival {
+  /** The backup was complete without it at this time; null if no such time is known. */
+  readonly afterMs: number | null;
+  readonly byMs: number;
+}
+
+type DatedAhead = SegmentManifest['datedAhead'];
+
+/** Adds the commit at this log index to a segment's record, if it arrived before its own date. */
+export function withDatedAhead(
+  known: DatedAhead,
+  index: number,
+  commitMs: number,
+  { afterMs, byMs }: Arrival,
+): DatedAhead {
+  if (commitMs <= byMs + clockSkewMsMax) return known;
+  const isBounded = afterMs !== null && afterMs <= byMs && known?.mostMs !== null;
+  return {
+    first: known?.first ?? index,
+    last: index,
+    leastMs: Math.max(known?.leastMs ?? 0, commitMs - byMs),
+    mostMs: isBounded ? Math.max(known?.mostMs ?? 0, commitMs - afterMs) : null,
+  };
+}

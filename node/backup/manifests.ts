@@ -64,6 +64,14 @@ export type BackupIdentity = Readonly<z.infer<typeof identitySchema>>;
 export type BackupSnapshot = Readonly<z.infer<typeof snapshotSchema>>;
 export type RecordedSettings = Readonly<z.infer<typeof settingsSchema>>;
 
+const datedAheadSchema = z.object({
+  first: count,
+  last: count,
+  /** The largest error among their dates is at least this. */
+  leastMs: z.number(),
+  /** It is at most this; null if that is not known. */
+  mostMs: z.number().nullable(),
+});
 const segmentSchema = z.object({
   version: z.literal(1),
   /** The range of log indexes, inclusive. */
@@ -78,11 +86,8 @@ const segmentSchema = z.object({
   /** The range of its commit times, by the clocks of the primaries. */
   earliestCommit: time,
   latestCommit: time,
-  /**
-   * The first and last log index of the commits that arrived before their own commit time. Version
-   * 0.6.0 and earlier omit it.
-   */
-  datedAhead: z.tuple([count, count]).readonly().optional(),
+  /** The commits that arrived before their own commit time. Version 0.6.0 and earlier omit it. */
+  datedAhead: datedAheadSchema.optional(),
   /** Every commit that was acknowledged before this time is at or below `last`. */
   completeUntil: time,
   /** The GTID set of the log up to `last`. */

@@ -56,7 +56,7 @@ test.each<[WantedRestorePoint, number]>([
   [{ kind: 'before-gtid', gtid: formatGtid(gtidOf(1)) }, 0],
   [{ kind: 'before', statement: 'DROP TABLE shop.items' }, 8],
 ])('%o ends at log index %i', async (wanted, last) => {
-  expect(await findRestorePoint(backup, wanted)).toBe(last);
+  expect(await findRestorePoint(backup, wanted)).toEqual({ last });
 });
 
 test.each<[WantedRestorePoint, RegExp]>([

@@ -54,6 +54,49 @@ test('a commit that arrived before its own date stays in doubt after that date',
   expect(await planned(store, hour(4.5))).toBe('2 from nothing');
 });
 
+interface Seconds {
+  readonly dated: readonly number[];
+  /** The true times, if a continuous backup ran. */
+  readonly arrived?: readonly number[];
+  readonly end?: number;
+}
+
+const steadilyAhead = { dated: [105, 106, 107, 108, 905], arrived: [100, 101, 102, 103, 900] };
+const farAhead = { dated: [400, 1200], arrived: [100, 900] };
+const steppedBack = { dated: [100, 905, 902] };
+
+test.for<[string, Seconds, number, RegExp]>([
+  ['5 s ahead, among commits', steadilyAhead, 106.5, /^2 .*5 s earlier.*--to-gtid \S+:3 /],
+  ['5 s ahead, far from commits', steadilyAhead, 500, /^4 $/],
+  ['5 s ahead, and the backup ends', { dated: [100, 905], end: 901 }, 500, /^1 $/],
+  ['5 min ahead, just after a commit', farAhead, 901, /^refused .*--to-gtid \S+:2 /],
+  ['5 min ahead, far from commits', farAhead, 800, /^1 $/],
+  ['5 s back, long before', steppedBack, 500, /^1 $/],
+  ['5 s back, meanwhile', steppedBack, 903, /^refused .*--to-gtid \S+:3 /],
+  ['5 s back, long after', steppedBack, 990, /^3 $/],
+  ['5 s back, under load', { dated: [1, 2, 3, 4, 5, 6, 1, 2, 3] }, 2.5, /^refused /],
+  ['a failover to a clock just behind', { dated: [1, 3, 2, 4] }, 2.5, /^1 .*--to-gtid \S+:3 /],
+])('a restore is refused only for a real doubt: %s', async ([, seconds, wanted, outcome]) => {
+  const msAt = (second: number): number => hour(0) + 1000 * second;
+  for (const segmentBytes of [1, 1e6]) {
+    const { backup } = await datedBackup({
+      commitsMs: seconds.dated.map(msAt),
+      arrivalsMs: seconds.arrived?.map(msAt) ?? [],
+      lagMs: 1000,
+      endMs: msAt(seconds.end ?? 2000),
+      segmentBytes,
+    });
+    const point = { kind: 'to-time', ms: msAt(wanted) } as const;
+
+    const said = await planFromStore(backup.store, point, {}).then(
+      (plan) => `${plan.last} ${/Warning: the clocks.*/.exec(planText(plan, point)) ?? ''}`,
+      (thrown) => `refused ${thrown.message}`,
+    );
+
+    expect(said).toMatch(outcome);
+  }
+});
+
 test('a day after a misdated commit, a restore ignores it and reads few objects', async () => {
   const hours = Array.from({ length: 300 }, (_, at) => at + 1).with(4, 9000);
   const store = await storeOf(hours, 301, { snapshotsMs: { 280: hour(280) } });
@@ -128,17 +171,18 @@ test('whatever a clock does for a while, a restore omits nothing, and is exact w
     first: fc.nat(11),
     length: fc.nat(3),
     error: fc.constantFrom(-480, -3, 0.1, 3, 480),
+    lagMs: fc.constantFrom(undefined, 1000),
     wanted: fc.nat(11),
     segmentBytes: fc.constantFrom(1, 500, 1e6),
   });
   await fc.assert(
-    fc.asyncProperty(anyCase, async ({ gaps, first, length, error, wanted, segmentBytes }) => {
+    fc.asyncProperty(anyCase, async ({ gaps, first, length, error, wanted, ...options }) => {
       const hours = gaps.map((_, at) => gaps.slice(0, at + 1).reduce((a, b) => a + b) / 10);
       const dated = hours.map((one, at) =>
         first <= at && at < first + length ? one + error : one,
       );
       const count = 1 + (wanted % hours.length);
-      const more = { segmentBytes, arrivalsMs: hours.map(hour) };
+      const more = { ...options, arrivalsMs: hours.map(hour) };
       const store = await storeOf(dated, (hours.at(-1) ?? 0) + 1, more);
 
       const plan = await planned(store, hour((hours[count - 1] ?? 0) + 0.05));

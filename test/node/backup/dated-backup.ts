@@ -25,18 +25,25 @@ export interface BackupDates {
   readonly snapshotsMs?: Readonly<Record<number, number>>;
   /** When each commit reached the backup. Without it, the backup is as version 0.6.0 writes it. */
   readonly arrivalsMs?: readonly number[];
+  /** How long before each arrival the backup was last known to be complete. */
+  readonly lagMs?: number | undefined;
   /** By default, each commit has a segment of its own. */
   readonly segmentBytes?: number;
 }
 
 /** Writes a backup of `datedEntries`. */
 export async function datedBackup(
-  { commitsMs, endMs, snapshotsMs = {}, arrivalsMs = [], segmentBytes = 1 }: BackupDates,
+  { commitsMs, endMs, snapshotsMs = {}, arrivalsMs = [], lagMs, segmentBytes = 1 }: BackupDates,
   store: ObjectStore = memoryStore(new Map()),
 ): Promise<BackupWriter> {
   const writer = await BackupWriter.open({ store, clusterId: '12345678', segmentBytes });
-  for (const [at, entry] of datedEntries(commitsMs).entries())
-    await writer.add(entry, undefined, arrivalsMs[at]);
+  for (const [at, entry] of datedEntries(commitsMs).entries()) {
+    const byMs = arrivalsMs[at] ?? Infinity;
+    await writer.add(entry, undefined, {
+      afterMs: lagMs === undefined ? null : byMs - lagMs,
+      byMs,
+    });
+  }
   await writer.save(endMs);
   for (const [index, ms] of Object.entries(snapshotsMs))
     await addDatedSnapshot(writer, Number(index), ms);

@@ -53,7 +53,7 @@ async function addStretch(path: string, from: number, to: number): Promise<Backu
 /** The last index, and the snapshots that lead there. */
 async function wayTo(path: string, second: number): Promise<string> {
   const backup = await openBackup(directoryStore(path));
-  const last = await findRestorePoint(backup, { kind: 'to-time', ms: 1000 * second });
+  const { last } = await findRestorePoint(backup, { kind: 'to-time', ms: 1000 * second });
   return `${last} from ${startsFor(last, backup.segments, backup.identity).map((start) => start?.index)}`;
 }
 
@@ -72,7 +72,9 @@ test('a backup whose next entry was compacted continues from a snapshot, and can
   });
   expect(await wayTo(directory.path, 84)).toBe('8 from 2');
   expect(await wayTo(directory.path, 155)).toBe('15 from 14');
-  expect(await findRestorePoint(backup, { kind: 'before', statement: 'DROP TABLE t17' })).toBe(16);
+  expect(await findRestorePoint(backup, { kind: 'before', statement: 'DROP TABLE t17' })).toEqual({
+    last: 16,
+  });
   for (const second of [15, 110])
     await expect(wayTo(directory.path, second)).rejects.toThrow('does not cover');
   const inGap = { kind: 'to-gtid', gtid: formatGtid(gtidOf(11)) } as const;
