@@ -20,14 +20,17 @@ export async function missingSteps(path: string): Promise<string | null> {
     return 'it is a file, and not a directory. Extract an archive first, and give a dump to binraft import';
   }
   const names = await readdir(path);
-  if (!names.some((name) => dictionaryName.test(unpacked(name))))
-    return await inStream(path, names);
+  const hasDictionary = names.some((name) => dictionaryName.test(unpacked(name)));
+  const stream = hasDictionary ? null : await inStream(path, names);
+  if (stream !== null) return stream;
   // A server has run on these files, so what XtraBackup has left among them is out of date.
   if (names.includes('auto.cnf')) return null;
   const has = (wanted: string): boolean => names.some((name) => unpacked(name) === wanted);
   if (has('xtrabackup_logfile') && !has(checkpoints) && !has('xtrabackup_info'))
-    return `the backup has no ${checkpoints}, so it is incomplete. Take or copy it again`;
-  return await inDirectory(path, names);
+    return incompleteText(checkpoints);
+  if (hasDictionary) return await inDirectory(path, names);
+  // MariaDB and MySQL 5.7 have neither a dictionary nor an undo file of this name.
+  return has(checkpoints) && has('undo_001') ? incompleteText('mysql.ibd') : null;
 }
 
 async function inDirectory(root: string, names: readonly string[]): Promise<string | null> {
@@ -35,6 +38,8 @@ async function inDirectory(root: string, names: readonly string[]): Promise<stri
   // `xtrabackup --copy-back` takes only prepared backups, and leaves that file out.
   const [, type = null] = /^backup_type *= *(\S+)/m.exec(text) ?? [];
   const hasTables = names.includes('mysql.ibd');
+  if (hasTables && names.includes(checkpoints) && type === null)
+    return incompleteText(`backup_type in ${checkpoints}`);
   const isHidden = !names.includes(checkpoints) && names.map(unpacked).includes(checkpoints);
   if (hasTables && !isHidden && (type ?? 'full-prepared') === 'full-prepared') return null;
   const target = `--target-dir=${quoteForShell(root)}`;
@@ -73,6 +78,10 @@ async function inStream(root: string, names: readonly string[]): Promise<string 
   for (const name of names.slice(0, streamsExaminedMax))
     if (await isStream(join(root, name))) return extractText(join(root, name));
   return null;
+}
+
+function incompleteText(missing: string): string {
+  return `the backup has no ${missing}, so it is incomplete. Take or copy it again`;
 }
 
 function extractText(stream: string): string {

@@ -92,6 +92,14 @@ test('a backup that was interrupted must be taken again', async () => {
 });
 
 test.each([
+  ['xtrabackup_checkpoints', { 'ibdata1.zst': '', 'xtrabackup_logfile.zst': '' }],
+  ['mysql.ibd', { xtrabackup_checkpoints: 'backup_type = full-prepared', undo_001: '' }],
+  ['backup_type', { ...backup(null, ''), xtrabackup_checkpoints: '' }],
+])('a partial copy without %s is called incomplete', async (missing, files) => {
+  expect(await stepsOf(files)).toMatch(new RegExp(`has no ${missing}.*incomplete`));
+});
+
+test.each([
   ['a prepared backup', backup('full-prepared', '')],
   // Preparing removes a table that was dropped during the backup, but not its compressed file.
   ['its packed files', { ...backup('full-prepared', '.zst', ''), 'shop/dropped.ibd.zst': '' }],
