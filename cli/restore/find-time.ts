@@ -184,7 +184,13 @@ function previousCommitDoubt(
   if (previous === undefined) return null;
   const previousMs = msOf(previous.time);
   const earlier = segments.findLast((one) => one.last < previous.index && hasCommits(one));
-  const errorMs = latestOf([earlier?.latestCommit, ...before.map(({ time }) => time)]) - previousMs;
+  const own = segments.find(({ last }) => last >= previous.index);
+  // Dates that are known to be ahead say nothing against this one.
+  const errorMs =
+    Math.max(
+      latestOf([earlier?.latestCommit]) - (earlier?.datedAhead?.leastMs ?? 0),
+      latestOf(before.map(({ time }) => time)) - (own?.datedAhead?.leastMs ?? 0),
+    ) - previousMs;
   const isSlight = errorMs <= slightErrorMsMax;
   if (errorMs <= clockSkewMsMax || (isSlight && previousMs + slightErrorMsMax <= ms)) return null;
   return {

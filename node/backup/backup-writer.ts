@@ -12,7 +12,7 @@ import { checkOwner, claimBackup, putIdentity } from './backup-owner.ts';
 import { repairManifest, snapshotName, unfinishedSnapshotOf } from './backup-snapshot.ts';
 import { BackupError } from './errors.ts';
 import { encodeFrames } from './log-frames.ts';
-import { type Arrival, withDatedAhead } from './log-times.ts';
+import { type CommitArrival, withDatedAhead } from './log-times.ts';
 import type { BackupIdentity, SegmentManifest } from './manifests.ts';
 import {
   encodeBefore,
@@ -123,7 +123,7 @@ export class BackupWriter {
   async add(
     entry: Entry,
     frame: Uint8Array = encodeFrames([entry]),
-    arrival?: Arrival,
+    arrival?: CommitArrival,
   ): Promise<void> {
     // A full segment stays open until the next entry, so that its `completeUntil` keeps advancing.
     const { bytes = 0, parts = [] } = this.#segment ?? {};

@@ -40,7 +40,7 @@ export function isClearlyBefore(time: string | null | undefined, ms: number): bo
 }
 
 /** When a commit reached the backup, by the clocks of most nodes. */
-export interface Arrival {
+export interface CommitArrival {
   /** The backup was complete without it at this time; null if no such time is known. */
   readonly afterMs: number | null;
   readonly byMs: number;
@@ -53,7 +53,7 @@ export function withDatedAhead(
   known: DatedAhead,
   index: number,
   commitMs: number,
-  { afterMs, byMs }: Arrival,
+  { afterMs, byMs }: CommitArrival,
 ): DatedAhead {
   if (commitMs <= byMs + clockSkewMsMax) return known;
   const isBounded = afterMs !== null && afterMs <= byMs && known?.mostMs !== null;

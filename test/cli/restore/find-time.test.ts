@@ -71,6 +71,7 @@ test.for<[string, Seconds, number, RegExp]>([
   ['5 s ahead, and the backup ends', { dated: [100, 905], end: 901 }, 500, /^1 $/],
   ['5 min ahead, just after a commit', farAhead, 901, /^refused .*--to-gtid \S+:2 /],
   ['5 min ahead, far from commits', farAhead, 800, /^1 $/],
+  ['5 min ahead, and corrected', { dated: [400, 200], arrived: [100, 200] }, 900, /^2 $/],
   ['5 s back, long before', steppedBack, 500, /^1 $/],
   ['5 s back, meanwhile', steppedBack, 903, /^refused .*--to-gtid \S+:3 /],
   ['5 s back, long after', steppedBack, 990, /^3 $/],
