@@ -1,4 +1,5 @@
 import { fromLatin1 } from '../../../base/bytes.ts';
+import { missingPrivilegeErrors } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import type { AuditEnding } from './audit-event.ts';
@@ -7,21 +8,20 @@ import type { AuditEnding } from './audit-event.ts';
 
 export const okEnding: AuditEnding = { outcome: 'ok' };
 export const unknownEnding: AuditEnding = { outcome: 'unknown' };
-export const syntaxError = '1064';
+export const syntaxError = String(ErrorNumber.parseError);
 
-/** `ER_SERVER_SHUTDOWN` and `ER_BINLOG_LOGGING_IMPOSSIBLE`, which can follow a commit. */
-const doubtfulErrors: readonly number[] = [1053, 1598];
+/** These can follow a commit. */
+const doubtfulErrors: readonly number[] = [
+  ErrorNumber.serverShutdown,
+  ErrorNumber.binlogLoggingImpossible,
+];
 /** The account lacks a privilege, or may not use that of a definer. */
 const denials: readonly number[] = [
-  ErrorNumber.dbAccessDenied,
+  ...missingPrivilegeErrors,
   ErrorNumber.accessDenied,
   ErrorNumber.killDenied,
-  ErrorNumber.tableAccessDenied,
-  ErrorNumber.columnAccessDenied,
-  ErrorNumber.specificAccessDenied,
   ErrorNumber.viewNoExplain,
   ErrorNumber.viewInvalid,
-  ErrorNumber.routineAccessDenied,
   ErrorNumber.accessDeniedNoPassword,
   ErrorNumber.roleNotGranted,
   ErrorNumber.schemaAccessRestricted,

@@ -1,5 +1,6 @@
 import { fromLatin1, fromUtf8, latin1 } from '../../../base/bytes.ts';
 import { CommandCode } from '../../../mysql-bridge/formats/protocol/constants.ts';
+import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import type { SqlDialect } from '../../../mysql-bridge/formats/sql/sql-lexer.ts';
 import type { ClientErrorCode } from '../client-error.ts';
 import type { LoginMachine } from '../login/login-machine.ts';
@@ -30,8 +31,8 @@ export interface AuditedMachine {
 
 /** The third column in the result of ANALYZE, OPTIMIZE, REPAIR and CHECK TABLE. */
 const maintenanceColumn = '\x08Msg_type';
-/** `ER_UNSUPPORTED_PS`, after which a driver sends the statement again as text. */
-const cannotBePrepared = '1295';
+/** After this error, a driver sends the statement again as text. */
+const cannotBePrepared = String(ErrorNumber.cannotBePrepared);
 
 /** Turns the logins and commands of one session into events for the audit log. */
 export class SessionAudit {
