@@ -8,6 +8,7 @@ import { errorNumber } from '../scratch/sql-target.ts';
 import { renderTable } from '../text/table.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { onceObjects } from './once-objects.ts';
+import { grantsOn } from './procedure-grants.ts';
 
 export interface InstallOnceOptions {
   readonly target: ImportTarget;
@@ -71,12 +72,28 @@ async function createMissing(session: Connection): Promise<readonly string[][]> 
   const rows: string[][] = [];
   for (const { kind, name, found, sql } of objects) {
     const isOutdated = name === 'once_forget' && String(found?.['body']).includes(outdatedLine);
-    if (isOutdated) await session.query('DROP PROCEDURE once_forget');
-    if (isOutdated || found === undefined) await session.query(sql);
+    if (isOutdated) await replaceProcedure(session, name, sql);
+    else if (found === undefined) await session.query(sql);
     const state = isOutdated ? 'replaced' : 'unchanged';
     rows.push([kind, name, found === undefined ? 'created' : state]);
   }
   return rows;
+}
+
+/** Keeps the grants. The event needs them too, if its definer has no others. */
+async function replaceProcedure(session: Connection, name: string, sql: string): Promise<void> {
+  const grants = await grantsOn(session, name);
+  try {
+    await session.query(`DROP PROCEDURE ${name}`);
+    await session.query(sql);
+    for (const grant of grants) await session.query(wireText(Buffer.from(grant)));
+  } catch (cause) {
+    if (grants.length === 0) throw cause;
+    throw notInstalled(
+      `cannot replace ${name}: ${serverError(cause)}. Run this command again. Then restore the grants in that schema: ${grants.join('; ')}`,
+      cause,
+    );
+  }
 }
 
 /** Leaves no key behind. */

@@ -1,7 +1,9 @@
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Connection, RowDataPacket } from 'mysql2/promise';
+import { type Connection, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
@@ -96,7 +98,7 @@ test('only old keys are forgotten, however many there are', async () => {
   expect(await valuesOf(app, 'SELECT COUNT(*), MAX(id + 0) FROM once_keys')).toEqual([48, 48]);
 });
 
-test('a clock that has jumped ahead forgets no key, also after an earlier installation', async () => {
+test('a clock that has jumped ahead forgets no key after an upgrade, which keeps grants', async () => {
   await using app = await connect();
   await app.query('DROP PROCEDURE once_forget');
   await app.query(`CREATE PROCEDURE once_forget(days INT) COMMENT 'binraft: of version 0.6.0' BEGIN
@@ -104,7 +106,17 @@ test('a clock that has jumped ahead forgets no key, also after an earlier instal
     SET cutoff = UTC_TIMESTAMP(3) - INTERVAL days DAY;
     DELETE FROM once_keys WHERE used_at < cutoff;
   END`);
+  const password = readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim();
+  const { readWrite: port } = (await cluster.leader()).ports;
+  const login = { host: '127.0.0.1', port, user: 'administrator', password, database: schema };
+  await using administrator = await createConnection({ ...login, multipleStatements: true });
+  await administrator.query(`CREATE USER 'jörg\`'@'10.%'; CREATE ROLE cleaner;
+    GRANT EXECUTE ON PROCEDURE once TO cleaner; GRANT EXECUTE ON PROCEDURE once_forget TO cleaner;
+    GRANT ALL ON PROCEDURE once_forget TO 'jörg\`'@'10.%' WITH GRANT OPTION`);
+  const grants = 'SELECT User, Host, Routine_name, Proc_priv FROM mysql.procs_priv ORDER BY 1, 3';
+  const granted = await valuesOf(administrator, grants);
   expect((await install(schema)).output).toMatch(/once_forget +replaced/);
+  expect(await valuesOf(administrator, grants)).toEqual(granted);
 
   await app.query('SET timestamp = UNIX_TIMESTAMP() + 40 * 86400');
   await app.query("START TRANSACTION; CALL once('misdated'); COMMIT; CALL once_forget(30)");
