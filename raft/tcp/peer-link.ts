@@ -1,4 +1,4 @@
-import type { Clock } from '../../base/clock.ts';
+import { after, type Clock } from '../../base/clock.ts';
 import { dialPort } from '../../base/dial-port.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Random } from '../../base/random.ts';
@@ -6,6 +6,7 @@ import type { PortSign } from '../core/inputs.ts';
 import type { Message } from '../core/messages.ts';
 import type { NodeId } from '../core/types.ts';
 import { foreignLog, type OriginGuard } from '../origin/origin-guard.ts';
+import { DialPatience } from './dial-patience.ts';
 import type { Hello, HelloAnswer } from './handshake.ts';
 import { IntroductionGate } from './introduction-gate.ts';
 import type { TransportLimits } from './limits.ts';
@@ -40,8 +41,8 @@ export interface PeerLinkOptions {
   readonly onEnd: (link: PeerLink) => void;
 }
 
-/** The result of one connection attempt. `was-up` resets the backoff. */
-type DialOutcome = 'was-up' | 'failed';
+/** The result of one connection attempt. `was-up` resets the backoff, and `unanswered` skips it. */
+type DialOutcome = 'was-up' | 'failed' | 'unanswered';
 
 /**
  * The port of a peer that was connected is tried this often while it refuses, for about an election
@@ -49,12 +50,14 @@ type DialOutcome = 'was-up' | 'failed';
  */
 const recheckMs = 20;
 const rechecksMax = 40;
+const unanswered = 'its host does not answer';
 
 /** Keeps a connection to one peer open, and reconnects with exponential backoff. */
 export class PeerLink {
   readonly #options: PeerLinkOptions;
   readonly #closing = new AbortController();
   readonly #outages: OutageWatch;
+  readonly #patience = new DialPatience();
   /** The next attempt follows without a pause. */
   #isDialDue = false;
   #wasRefused = false;
@@ -149,7 +152,11 @@ export class PeerLink {
       this.#isDialDue = false;
       this.#wasRefused = false;
       const outcome = await this.#dial();
-      if (outcome === 'was-up') rechecksLeft = rechecksMax;
+      if (outcome === 'was-up') {
+        rechecksLeft = rechecksMax;
+        this.#patience.connectionEnded();
+      }
+      if (outcome === 'unanswered') continue;
       if (this.#wasRefused && rechecksLeft > 0) {
         rechecksLeft -= 1;
         await this.#backOff(recheckMs);
@@ -177,6 +184,7 @@ export class PeerLink {
   async #call(security: LinkSecurity | null): Promise<DialOutcome | 'no-tls'> {
     const { peer, hello, limits, clock } = this.#options;
     const { host, port } = peer;
+    const dialledMs = clock.monotonicMs();
     const stream = new OutboundStream({
       host,
       port,
@@ -185,8 +193,13 @@ export class PeerLink {
       limits,
       clock,
       onDrain: () => this.#queue?.resume(),
-      onPort: (sign) => this.#onPort(sign),
+      onPort: (sign) => {
+        stopWaiting();
+        if (sign !== 'closed') this.#patience.answered(clock.monotonicMs() - dialledMs);
+        this.#onPort(sign);
+      },
     });
+    const stopWaiting = this.#limitWaitForHost(stream);
     this.#stream = stream;
     const stopListening = onAbort(this.#closing.signal, () => stream.close('closing'));
     const timeout = new AbortController();
@@ -195,6 +208,7 @@ export class PeerLink {
       .then(() => `no answer for ${limits.handshakeTimeoutMs} ms`);
     try {
       const answer = await Promise.race([stream.answer, stream.ended, tooLate]);
+      if (answer === unanswered) return 'unanswered';
       const { fault } = stream;
       if (fault !== null) {
         if (security?.plainLinks.rule === 'allowed') return 'no-tls';
@@ -213,8 +227,18 @@ export class PeerLink {
       timeout.abort();
       tooLate.catch(() => undefined);
       stopListening();
+      stopWaiting();
       stream.close('done');
     }
+  }
+
+  #limitWaitForHost(stream: OutboundStream): () => void {
+    const { waitMs } = this.#patience;
+    if (waitMs === null) return () => undefined;
+    return after(this.#options.clock, waitMs, () => {
+      this.#patience.unanswered();
+      stream.close(unanswered);
+    });
   }
 
   #onPort(sign: PortSign): void {
