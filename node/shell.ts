@@ -118,6 +118,7 @@ export class NodeShell {
   readonly foreignPeers: Set<NodeId> = new Set();
   readonly ownReads: ReadMeter;
   readonly #options: ShellOptions;
+  readonly #feedPosition: FeedPosition | undefined;
   readonly #settingChanges: SettingChanges | undefined;
   #settingsCompared: Promise<void> | undefined;
   readonly #startedMs: number;
@@ -175,6 +176,8 @@ export class NodeShell {
     const backup = isWitness(this.config) ? null : this.config.backup;
     const { world } = options;
     const { dataDirectory, drain, members } = this.config;
+    this.#feedPosition =
+      this.audit && new FeedPosition(dataPath(dataDirectory, 'auditPosition'), this.clock);
     const file = world.openBackupsFile?.(dataDirectory);
     const records = file && new BackupRecordFile(file, this);
     this.#backups = new BackupLeases(this.clock, backup?.target ?? null, records);
@@ -224,11 +227,9 @@ export class NodeShell {
       logger: this.logger,
     };
     const proxy = createProxy(options, this.#options.world.proxyPlatform);
-    if (this.audit && raft) {
-      const { clock, config } = this;
-      const position = new FeedPosition(dataPath(config.dataDirectory, 'auditPosition'), clock);
-      this.lifetime.own(statementFeed(proxy, { raft, clock, position }));
-    }
+    const position = this.#feedPosition;
+    if (position && raft)
+      this.lifetime.own(statementFeed(proxy, { raft, clock: this.clock, position }));
     return proxy;
   }
 

@@ -23,7 +23,7 @@ import { findPresentMySql, locateMySql, terminalLogger } from '../find-mysql/loc
 import { confinementAdvice, confinementOf } from '../find-mysql/packaged-server.ts';
 import type { Terminal } from '../text/terminal.ts';
 import { readUnit } from './unit-sandbox.ts';
-import { pathFaults } from './written-paths.ts';
+import { auditFileConflicts, pathFaults } from './written-paths.ts';
 
 /** An option must be safe for the oldest version of MySQL, and for every later one. */
 const versions: readonly MySqlVersion[] = [
@@ -59,6 +59,7 @@ export async function findConfigFaults(
   const all = [
     ...files,
     ...auditMistakes(config),
+    ...(await auditFileConflicts(config, configFile)),
     ...(await pathFaults(config, unit)),
     ...(await startFaults(config, terminal)),
   ];

@@ -4,6 +4,12 @@ import { scaledDeadline } from '../../base/deadline.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { pathExists } from '../../mysql-bridge/server/machine.ts';
 import { runProgram } from '../../mysql-bridge/server/process/run-program.ts';
+import {
+  amongDataFaults,
+  dataDirectories,
+  neededFileFaults,
+  neededFiles,
+} from '../../node/config/audit-file.ts';
 import type { NodeConfig } from '../../node/config/config-schema.ts';
 import { dataPath } from '../../node/directory/layout.ts';
 import { isWitness } from '../../node/wiring/raft-wiring.ts';
@@ -35,6 +41,23 @@ export async function pathFaults(config: NodeConfig, unit: Unit | null): Promise
   return fault === null ? faults : [...faults, `audit.file ${file} cannot be written: ${fault}`];
 }
 
+/** Whether `audit.file` leads to other files of the node, also through symbolic links. */
+export async function auditFileConflicts(
+  config: NodeConfig,
+  configFile: string,
+): Promise<readonly string[]> {
+  if (!config.audit?.file) return [];
+  const file = await withoutLinks(config.audit.file);
+  const needed = await Promise.all(neededFiles(config, configFile).map(withoutLinks));
+  const directories = await Promise.all(dataDirectories(config).map(withoutLinks));
+  return [...neededFileFaults(file, needed), ...amongDataFaults(file, directories)];
+}
+
+async function withoutLinks(path: string): Promise<string> {
+  const { real, rest } = await nearestReal(path);
+  return join(real, rest);
+}
+
 /** A directory that does not exist must have an ancestor in which it can be created. */
 async function directoryFault(
   path: string,
@@ -61,6 +84,7 @@ async function auditFault(
   dataDirectory: string,
   unit: Unit | null,
 ): Promise<string | null> {
+  if (file.includes('\0')) return 'its name has a zero byte';
   const found = (await pathExists(file)) ? await stat(file) : null;
   if (found?.isDirectory() || file.endsWith('/'))
     return `it is a directory. Name a file, such as ${join(file, 'audit.log')}`;

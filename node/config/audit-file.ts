@@ -7,12 +7,11 @@ import type { NodeConfig } from './config-schema.ts';
 
 const remedy = 'Name a file of its own, such as /var/log/binraft/audit.log';
 
-/** The fault if `audit.file` is a file that the node needs. All paths of `config` are absolute. */
-export function auditFileConflicts(config: NodeConfig, configFile: string): readonly string[] {
-  const { accounts, audit, backup, clientAuthorityFile, dataDirectory, tls } = config;
-  if (!audit?.file) return [];
+/** The files that the node needs for something else. All paths of `config` are absolute. */
+export function neededFiles(config: NodeConfig, configFile: string): readonly string[] {
+  const { accounts, backup, clientAuthorityFile, dataDirectory, tls } = config;
   const { app, administrator, binlog, clusterSecretFile, others } = accounts;
-  const needed = [
+  return [
     configFile,
     clusterSecretFile,
     ...[app, administrator, binlog, ...others].map((account) => account?.passwordFile),
@@ -23,18 +22,25 @@ export function auditFileConflicts(config: NodeConfig, configFile: string): read
     ...Object.values(dataLayout)
       .filter((entry) => entry !== dataLayout.auditLog)
       .map((entry) => `${dataDirectory}/${entry}`),
-  ];
-  const file = resolve(audit.file);
-  return needed.some((path) => path && resolve(path) === file)
-    ? [`audit.file: is ${file}, which the node needs for something else. ${remedy}`]
+  ].flatMap((path) => (path ? resolve(path) : []));
+}
+
+/** The directories whose files belong to MySQL or to the Raft log. */
+export function dataDirectories({ dataDirectory }: NodeConfig): readonly string[] {
+  return (['log', 'mysql', 'snapshots'] as const).map((entry) => dataPath(dataDirectory, entry));
+}
+
+export function neededFileFaults(auditFile: string, needed: readonly string[]): readonly string[] {
+  return needed.includes(auditFile)
+    ? [`audit.file: is ${auditFile}, which the node needs for something else. ${remedy}`]
     : [];
 }
 
-/** The fault if `audit.file` is in a directory whose files belong to MySQL or to the Raft log. */
-export function auditFileAmongData({ audit, dataDirectory }: NodeConfig): readonly string[] {
-  const file = audit?.file && resolve(audit.file);
-  return (['log', 'mysql', 'snapshots'] as const)
-    .map((entry) => dataPath(dataDirectory, entry))
-    .filter((directory) => file?.startsWith(`${directory}/`))
+export function amongDataFaults(
+  auditFile: string,
+  directories: readonly string[],
+): readonly string[] {
+  return directories
+    .filter((directory) => auditFile.startsWith(`${directory}/`))
     .map((directory) => `audit.file: is in ${directory}, which a rebuild empties. ${remedy}`);
 }

@@ -7,7 +7,7 @@ import { messageOf } from '../../base/errors.ts';
 import { FatalError } from '../../base/fatal.ts';
 import { type ReadFile, readBlocking } from '../../base/file-reader.ts';
 import type { AppAccount } from '../../mysql-bridge/server/accounts/app-account.ts';
-import { auditFileConflicts } from './audit-file.ts';
+import { neededFileFaults, neededFiles } from './audit-file.ts';
 import { type NodeConfig, nodeSchema } from './config-schema.ts';
 import { type ConfigText, parseConfigText } from './config-text.ts';
 import { environment } from './environment.ts';
@@ -120,7 +120,8 @@ function validateSettings(input: unknown, path: string): ValidatedConfig {
     return { input, config: null, faults };
   }
   const whole = withAbsolutePaths(config, path);
-  const faults = auditFileConflicts(whole, path);
+  const file = whole.audit?.file;
+  const faults = file ? neededFileFaults(resolve(file), neededFiles(whole, path)) : [];
   return { input, config: faults.length === 0 ? whole : null, faults };
 }
 

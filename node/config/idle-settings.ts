@@ -1,14 +1,12 @@
 import { basename } from 'node:path';
 import { accountListForm, patternFaults } from './account-list.ts';
-import { auditFileAmongData } from './audit-file.ts';
 import type { NodeConfig } from './config-schema.ts';
 
 // Finds settings that are valid, but do not do what their author has most likely meant. Earlier
 // releases ran with them, so none stops a start. Pure.
 
 /** Those that would cost records of the audit log. `binraft node --check` refuses them. */
-export function auditMistakes(config: NodeConfig): readonly string[] {
-  const { audit } = config;
+export function auditMistakes({ audit }: NodeConfig): readonly string[] {
   if (audit === null) return [];
   const file = audit.file ?? '';
   const isKeyword = /^(?:journald?|syslog|stdout|stderr|console|-|none|off)$/i.test(basename(file));
@@ -22,7 +20,6 @@ export function auditMistakes(config: NodeConfig): readonly string[] {
     ...(/\/[a-z]{3,}:\//i.test(file)
       ? [`audit.file: is an address, but the node sends no records itself. ${remedy}`]
       : []),
-    ...auditFileAmongData(config),
     ...unexpanded('audit.file', file),
   ];
 }

@@ -389,14 +389,13 @@ describe.each(bothWays)('%s', (_title, node) => {
     ]);
   });
 
-  test('a call of a procedure does not turn a prepared write into a change', async () => {
+  test('a prepared text counts for nothing after a procedure, which may have replaced it', async () => {
     const work = [
-      'CREATE PROCEDURE p() DO 1',
-      "PREPARE s FROM 'DELETE FROM t WHERE id = 7'",
-      'CALL p()',
-      'EXECUTE s',
+      'CREATE PROCEDURE p(t TEXT) BEGIN SET @q = t; PREPARE s FROM @q; END',
+      ...["PREPARE s FROM 'SELECT 1'", "CALL p('FLUSH LOCAL STATUS')", 'EXECUTE s'],
+      ...["PREPARE s FROM 'DROP TABLE t'", "CALL p('SELECT 1')", 'EXECUTE s'],
     ];
-    expect(await recordsOf(work)).toEqual(['change ok gtid: CREATE PROCEDURE p() DO ?']);
+    expect((await recordsOf(work)).slice(1)).toEqual(['change ok unread: EXECUTE s']);
   });
 
   const drop = 'DROP TABLE Orders';

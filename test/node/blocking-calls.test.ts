@@ -26,6 +26,7 @@ const allowed = {
     'base/file-reader.ts',
     'base/make-directory.ts',
     'mysql-bridge/server/options/plugin-options.ts',
+    'node/audit/feed-position.ts',
     'node/backup/store/directory-store.ts',
     'node/config/config.ts',
     'node/config/members-file.ts',

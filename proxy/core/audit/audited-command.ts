@@ -115,8 +115,7 @@ export class AuditedCommand {
     const ending = result.end === 'error' ? endingOfError(result.packet, { isOwn }) : okEnding;
     // The client has not learned what the server did, so the caller ends the whole command.
     if (ending.outcome === 'unknown' || ending.outcome === 'refused') return ending;
-    const mayBeCall = run.statement.isUnread || run.mayBeReplaced;
-    if (mayBeCall && result.end === 'rows') this.#mayShiftFrom ??= this.#events.length;
+    if (run.statement.isUnread && result.end === 'rows') this.#mayShiftFrom ??= this.#events.length;
     this.#add(this.#eventOf(statement, this.#shown(run, ending), ending, result));
     apply(statement, run, ending, { session: this.#session, reading: this.#reading });
     this.#hasFailed = result.end === 'error';
@@ -185,23 +184,22 @@ export class AuditedCommand {
 
   #eventOf(
     sent: ReadStatement,
-    run: ParsedStatement,
+    { statement, context }: ParsedStatement,
     ending: AuditEnding,
     result: AuditedResult | null,
   ): AuditEvent | null {
-    const { statement, context, mayBeReplaced = false } = run;
     const { isPartial, isUnread, texts } = statement;
     const isChange = statement.isChange || (isUnread && mayBeUnloggedChange(result));
     const isChosen = this.#facts.recordsAll && (texts !== null || isUnread);
     const isWanted = isChange || isChosen || isDenial(ending);
     const mayBeShifted = isChange && this.#mayShiftFrom !== null;
-    const doubt = doubtOf(sent, run, result) ?? (mayBeShifted ? 'text' : undefined);
+    const doubt = doubtOf(sent, statement, result) ?? (mayBeShifted ? 'text' : undefined);
     if (!isWanted && doubt === undefined) return null;
     return {
       kind: isChange ? 'change' : 'statement',
       ...context,
       text: texts?.[formOf(ending, result)] ?? null,
-      isUnread: isUnread || isPartial || mayBeReplaced,
+      isUnread: isUnread || isPartial,
       ...ending,
       gtid: result?.gtids && this.#ownGtids(result.gtids, statement),
       doubt,
@@ -244,12 +242,13 @@ function unreadStatement(dialect: SqlDialect): ReadStatement {
 /** Changes the session as the server has. `run` is what it has run for the statement. */
 function apply(
   { effect }: ReadStatement,
-  { statement: run, mayBeReplaced }: ParsedStatement,
+  { statement: run }: ParsedStatement,
   { outcome }: AuditEnding,
   { session, reading }: { readonly session: NamedState; readonly reading: Reading },
 ): void {
   const { context, named } = session;
-  if (run.verb === 'call' || run.isUnread || mayBeReplaced) named.doubtAll();
+  // A stored procedure can prepare another text under any name.
+  if (run.verb === 'call' || run.isUnread) named.clear();
   if (effect?.kind === 'prepare' || effect?.kind === 'deallocate') named.delete(effect.name);
   if (outcome !== 'ok') return;
   if (effect?.kind === 'use')
@@ -261,11 +260,10 @@ function apply(
 /** See `AuditEvent.doubt`. `run` is what the server has run for the statement `sent`. */
 function doubtOf(
   sent: ReadStatement,
-  { statement: run, mayBeReplaced }: ParsedStatement,
+  run: ReadStatement,
   result: AuditedResult | null,
 ): AuditEvent['doubt'] {
-  if (run.isUnread || mayBeReplaced)
-    return result?.end === 'rows' || run.verb === 'call' ? 'rows' : 'text';
+  if (run.isUnread) return result?.end === 'rows' || run.verb === 'call' ? 'rows' : 'text';
   if (run.verb === 'call') return 'inside';
   if (!run.isChange) return undefined;
   return sent.verb === 'execute' || run.isPartial || run.texts?.mayLackName ? 'text' : undefined;

@@ -5,8 +5,6 @@ import { type ReadStatement, sizeOf } from './read-statement.ts';
 export interface ParsedStatement {
   readonly statement: ReadStatement;
   readonly context: StatementContext;
-  /** A stored procedure has run since, which can prepare another text under any name. */
-  readonly mayBeReplaced?: boolean;
 }
 
 const keptBytesMax = 8 * 1024 * 1024;
@@ -32,11 +30,6 @@ export class PreparedTexts<Key> {
     if (found === undefined) return;
     this.#statements.delete(key);
     this.#keptBytes -= sizeOf(found.statement);
-  }
-
-  doubtAll(): void {
-    for (const [key, parsed] of this.#statements)
-      if (!parsed.mayBeReplaced) this.#statements.set(key, { ...parsed, mayBeReplaced: true });
   }
 
   clear(): void {

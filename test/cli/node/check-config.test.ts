@@ -114,9 +114,14 @@ test.each([
   ['./cluster.secret', 'which the node needs for something else'],
   ['data/ledger.json', 'which the node needs for something else'],
   ['data/mysql/data/audit.log', 'which a rebuild empties'],
+  ['secret.log', 'which the node needs for something else'],
+  ['here/data/log/audit.log', 'which a rebuild empties'],
+  ['a\0b', 'its name has a zero byte'],
   ['link.log', 'a symbolic link to a file that does not exist'],
 ])('the audit file %s is refused', async (file, reason) => {
-  symlinkSync('/nowhere/audit.log', join(directory.path, 'link.log'));
+  const links = { 'link.log': '/nowhere/audit.log', 'secret.log': 'cluster.secret', here: '.' };
+  for (const [name, target] of Object.entries(links))
+    symlinkSync(target, join(directory.path, name));
   await expect(check({ ...valid, audit: { file } })).rejects.toThrow(reason);
 });
 
