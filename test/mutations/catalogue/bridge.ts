@@ -478,11 +478,18 @@ export const bridgeMutations: readonly Mutation[] = [
         find: 'await this.#applyUpTo(lastIndex, signal);',
         replace: 'await this.#applyUpTo(readyIndex, signal);',
       },
+      // Otherwise a leader that has lost its server leaves the term before the next promotion.
+      {
+        file: 'raft/hand-over.ts',
+        find: 'Promise.race([over, deadline]).then(stepDown, stepDown);',
+        replace: 'Promise.race([over, deadline]).catch(stepDown);',
+      },
     ],
     scenario: 'cluster',
     emphasis: {
-      knobs: { syncUsMax: 20_000, diskSlowPermille: 100, diskSlowUsMax: 1_000_000 },
-      faults: { kinds: ['crash-mysqld', 'hang-log', 'clog'], everyMs: 2000 },
+      nodeCount: 3,
+      knobs: { thinkMs: 100 },
+      faults: { kinds: ['hang-others', 'crash-mysqld'], everyMs: 1000 },
     },
   },
   {

@@ -31,6 +31,10 @@ export const clusterMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
-    emphasis: { nodeCount: 3, faults: { kinds: ['switchover'], everyMs: 2500 } },
+    // A healthy server takes over before the first poll of its status.
+    emphasis: {
+      nodeCount: 3,
+      faults: { kinds: ['switchover', 'slow-disk', 'pause-mysqld'], everyMs: 1000 },
+    },
   },
 ];

@@ -99,6 +99,14 @@ export const peopleMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
+    // A deposed leader notices the loss, and a transfer brings it back.
+    emphasis: {
+      nodeCount: 3,
+      faults: {
+        kinds: ['emptied-behind-leader', 'transfer', 'transfer', 'transfer', 'transfer'],
+        everyMs: 1500,
+      },
+    },
   },
   {
     id: 'two-demotions-at-once',
@@ -203,6 +211,9 @@ export const peopleMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
-    emphasis: { faults: { kinds: ['empty-folder', 'member-witness', 'member-add'], everyMs: 700 } },
+    emphasis: {
+      nodeCount: 3,
+      faults: { kinds: ['member-add', 'member-swap', 'lose-node', 'crash-sidecar'], everyMs: 1500 },
+    },
   },
 ];

@@ -102,9 +102,11 @@ export const proxyMutations: readonly Mutation[] = [
       },
     ],
     scenario: 'cluster',
+    // After a transfer, the former primary's server keeps running, and so do its connections.
     emphasis: {
-      knobs: { isLeaseOn: 0 },
-      faults: { kinds: ['isolate', 'isolate-and-pause', 'pause-sidecar'], everyMs: 3000 },
+      nodeCount: 3,
+      knobs: { isLeaseOn: 1 },
+      faults: { kinds: ['transfer', 'transfer', 'isolate'], everyMs: 700 },
     },
   },
   {
