@@ -42,6 +42,8 @@ export class Verification {
   readonly #urgent = new Set<() => void>();
   readonly #closing = new AbortController();
   #primary: { verifier: Verifier | null; readonly stop: AbortController } | null = null;
+  /** The reason for a doubt that waits until an operator has decided a difference. */
+  #pendingDoubt: string | null = null;
   #state: RoleState['kind'] = 'undecided';
   #stateSinceMs = 0;
   /** The log index of the snapshot that the data began from. */
@@ -158,13 +160,19 @@ export class Verification {
    * rejects.
    */
   async compareAll(reason: string): Promise<void> {
-    const { clock, logger } = this.#parts;
+    this.#parts.logger.warn('data-in-doubt', { reason });
+    this.#pendingDoubt = reason;
+    await this.#recordDoubt();
+  }
+
+  async #recordDoubt(): Promise<void> {
+    const reason = this.#pendingDoubt;
+    if (reason === null) return;
     const { disputes, doubt } = this.#saved.record;
-    logger.warn('data-in-doubt', { reason });
     // A doubt would move leadership, and so decide a difference that is the operator's to decide.
-    // `binraft repair --keep` compares all data anyway.
     if (doubt === null && this.#primary !== null && !mayReseed(disputes)) return;
-    this.#apply({ kind: 'doubted', reason, wallMs: clock.wallMs() });
+    this.#pendingDoubt = null;
+    this.#apply({ kind: 'doubted', reason, wallMs: this.#parts.clock.wallMs() });
     await this.#save();
   }
 
@@ -258,6 +266,7 @@ export class Verification {
       this.#primary = null;
       this.#flusher.disconnect();
       this.#apply({ kind: 'demoted' });
+      void this.#recordDoubt();
     }
   }
 
@@ -284,6 +293,7 @@ export class Verification {
     const { bridge, clock, ledger, raft } = this.#parts;
     if (raft.status.isRemoved) return;
     await this.differences.poll();
+    if (this.#pendingDoubt !== null) await this.#recordDoubt();
     const committed = Math.min(ledger.ledgerIndex, raft.status.commitIndex);
     await this.#statements.readUpTo(committed, this.#closing.signal);
     if (this.#state === 'replica' || this.#state === 'primary') {
