@@ -16,10 +16,7 @@ import type { GtidSet } from '../../../mysql-bridge/formats/binlog/gtid-set.ts';
 import type { BinlogPosition } from '../../../mysql-bridge/formats/binlog/position.ts';
 import { PositionTracker } from '../../../mysql-bridge/formats/binlog/position-tracker.ts';
 import { readTransactionPayloadEvent } from '../../../mysql-bridge/formats/binlog/statement-events.ts';
-import {
-  loginRefusals,
-  missingPrivilegeErrors,
-} from '../../../mysql-bridge/formats/protocol/error-classes.ts';
+import { accessRefusals } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
 import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-numbers.ts';
 import { bodyOf, typeOf } from '../../../mysql-bridge/replication/replay/built-events.ts';
 import type { DumpClient } from '../../../mysql-bridge/server/client/dump-client.ts';
@@ -41,8 +38,7 @@ const sizeAt = 9;
 const zstd = 0;
 /** The server cannot read its binlog, or the account may not replicate. */
 const lastingErrors: readonly (number | null)[] = [
-  ...loginRefusals,
-  ...missingPrivilegeErrors,
+  ...accessRefusals,
   ErrorNumber.sourceFatalErrorReadingBinlog,
 ];
 const positionTypes: readonly number[] = [

@@ -3,10 +3,7 @@ import { after, type Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { unlessAborted } from '../../../base/unless-aborted.ts';
-import {
-  loginRefusals,
-  missingPrivilegeErrors,
-} from '../../../mysql-bridge/formats/protocol/error-classes.ts';
+import { accessRefusals } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
 import { DumpClient } from '../../../mysql-bridge/server/client/dump-client.ts';
 import { MySqlConnectionError } from '../../../mysql-bridge/server/client/errors.ts';
 import type { MySqlEndpoint } from '../../../mysql-bridge/server/client/mysql-connection.ts';
@@ -23,8 +20,6 @@ const answerTimeoutMs = scaledDeadline(20_000);
 const heartbeatPeriodMs = 100;
 /** The dump is not read while the cluster runs a long statement, and the source must wait. */
 const writeTimeoutSeconds = 3600;
-/** These last until an administrator acts, so following ends. */
-const accessErrors: readonly number[] = [...loginRefusals, ...missingPrivilegeErrors];
 
 /**
  * Asks the server that is at this address now, on a connection of its own. Rejects with
@@ -52,7 +47,7 @@ function explained(thrown: unknown, address: OldServerAddress): unknown {
   const cause = isOfDump ? thrown : thrown instanceof ImportError ? thrown.cause : undefined;
   if (cause === undefined) return thrown;
   const number = isOfDump ? (thrown.serverErrorNumber ?? 0) : errorNumber(cause);
-  if (accessErrors.includes(number)) {
+  if (accessRefusals.includes(number)) {
     const message = `the source refuses ${nameOf(address)}: ${messageOf(cause).replace(/\.$/, '')}. Restore the access of this account, then run the same command again`;
     return new ImportError('IMPORT_SOURCE_FAILED', message, cause);
   }

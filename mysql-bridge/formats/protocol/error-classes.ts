@@ -61,6 +61,9 @@ export const missingPrivilegeErrors: readonly number[] = [
   ErrorNumber.specificAccessDenied,
 ];
 
+/** The server refuses a login or a statement until an administrator acts. */
+export const accessRefusals: readonly number[] = [...loginRefusals, ...missingPrivilegeErrors];
+
 /** A table or its schema does not exist. */
 export const missingTableErrors: readonly number[] = [
   ErrorNumber.unknownDatabase,

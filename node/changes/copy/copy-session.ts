@@ -7,9 +7,8 @@ import { lookupHost } from '../../../base/host-resolver.ts';
 import { silentHosts } from '../../../base/silent-hosts.ts';
 import { trustAnchors } from '../../../base/trust-anchors.ts';
 import {
+  accessRefusals,
   lockConflicts,
-  loginRefusals,
-  missingPrivilegeErrors,
   missingTableErrors,
   temporaryRefusals,
 } from '../../../mysql-bridge/formats/protocol/error-classes.ts';
@@ -42,11 +41,7 @@ const transientErrors: readonly number[] = [
   ErrorNumber.queryInterrupted,
   ErrorNumber.tableDefChanged,
 ];
-const accessErrors: readonly number[] = [
-  ...loginRefusals,
-  ...missingPrivilegeErrors,
-  ErrorNumber.notSupportedYet,
-];
+const accessErrors: readonly number[] = [...accessRefusals, ErrorNumber.notSupportedYet];
 
 /** A session that returns raw bytes. Its methods reject with a ChangesError. */
 export class CopySession implements Disposable {
