@@ -10,6 +10,15 @@ export interface SpreadLinks {
   readonly channels: readonly (MessagePort | null)[];
 }
 
+/** A connection's part in the count of its worker. An idle link between nodes has none. */
+export interface ConnectionCount {
+  setCounted(isCounted: boolean): void;
+  /** How many more connections the worker has at this port than the one with the fewest. */
+  surplus(): number;
+}
+
+type Serve = (socket: Socket, port: PortName, count: ConnectionCount) => void;
+
 interface PassedConnection {
   readonly socket: Socket;
   readonly port: PortName;
@@ -38,9 +47,9 @@ export class ConnectionSpread {
   readonly #channels: SpreadLinks['channels'];
   readonly #counts: Int32Array;
   readonly #self: number;
-  readonly #serve: (socket: Socket, port: PortName) => void;
+  readonly #serve: Serve;
 
-  constructor(links: SpreadLinks, serve: (socket: Socket, port: PortName) => void) {
+  constructor(links: SpreadLinks, serve: Serve) {
     this.#channels = links.channels;
     this.#counts = new Int32Array(links.countsBuffer);
     this.#self = links.channels.indexOf(null);
@@ -63,9 +72,7 @@ export class ConnectionSpread {
   /** Counts the connection for the worker that it returns. Among equals, this worker keeps it. */
   #claimLeastBusy(port: PortName): number {
     for (;;) {
-      const counts = this.#channels.map((_, worker) =>
-        Atomics.load(this.#counts, this.#cellOf(worker, port)),
-      );
+      const counts = this.#countsAt(port);
       const least = Math.min(...counts);
       const chosen = counts[this.#self] === least ? this.#self : counts.indexOf(least);
       const cell = this.#cellOf(chosen, port);
@@ -84,8 +91,23 @@ export class ConnectionSpread {
   }
 
   #keep({ socket, port }: PassedConnection): void {
-    socket.once('close', () => Atomics.sub(this.#counts, this.#cellOf(this.#self, port), 1));
-    this.#serve(socket, port);
+    const cell = this.#cellOf(this.#self, port);
+    let counted = 1;
+    const setCounted = (isCounted: boolean): void => {
+      const wanted = isCounted && !socket.destroyed ? 1 : 0;
+      Atomics.add(this.#counts, cell, wanted - counted);
+      counted = wanted;
+    };
+    const surplus = (): number =>
+      Atomics.load(this.#counts, cell) - Math.min(...this.#countsAt(port));
+    socket.once('close', () => setCounted(false));
+    this.#serve(socket, port, { setCounted, surplus });
+  }
+
+  #countsAt(port: PortName): readonly number[] {
+    return this.#channels.map((_, worker) =>
+      Atomics.load(this.#counts, this.#cellOf(worker, port)),
+    );
   }
 
   #cellOf(worker: number, port: PortName): number {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { SystemClock } from '../../base/clock.ts';
+import { type Clock, SystemClock } from '../../base/clock.ts';
 import { CoalescingClock } from '../../base/coalescing-clock.ts';
 import { dialOutsideReserve } from '../../base/descriptors.ts';
 import { bypassStreams } from '../../base/direct-socket.ts';
@@ -9,11 +9,19 @@ import type { LogEvent } from '../../base/log-events.ts';
 import { acceptOptions, dialOptions, type NodeCredentials } from '../../base/node-tls.ts';
 import { SilentHosts } from '../../base/silent-hosts.ts';
 import { beginsTls, TlsAcceptor } from '../../base/tls-acceptor.ts';
+import type { HandshakeFacts } from '../core/idle-links.ts';
 import { type ClientOrigin, writeProxyHeader } from '../core/login/proxy-header.ts';
 import { framedLinkProtocol } from '../core/wire/link-frames.ts';
-import { heartbeatLinkProtocol, readerFramesProtocol } from '../core/wire/link-heartbeats.ts';
+import {
+  heartbeatLinkProtocol,
+  readerFramesProtocol,
+  reusableLinkProtocol,
+} from '../core/wire/link-heartbeats.ts';
 import type { ProxyView } from '../proxy-api.ts';
+import type { ConnectionCount } from './connection-spread.ts';
+import { ForwardingLink } from './forwarding-link.ts';
 import { readHeader } from './header-reader.ts';
+import { LinkReuse } from './link-reuse.ts';
 import { probeProtocol } from './probe-link.ts';
 import { SessionLink } from './session-link.ts';
 import type { ServerAddress, SessionSocket } from './session-socket.ts';
@@ -24,7 +32,8 @@ import type { WorkerSettings } from './worker-messages.ts';
  * first. One that takes longer than this is mistaken for an old node, and connects again.
  */
 const silenceMs = 100;
-const heartbeatProtocols = [readerFramesProtocol, heartbeatLinkProtocol];
+const readerProtocols = [reusableLinkProtocol, readerFramesProtocol];
+const heartbeatProtocols = [...readerProtocols, heartbeatLinkProtocol];
 const protocols = { ALPNProtocols: [...heartbeatProtocols, framedLinkProtocol] };
 /** Version 0.3.0 would log a failed handshake if it were offered no protocol that it knows. */
 const allProtocols = { ALPNProtocols: [probeProtocol, ...protocols.ALPNProtocols] };
@@ -43,21 +52,30 @@ export interface Forwarded {
 
 export interface NodeLinksOptions {
   readonly credentials: NodeCredentials;
+  readonly clock: Clock;
   /** See `ProxyLimits.linkSilenceMs`. */
   readonly linkSilenceMs: number;
+  readonly workers: number;
   readonly log: (event: LogEvent<'warn'>, fields: Readonly<Record<string, string>>) => void;
 }
 
+export interface AcceptOptions {
+  readonly count: ConnectionCount;
+  /** True while the cluster has nodes without TLS. */
+  isPlainAllowed(): boolean;
+}
+
 /**
- * The connections that forward sessions between nodes. They use mutual TLS, and begin with a PROXY
- * protocol header that has the client's address.
+ * The connections that forward sessions between nodes. They use mutual TLS, and each session begins
+ * with a PROXY protocol header that has the client's address.
  */
 export class NodeLinks {
   readonly #options: NodeLinksOptions;
   readonly #acceptor: TlsAcceptor;
-  readonly #clock = new CoalescingClock(new SystemClock());
+  readonly #clock: Clock;
   /** Watches the links with nodes up to version 0.4.0, which have no heartbeats. */
   readonly #silentHosts: SilentHosts;
+  readonly #reuse: LinkReuse;
   #credentials: NodeCredentials;
   #removedNodes: readonly string[] = [];
   #disconnectedNodes = new Set<string>();
@@ -68,7 +86,9 @@ export class NodeLinks {
   constructor(options: NodeLinksOptions) {
     this.#options = options;
     this.#credentials = options.credentials;
+    this.#clock = new CoalescingClock(options.clock);
     this.#silentHosts = new SilentHosts(options.linkSilenceMs);
+    this.#reuse = new LinkReuse(options.clock, options.workers);
     const tls = { ...acceptOptions(() => this.#credentials), ...allProtocols };
     this.#acceptor = new TlsAcceptor(tls, (error, socket) => {
       socket.destroy();
@@ -77,33 +97,67 @@ export class NodeLinks {
     });
   }
 
-  /** Applies to new links. */
+  get idleCount(): number {
+    return this.#reuse.idle.links.length;
+  }
+
+  /** Applies to new sessions. */
   renew(credentials: NodeCredentials): void {
     this.#credentials = credentials;
+    this.#reuse.idle.renew();
   }
 
   follow({ disconnectedNodes = [], removedNodes = [] }: ProxyView): void {
-    for (const node of this.#disconnectedNodes.difference(new Set(disconnectedNodes)))
+    const disconnected = new Set<string>(disconnectedNodes);
+    for (const node of this.#disconnectedNodes.difference(disconnected))
       this.#returnedAtMs.set(node, this.#clock.monotonicMs());
-    this.#disconnectedNodes = new Set(disconnectedNodes);
+    for (const node of disconnected.difference(this.#disconnectedNodes))
+      this.#reuse.idle.distrust(node);
+    this.#disconnectedNodes = disconnected;
     this.#shutOut(removedNodes);
+  }
+
+  /** Frees the descriptors of idle links. */
+  closeIdle(): void {
+    this.#reuse.idle.clear();
+  }
+
+  /** Links end with their sessions from now on. */
+  close(): void {
+    this.#reuse.idle.close();
   }
 
   /** Refuses and closes the links of removed nodes, whose certificates are still valid. */
   #shutOut(removedNodes: readonly string[]): void {
     this.#removedNodes = removedNodes;
+    this.#reuse.idle.shutOut(removedNodes);
     for (const [socket, node] of this.#accepted) if (removedNodes.includes(node)) socket.destroy();
   }
 
-  /** Connects to another node for this client. */
+  /** Begins a session for this client at another node, on an idle link if there is one. */
   dial(address: ServerAddress, nodeId: string, origin: ClientOrigin): SessionSocket {
-    const socket = connect({ ...address, ...dialOptions(this.#credentials, nodeId), ...protocols });
-    dialOutsideReserve(socket).setNoDelay(true);
-    socket.write(writeProxyHeader(origin));
-    const link = new SessionLink(socket);
+    const session = new SessionLink();
+    const header = writeProxyHeader(origin);
+    const route = `${nodeId} ${address.host} ${address.port}`;
+    const dialNew = (): void => {
+      const link = this.#connect(address, nodeId, route);
+      link.socket.write(header);
+      link.carry(session);
+    };
+    if (!this.#reuse.open(route, session, { header, dialNew })) dialNew();
+    return session;
+  }
+
+  #connect(address: ServerAddress, peer: string, route: string): ForwardingLink {
+    const { generation } = this.#reuse.idle;
+    const socket = connect({ ...address, ...dialOptions(this.#credentials, peer), ...protocols });
+    const link = new ForwardingLink(dialOutsideReserve(socket).setNoDelay(true));
     socket.once('secureConnect', () => {
       bypassStreams(socket);
-      this.#watch(link, socket, nodeId);
+      this.#watch(link, socket, peer);
+      if (socket.alpnProtocol !== reusableLinkProtocol) return;
+      const validUntilMs = socket.getPeerX509Certificate()?.validToDate.getTime() ?? 0;
+      this.#reuse.add({ link, peer, route, generation, validUntilMs }, null);
     });
     return link;
   }
@@ -118,15 +172,13 @@ export class NodeLinks {
     return socket.setNoDelay(true);
   }
 
-  /**
-   * Accepts a connection from another node, and calls back once its client is known.
-   * `isPlainAllowed` is true while the cluster has nodes without TLS.
-   */
+  /** Accepts a connection from another node, and calls back for each client that it brings. */
   accept(
     socket: Socket,
-    isPlainAllowed: () => boolean,
+    { count, isPlainAllowed }: AcceptOptions,
     onAccepted: (forwarded: Forwarded) => void,
   ): void {
+    const { generation } = this.#reuse.idle;
     const destroy = (): void => void socket.destroy();
     const silence = setInterval(() => {
       if (isPlainAllowed()) settle({ socket, origin: null });
@@ -147,25 +199,44 @@ export class NodeLinks {
       }
       this.#acceptor.accept(socket, (secured) => {
         secured.on('error', () => secured.destroy());
-        if (!this.#admit(secured)) return;
+        const certificate = this.#admit(secured);
+        if (certificate === null) return;
         bypassStreams(secured);
+        const serving = { count, onAccepted };
         if (secured.alpnProtocol === probeProtocol)
           settle({ socket: secured, origin: null, isForProbes: true });
-        else readHeader(secured, (origin) => settle(this.#sessionOn(secured, origin)));
+        else
+          readHeader(secured, (origin) =>
+            settle(this.#serve(secured, { ...certificate, generation }, serving)(origin)),
+          );
       });
     };
     socket.on('data', onFirst).on('error', destroy).on('end', destroy).once('close', forget);
   }
 
-  #sessionOn(secured: TLSSocket, origin: ClientOrigin | null): Forwarded {
-    const link = new SessionLink(secured);
-    this.#watch(link, secured, this.#accepted.get(secured) ?? '');
-    const readsFrames = protocols.ALPNProtocols.includes(secured.alpnProtocol || '');
-    const readsReaderFrames = secured.alpnProtocol === readerFramesProtocol;
-    return { socket: link, origin, readsFrames, readsReaderFrames };
+  /** Returns the function that begins a session on this link. */
+  #serve(
+    secured: TLSSocket,
+    facts: Omit<HandshakeFacts, 'route'>,
+    { count, onAccepted }: { count: ConnectionCount; onAccepted(forwarded: Forwarded): void },
+  ): (origin: ClientOrigin | null) => Forwarded {
+    const protocol = secured.alpnProtocol || '';
+    const readsFrames = protocols.ALPNProtocols.includes(protocol);
+    const readsReaderFrames = readerProtocols.includes(protocol);
+    const link = new ForwardingLink(secured);
+    const begin = (origin: ClientOrigin | null): Forwarded => {
+      const socket = new SessionLink();
+      link.carry(socket);
+      return { socket, origin, readsFrames, readsReaderFrames };
+    };
+    this.#watch(link, secured, facts.peer);
+    const onSession = (origin: ClientOrigin): void => onAccepted(begin(origin));
+    if (protocol === reusableLinkProtocol)
+      this.#reuse.add({ ...facts, link, route: null }, { count, onSession });
+    return begin;
   }
 
-  #watch(link: SessionLink, socket: TLSSocket, peer: string): void {
+  #watch(link: ForwardingLink, socket: TLSSocket, peer: string): void {
     const { linkSilenceMs, log } = this.#options;
     const hasOutageEnded = (): boolean =>
       this.#clock.monotonicMs() - (this.#returnedAtMs.get(peer) ?? -Infinity) < linkSilenceMs;
@@ -181,24 +252,27 @@ export class NodeLinks {
     else this.#silentHosts.watch(socket);
   }
 
-  #admit(secured: TLSSocket): boolean {
-    const node = String(secured.getPeerCertificate().subject.CN);
+  /** Null if the node is refused. */
+  #admit(secured: TLSSocket): Pick<HandshakeFacts, 'peer' | 'validUntilMs'> | null {
+    const { subject, valid_to: validTo } = secured.getPeerCertificate();
+    const node = String(subject.CN);
     if (this.#removedNodes.includes(node)) {
       this.#options.log('forward-refused', { reason: `${node} was removed from the cluster` });
       secured.destroy();
-      return false;
+      return null;
     }
     this.#accepted.set(secured, node);
     secured.once('close', () => this.#accepted.delete(secured));
-    return true;
+    return { peer: node, validUntilMs: Date.parse(validTo) };
   }
 }
 
 /** Null if nodes forward without TLS. */
 export function nodeLinks(
-  { nodeCredentials, limits: { linkSilenceMs } }: WorkerSettings,
+  { nodeCredentials, limits: { linkSilenceMs }, workers }: WorkerSettings,
   log: NodeLinksOptions['log'],
 ): NodeLinks | null {
   if (nodeCredentials === null) return null;
-  return new NodeLinks({ credentials: nodeCredentials, linkSilenceMs, log });
+  const clock = new SystemClock();
+  return new NodeLinks({ credentials: nodeCredentials, clock, linkSilenceMs, workers, log });
 }

@@ -10,7 +10,7 @@ import type { TlsAcceptor } from '../../base/tls-acceptor.ts';
 import { balancedOrigin, type ClientOrigin } from '../core/login/proxy-header.ts';
 import type { PortName, ProxyCertificates } from '../options.ts';
 import { isForwarding } from './binding.ts';
-import { ConnectionSpread } from './connection-spread.ts';
+import { type ConnectionCount, ConnectionSpread } from './connection-spread.ts';
 import { readHeader } from './header-reader.ts';
 import { Listeners } from './listeners.ts';
 import { Networks } from './networks.ts';
@@ -46,11 +46,11 @@ class ProxyWorker {
     this.#balancers = new Networks(settings.balancers);
     this.#table = new SessionTable(settings, post, systemWorld);
     this.#tls = this.#acceptorFor(settings);
-    const spread = new ConnectionSpread(spreadLinks, (socket, name) => this.#accept(socket, name));
+    const spread = new ConnectionSpread(spreadLinks, this.#accept.bind(this));
     this.#listeners = new Listeners(settings.addresses, (name) =>
       createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
         const lastBytes = isForwarding(name) ? undefined : portFullError;
-        if (closeIfInReserve(socket, 'client', lastBytes)) this.#table.gate.countRefused();
+        if (closeIfInReserve(socket, 'client', lastBytes)) this.#lackedDescriptor();
         else spread.accept(socket, name);
       }),
     );
@@ -94,11 +94,16 @@ class ProxyWorker {
     this.#sweep = null;
   }
 
-  #accept(socket: Socket, name: PortName): void {
+  #lackedDescriptor(): void {
+    this.#table.gate.countRefused();
+    this.#table.links?.closeIdle();
+  }
+
+  #accept(socket: Socket, name: PortName, count: ConnectionCount): void {
     // The default of ten probes would end idle sessions in a disturbance of ten seconds.
     socket.setKeepAlive(true, 30_000, 1000, 20);
     this.#keepSweeping();
-    if (isForwarding(name)) this.#acceptForwarded(socket, name, this.#pendingAt(name));
+    if (isForwarding(name)) this.#acceptForwarded(socket, name, count);
     else if (this.#balancers.has(originOf(socket).address))
       this.#acceptBalanced(socket, name, this.#pendingAt(name));
     else this.#table.accept(this.#client(socket), name, originOf(socket));
@@ -115,7 +120,8 @@ class ProxyWorker {
     return pending;
   }
 
-  #acceptForwarded(socket: Socket, name: PortName, pending: PendingLogins): void {
+  #acceptForwarded(socket: Socket, name: PortName, count: ConnectionCount): void {
+    const pending = this.#pendingAt(name);
     pending.add(socket);
     const { links } = this.#table;
     const accept = ({ socket: client, origin, isForProbes, ...node }: Forwarded): void => {
@@ -126,7 +132,7 @@ class ProxyWorker {
       else this.#table.accept(client, name, origin, readsFrames);
     };
     if (links === null) accept({ socket, origin: null });
-    else links.accept(socket, () => this.#table.hasPlainNodes, accept);
+    else links.accept(socket, { count, isPlainAllowed: () => this.#table.hasPlainNodes }, accept);
   }
 
   #acceptBalanced(socket: Socket, name: PortName, pending: PendingLogins): void {
@@ -150,6 +156,7 @@ class ProxyWorker {
   #close(): void {
     this.#keepSweeping();
     this.#listeners.close();
+    this.#table.links?.close();
     this.#table.close();
     const deadlineMs = this.#table.nowMs + closeMs;
     const timer = setInterval(() => {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
+import type { Connection } from 'mysql2/promise';
 import { makeNodeCredentials } from '../../node/identity/node-credentials.ts';
 import type { ProxyOptions } from '../../proxy/options.ts';
 import { nodeId } from '../../raft/core/types.ts';
@@ -13,7 +14,9 @@ const host = '127.0.0.1';
 export class LinkRelay implements AsyncDisposable {
   readonly leading: TestProxy;
   readonly following: TestProxy;
-  /** The two sockets of the latest connection. */
+  /** The two sockets of each connection that was ever made. */
+  readonly links: (readonly [Socket, Socket])[] = [];
+  /** The link of the latest session of `connect`. */
   latest: readonly Socket[] = [];
   readonly #stack = new AsyncDisposableStack();
 
@@ -30,9 +33,12 @@ export class LinkRelay implements AsyncDisposable {
     };
     const relay = new LinkRelay(await startNode('n1'), await startNode('n2'));
     serve(relay.leading, server);
-    const port = await relay.#listen();
-    const readWrite = { kind: 'remote', nodeId: nodeId('n1'), host, port } as const;
-    relay.following.proxy.setView({ readWrite, readOnly: null });
+    const { forwardReadWrite, forwardReadOnly } = relay.leading.proxy.ports;
+    const leader = { kind: 'remote', nodeId: nodeId('n1'), host } as const;
+    relay.following.proxy.setView({
+      readWrite: { ...leader, port: await relay.#listen(forwardReadWrite) },
+      readOnly: { ...leader, port: await relay.#listen(forwardReadOnly) },
+    });
     return relay;
   }
 
@@ -41,16 +47,25 @@ export class LinkRelay implements AsyncDisposable {
     this.following = this.#stack.use(following);
   }
 
+  /** Logs in at the follower. Its link, new or not, is the one that has carried the most since. */
+  async connect(): Promise<Connection> {
+    const before = this.links.map(([near]) => near.bytesRead);
+    const session = await this.following.connect();
+    const carried = this.links.map(([near], at) => near.bytesRead - (before[at] ?? 0));
+    this.latest = this.links[carried.indexOf(Math.max(...carried))] ?? [];
+    return session;
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.#stack.disposeAsync();
   }
 
-  async #listen(): Promise<number> {
+  async #listen(target: number): Promise<number> {
     const options = { allowHalfOpen: true, noDelay: true };
     const listener = createServer(options, (near) => {
-      const far = connect({ ...options, host, port: this.leading.proxy.ports.forwardReadWrite });
-      this.latest = [near, far];
-      for (const socket of this.latest)
+      const far = connect({ ...options, host, port: target });
+      this.links.push([near, far]);
+      for (const socket of [near, far])
         this.#stack.adopt(socket, (one) => void one.destroy()).on('error', () => undefined);
       near.pipe(far).pipe(near);
     });

@@ -40,7 +40,7 @@ test('the sessions of a lost follower end early only if others wait for their lo
     INSERT INTO app.t VALUES (1, 0), (2, 0), (3, 0)`);
   const links: (readonly Socket[])[] = [];
   const forward = async (sql: string): Promise<Connection> => {
-    const session = await relay.following.connect();
+    const session = await relay.connect();
     await session.query(sql);
     links.push(relay.latest);
     return session;

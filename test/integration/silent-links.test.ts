@@ -7,8 +7,9 @@ import { socketOf } from '../../cli/client/driver-socket.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';
 import { eventually } from '../support/eventually.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
+import { waitFor } from '../support/wait-for.ts';
 import { LinkRelay } from './link-relay.ts';
-import { scalarOf, startAppServer, type TestProxy } from './proxy-support.ts';
+import { scalarOf, startAppServer } from './proxy-support.ts';
 
 // Forwarded sessions pass a relay, which can stop one connection. The kernel still acknowledges
 // what is sent, so TCP would never notice.
@@ -18,7 +19,6 @@ const outlastSilence = `DO SLEEP(${linkSilenceMs / 1000 + 2})`;
 const stack = new AsyncDisposableStack();
 let server: TestMySql;
 let root: Connection;
-let following: TestProxy;
 let relay: LinkRelay;
 
 beforeAll(async () => {
@@ -31,13 +31,12 @@ beforeAll(async () => {
   relay = stack.use(
     await LinkRelay.start(server, { limits: { ...defaultProxyLimits, linkSilenceMs } }),
   );
-  following = relay.following;
 });
 
 afterAll(() => stack.disposeAsync());
 
 async function lockRow(): Promise<Connection> {
-  const session = await following.connect();
+  const session = await relay.connect();
   await session.query('BEGIN; UPDATE app.t SET n = n + 1');
   return session;
 }
@@ -57,7 +56,7 @@ async function unlockedValue(): Promise<unknown> {
 }
 
 test('an idle transaction on a silent link is rolled back, and other sessions stay', async () => {
-  const other = await following.connect();
+  const other = await relay.connect();
   const ended = once(await lockRow(), 'error');
   silenceLink();
 
@@ -109,13 +108,16 @@ test('the locks of a slow reader on a silent link are released', async () => {
 });
 
 test('a statement whose client leaves goes on, as at a plain server', async () => {
-  const [session, blocker] = [await following.connect(), await server.connect()];
-  const closed = Promise.all(relay.latest.map((socket) => once(socket, 'close')));
+  const [session, blocker] = [await relay.connect(), await server.connect()];
   await blocker.query('BEGIN; INSERT INTO app.other VALUES (2)');
   session.query('INSERT INTO app.other VALUES (2)').catch(messageOf);
   await untilState('update');
+  const { threadId } = session;
   session.destroy();
-  await closed;
+  await waitFor(async () => {
+    const { sessions } = await relay.leading.proxy.listSessions();
+    expect(sessions.map(({ connectionId }) => connectionId)).not.toContain(threadId);
+  });
   await blocker.query('ROLLBACK');
 
   const inserted = async (): Promise<unknown> =>
@@ -124,11 +126,7 @@ test('a statement whose client leaves goes on, as at a plain server', async () =
 });
 
 test('a long statement, a slow reader, an idle session and a short cut are no failure', async () => {
-  const [slow, idle, long] = [
-    await following.connect(),
-    await lockRow(),
-    await following.connect(),
-  ];
+  const [slow, idle, long] = [await relay.connect(), await lockRow(), await relay.connect()];
   const text = 'x'.repeat(40_000_000);
   socketOf(slow).pause();
   const echo = scalarOf(slow, `SELECT '${text}' AS text`);

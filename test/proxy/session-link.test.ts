@@ -4,11 +4,13 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { windowBytes } from '../../proxy/core/wire/link-heartbeats.ts';
+import { ForwardingLink } from '../../proxy/worker/forwarding-link.ts';
 import { SessionLink } from '../../proxy/worker/session-link.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 function linkOn(socket: Socket): SessionLink {
-  const link = new SessionLink(socket.setNoDelay());
+  const [link, session] = [new ForwardingLink(socket.setNoDelay()), new SessionLink()];
+  link.carry(session);
   link.startHeartbeats({
     peer: 'n2',
     clock: new FakeClock(),
@@ -16,8 +18,8 @@ function linkOn(socket: Socket): SessionLink {
     hasOutageEnded: () => false,
     onSilent: () => undefined,
   });
-  onTestFinished(() => void link.destroy());
-  return link;
+  onTestFinished(() => void session.destroy());
+  return session;
 }
 
 async function linkedPair() {

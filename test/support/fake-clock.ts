@@ -17,6 +17,11 @@ export class FakeClock implements Clock {
   #nowMs = 1000;
   readonly #timers = new Set<Timer>();
 
+  /** The number of timers that have neither fired nor been stopped. */
+  get timers(): number {
+    return this.#timers.size;
+  }
+
   monotonicMs(): number {
     return this.#nowMs;
   }
