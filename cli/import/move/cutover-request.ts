@@ -62,8 +62,9 @@ async function isAskedByAdministrator(run: RunSql): Promise<boolean | null> {
      WHERE processlist_id = IS_USED_LOCK(${commandLock})`,
   );
   if (holder === undefined) return null;
-  const isAllowed = await readAllowedSenders(run);
-  return isAllowed({ user: String(holder['user']), address: String(holder['host']) });
+  const sender = { user: String(holder['user']), address: String(holder['host']) };
+  const isAllowed = await readAllowedSenders(run, [sender.user]);
+  return isAllowed(sender);
 }
 
 export async function isImportRunning(run: RunSql): Promise<boolean> {

@@ -62,7 +62,8 @@ export class NodeRequestHandler {
        GROUP BY OWNER_THREAD_ID ORDER BY OWNER_THREAD_ID DESC`,
     );
     if (rows.length === 0) return new Map();
-    const isAllowed = await readAllowedSenders(this.#query);
+    const users = rows.map((row) => String(row['user']));
+    const isAllowed = await readAllowedSenders(this.#query, users);
     const requests = rows.flatMap((row) => {
       const [, kind = '', ticket = ''] = String(row['name']).split(' ');
       const sender = { user: String(row['user']), address: String(row['host']) };
