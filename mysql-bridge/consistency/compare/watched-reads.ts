@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/clock.ts';
+import { after, type Clock } from '../../../base/clock.ts';
 import { scaledDeadline } from '../../../base/deadline.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { type TableName, textSql } from '../../formats/sql/table-sql.ts';
@@ -38,14 +38,19 @@ export class WatchedReads {
   ): Promise<readonly SqlRow[]> {
     const threadId = on.reader.threadId ?? 0;
     const watch = new AbortController();
-    const watching = this.#watch({ watcher: on.watcher, threadId, table }, watch.signal);
+    let watching: Promise<void> | undefined;
+    // Most statements end before the first poll, and starting a watch would cost more than they do.
+    const stopTimer = after(this.#clock, pollMs, () => {
+      watching = this.#watch({ watcher: on.watcher, threadId, table }, watch.signal);
+    });
     this.#running.add(threadId);
     try {
       return await on.reader.query(sql, { timeoutMs: endlessMs });
     } finally {
       this.#progress += 1;
       this.#running.delete(threadId);
-      watch.abort();
+      stopTimer();
+      if (watching !== undefined) watch.abort();
       await watching;
     }
   }
@@ -70,14 +75,13 @@ export class WatchedReads {
     let rowsRead = '';
     try {
       for (;;) {
-        await this.#clock.delay(pollMs, { signal });
         const [row] = await watcher.query(watchSql(threadId, table), { timeoutMs });
         if (textOf(row, 'rows_read') !== rowsRead) this.#progress += 1;
         rowsRead = textOf(row, 'rows_read');
-        if (signal.aborted || textOf(row, 'is_awaited') !== '1') continue;
-        await watcher.query(`KILL QUERY ${threadId}`, { timeoutMs });
-        return;
+        if (!signal.aborted && textOf(row, 'is_awaited') === '1') break;
+        await this.#clock.delay(pollMs, { signal });
       }
+      await watcher.query(`KILL QUERY ${threadId}`, { timeoutMs });
     } catch (thrown) {
       // The statement has ended; or the server has, and then the statement says so.
       if (!signal.aborted && codeOf(thrown) === undefined) throw thrown;

@@ -2,6 +2,12 @@ import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { ownSessionSettings } from './session-settings.ts';
 import type { OpenSqlSession } from './sql-session.ts';
 
+/**
+ * The driver compiles and keeps a parser for each list of columns. These results name the account
+ * in their column, so each account would add two parsers.
+ */
+const showsAccount = /^SHOW (?:CREATE USER|GRANTS) /;
+
 /** A connection to a real server, with the session settings that the node's statements need. */
 export const openMysql2Session: OpenSqlSession = async (target, { timeoutMs, onEnd }) => {
   const { user, password, endpoint } = target;
@@ -30,7 +36,8 @@ export const openMysql2Session: OpenSqlSession = async (target, { timeoutMs, onE
   return {
     threadId: connection.threadId,
     query: async (sql, values) => {
-      const [rows] = await connection.query<RowDataPacket[]>(sql, [...values]);
+      const options = { sql, disableEval: showsAccount.test(sql) };
+      const [rows] = await connection.query<RowDataPacket[]>(options, [...values]);
       return Array.isArray(rows) ? rows : [];
     },
     destroy: () => connection.destroy(),
