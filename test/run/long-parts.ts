@@ -60,6 +60,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   logins: load('logins'),
   'many-sessions-and-tables': load('many'),
   moves: load('moves'),
+  'many-accounts': load('many-accounts'),
   outcomes: load('outcomes'),
   'partition-outcomes': load('partition-outcomes'),
   'planned-stop': load('planned-stop'),

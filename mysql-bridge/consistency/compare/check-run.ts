@@ -13,8 +13,10 @@ import {
 import type { ComparedNode, Rewritten } from './compare-protocol.ts';
 import { ComparedViews } from './compared-views.ts';
 import {
+  accountBatches,
   type ComparedName,
   contentWeightOf,
+  type DefinedName,
   nameKey,
   namesPerRequest,
   type TableEstimate,
@@ -147,15 +149,12 @@ class CheckRun {
   }
 
   async #compareSome(names: readonly ComparedName[]): Promise<void> {
-    const { isBacklog, signal } = this.#options;
-    const statementsAfter = isBacklog ? undefined : this.#options.statementsAfter;
     const doneBefore = this.#work.done;
-    await this.#pause('definitions', 0);
-    const views = this.#views;
-    const definitions = await compareDefinitions({ views, names, statementsAfter, signal });
-    this.found.notCompared.push(...definitions.notCompared);
-    for (const difference of definitions.differences) await this.#add(difference, difference.table);
-    const tables = new Map(definitions.tables.map((table) => [nameKey(table), table]));
+    for (const batch of accountBatches(names.flatMap(({ accounts = [] }) => accounts)))
+      await this.#compareDefinitions(batch, 'accounts');
+    const objects = names.filter(({ schema }) => schema !== '');
+    const alike = await this.#compareDefinitions(objects, 'definitions');
+    const tables = new Map(alike.map((table) => [nameKey(table), table]));
     // The list of what statements have touched has no estimates.
     const estimates = names.map((one) => ({
       ...one,
@@ -169,6 +168,21 @@ class CheckRun {
       this.#work.done += weightOf([estimate]);
     }
     this.#work.done = doneBefore + weightOf(estimates);
+  }
+
+  async #compareDefinitions(
+    names: readonly DefinedName[],
+    doing: string,
+  ): Promise<readonly AlikeTable[]> {
+    if (names.length === 0) return [];
+    const { isBacklog, signal } = this.#options;
+    const statementsAfter = isBacklog ? undefined : this.#options.statementsAfter;
+    await this.#pause(doing, 0);
+    const views = this.#views;
+    const definitions = await compareDefinitions({ views, names, statementsAfter, signal });
+    this.found.notCompared.push(...definitions.notCompared);
+    for (const difference of definitions.differences) await this.#add(difference, difference.table);
+    return definitions.tables;
   }
 
   async #compareTable(table: AlikeTable, estimate: TableEstimate): Promise<void> {

@@ -4,7 +4,7 @@ import type { ZoneQuestion } from '../../replication/replay/settings/index-looku
 import { CompareError, type CompareFaultKind } from '../repair/compare-error.ts';
 import type { ReseedRequest } from '../repair/core/repair-types.ts';
 import type { ChosenRows } from './chosen-rows.ts';
-import type { TableEstimate } from './core/compared-name.ts';
+import type { DefinedName, TableEstimate } from './core/compared-name.ts';
 import type { ObjectKind } from './core/definition-text.ts';
 import type { DefinitionDigests } from './core/match-definitions.ts';
 import type { Mentions } from './core/mentions.ts';
@@ -43,7 +43,7 @@ export interface LogPoint {
   readonly index: number;
 }
 
-export interface ListedObject extends TableName, Partial<TableEstimate> {
+export interface ListedObject extends DefinedName, Partial<TableEstimate> {
   readonly kind: ObjectKind;
   /** When a table was last written, on a wall clock; 0 if the server does not know. */
   readonly writtenMs?: number;

@@ -27,6 +27,7 @@ import type { SqlRow } from '../../server/connection/sql-session.ts';
 import { textOf } from '../../server/control/server-facts.ts';
 import { MySqlServerError } from '../../server/errors.ts';
 import { CompareError } from '../repair/compare-error.ts';
+import { listAccounts } from './account-list.ts';
 import type {
   CompareAnswers,
   ComparedTable,
@@ -39,7 +40,7 @@ import { allMentions, type Mentions } from './core/mentions.ts';
 import type { WantedName } from './core/wanted-names.ts';
 import { definitionSettingsSql, readDefinitions } from './definitions.ts';
 import { hashIndex, readSecondaryIndexes, readsOf } from './index-reads.ts';
-import { listAccounts, listObjects } from './object-list.ts';
+import { listObjects } from './object-list.ts';
 import { checksumOf, type TableChecksum } from './table-checksum.ts';
 import {
   readTableShape,
@@ -159,9 +160,10 @@ export class CompareSession {
     mentions: Mentions = allMentions,
   ): Promise<readonly ObjectDigest[]> {
     return await this.current(async (ask) => {
-      const accounts = wanted.length === 0 && mentions.hasAccounts ? await listAccounts(ask) : [];
+      const hasAccounts = wanted.length === 0 && mentions.hasAccounts;
+      const accounts = hasAccounts ? await listAccounts(ask, mentions.accounts) : [];
       const named = accounts.map(({ user, host }) => {
-        return { kind: 'account', schema: '', name: `${user}@${host}` } as const;
+        return { kind: 'account', schema: '', name: `${user}@${host}`, user } as const;
       });
       const objects = [...(await listObjects(ask, wanted, mentions)), ...named];
       return objects.map((object) => ({ ...object, digest: null }));

@@ -2,7 +2,7 @@ import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
 import type { CheckDifference, NotCompared } from './check-report.ts';
 import { type ObjectDigest, objectKey, type Rewritten } from './compare-protocol.ts';
 import type { ComparedViews, NodeAnswer } from './compared-views.ts';
-import { nameKey } from './core/compared-name.ts';
+import { type DefinedName, nameKey } from './core/compared-name.ts';
 import type { CheckVerdict } from './core/divergence.ts';
 import { matchDefinitions } from './core/match-definitions.ts';
 import { noMentions } from './core/mentions.ts';
@@ -40,8 +40,7 @@ interface DivergedDefinition {
  */
 export async function compareDefinitions(options: {
   readonly views: ComparedViews;
-  /** See `ComparedName`. */
-  readonly names: readonly TableName[];
+  readonly names: readonly DefinedName[];
   /** Tables count as rewritten unless their servers know that they were not, after this index. */
   readonly statementsAfter?: number | undefined;
   readonly signal: AbortSignal;
@@ -67,7 +66,7 @@ export async function compareDefinitions(options: {
       return findings({ answers, objects, diverged, confirmed });
     }
     earlier = diverged;
-    const open = new Set([...diverged.values()].map(({ object }) => listedKey(object)));
+    const open = new Set([...diverged.values()].map(({ object }) => nameKey(object)));
     names = names.filter((name) => open.has(nameKey(name)));
     await views.renew();
   }
@@ -80,16 +79,30 @@ async function readAll(
   { names, statementsAfter }: Parameters<typeof compareDefinitions>[0],
 ): Promise<Answers> {
   const wanted = names.flatMap(({ schema, name }) => (schema === '' ? [] : { schema, name }));
-  const mentions = { ...noMentions, hasAccounts: true };
+  const accounts = names.filter(({ schema }) => schema === '');
   const parts = [
     ...(wanted.length > 0 ? await views.askAll('objects', { wanted, statementsAfter }) : []),
-    ...(wanted.length < names.length
-      ? await views.askAll('objects', { wanted: [], mentions })
-      : []),
+    ...(accounts.length > 0 ? await readAccounts(views, accounts) : []),
   ];
   return [...Map.groupBy(parts, ({ node }) => node)].map(([node, own]) => ({
     node,
     answer: { objects: own.flatMap(({ answer }) => answer.objects) },
+  }));
+}
+
+/** Nodes answer with further accounts: those of the same users, or all in version 0.6.0. */
+async function readAccounts(
+  views: ComparedViews,
+  wanted: readonly DefinedName[],
+): Promise<Answers> {
+  const users = wanted.flatMap(({ user }) => user ?? []);
+  const accounts = users.length === wanted.length ? { users, granted: [] } : undefined;
+  const mentions = { ...noMentions, hasAccounts: true, accounts };
+  const names = new Set(wanted.map(({ name }) => name));
+  const answers = await views.askAll('objects', { wanted: [], mentions });
+  return answers.map(({ node, answer }) => ({
+    node,
+    answer: { objects: answer.objects.filter(({ name }) => names.has(name)) },
   }));
 }
 
@@ -98,14 +111,9 @@ function updated(earlier: Answers, fresh: Answers, names: readonly TableName[]):
   const replaced = new Set(names.map(nameKey));
   return fresh.map(({ node, answer }) => {
     const before = earlier.find((one) => one.node === node)?.answer.objects ?? [];
-    const kept = before.filter((object) => !replaced.has(listedKey(object)));
+    const kept = before.filter((object) => !replaced.has(nameKey(object)));
     return { node, answer: { objects: [...kept, ...answer.objects] } };
   });
-}
-
-/** The key of the `ComparedName` that stands for an object. */
-function listedKey(object: ObjectDigest): string {
-  return nameKey(object.kind === 'account' ? { schema: '', name: '' } : object);
 }
 
 function allObjects(answers: Answers): ReadonlyMap<string, ObjectDigest> {

@@ -7,13 +7,15 @@ import { messageWithoutValues } from '../../formats/sql/without-values.ts';
 import type { SqlRow } from '../../server/connection/sql-session.ts';
 import { textOf } from '../../server/control/server-facts.ts';
 import { MySqlServerError } from '../../server/errors.ts';
+import { listAccounts } from './account-list.ts';
 import type { ObjectDigest } from './compare-protocol.ts';
+import type { AccountMentions } from './core/account-mentions.ts';
 import { canonicalDefinition, withUtf8mb3 } from './core/canonical-definition.ts';
 import { comparableText, type ObjectKind } from './core/definition-text.ts';
 import type { CanonicalDigests } from './core/match-definitions.ts';
 import { allMentions, type Mentions } from './core/mentions.ts';
 import type { WantedName } from './core/wanted-names.ts';
-import { listAccounts, listObjects } from './object-list.ts';
+import { listObjects } from './object-list.ts';
 import { readTableDetails, type TableDetail } from './table-details.ts';
 import type { SqlAsk } from './table-shape.ts';
 
@@ -36,8 +38,8 @@ export async function readDefinitions(
     const found = await digestOf(object.kind, mysqlVersion, () => readDefinition(ask, object));
     if (found !== null) digests.push({ ...object, ...found });
   }
-  const hasAccounts = wanted.length === 0 && mentions.hasAccounts;
-  return hasAccounts ? [...digests, ...(await readAccounts(ask, mysqlVersion))] : digests;
+  if (wanted.length > 0 || !mentions.hasAccounts) return digests;
+  return [...digests, ...(await readAccounts(ask, mysqlVersion, mentions.accounts))];
 }
 
 interface Definition {
@@ -59,9 +61,13 @@ async function readDefinition(
   return { shown: [text], details };
 }
 
-async function readAccounts(ask: SqlAsk, mysqlVersion: string): Promise<readonly ObjectDigest[]> {
+async function readAccounts(
+  ask: SqlAsk,
+  mysqlVersion: string,
+  mentions: AccountMentions | undefined,
+): Promise<readonly ObjectDigest[]> {
   const digests: ObjectDigest[] = [];
-  for (const { user, host } of await listAccounts(ask)) {
+  for (const { user, host } of await listAccounts(ask, mentions)) {
     const name = `${user}@${host}`;
     const account = `${quoteName(user)}@${quoteName(host)}`;
     const found = await digestOf('account', mysqlVersion, async () => ({

@@ -2,7 +2,12 @@ import { nameOf } from '../../formats/sql/table-sql.ts';
 import type { NotCompared } from './check-report.ts';
 import type { CompareRequest } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
-import { type ComparedName, compareNames, nameKey } from './core/compared-name.ts';
+import {
+  type ComparedName,
+  compareNames,
+  type DefinedName,
+  nameKey,
+} from './core/compared-name.ts';
 import { isWanted, type WantedName } from './core/wanted-names.ts';
 
 /** Lists the objects of all nodes in order, and the wanted names that no node has. */
@@ -15,8 +20,13 @@ export async function listNames(
     views.askAll('objects', { ...request, wanted, isListOnly: true }),
   );
   const found = new Map<string, ComparedName>();
+  const accounts = new Map<string, DefinedName>();
   for (const object of answers.flatMap(({ answer }) => answer.objects)) {
-    const { schema, name } = object.kind === 'account' ? { schema: '', name: '' } : object;
+    const { kind, schema, name, user } = object;
+    if (kind === 'account') {
+      if (user === undefined || !accounts.has(name)) accounts.set(name, { schema, name, user });
+      continue;
+    }
     const key = nameKey({ schema, name });
     const known = found.get(key);
     const most = (field: 'rows' | 'bytes' | 'indexes' | 'writtenMs'): number =>
@@ -24,6 +34,9 @@ export async function listNames(
     const estimate = { rows: most('rows'), bytes: most('bytes'), indexes: most('indexes') };
     found.set(key, { schema, name, ...estimate, writtenMs: most('writtenMs') });
   }
+  const allAccounts = { schema: '', name: '', rows: 0, writtenMs: 0 };
+  if (accounts.size > 0)
+    found.set(nameKey(allAccounts), { ...allAccounts, accounts: [...accounts.values()] });
   const names = [...found.values()].sort(compareNames);
   const unknown = wanted
     .filter((one) => !names.some((name) => isWanted([one], name)))

@@ -13,16 +13,6 @@ import type { SqlAsk } from './table-shape.ts';
 
 const ownSchemas = "('mysql', 'information_schema', 'performance_schema', 'sys')";
 
-/** Each server creates these accounts itself, with its own passwords, so they are not compared. */
-const ownAccounts: ReadonlySet<string> = new Set([
-  'binraft@localhost',
-  'binraft@127.0.0.1',
-  'mysql.infoschema@localhost',
-  'mysql.session@localhost',
-  'mysql.sys@localhost',
-  'root@localhost',
-]);
-
 /** Beyond this, one pass over the data dictionary is cheaper than a lookup of each name. */
 const lookupsMax = 10_000;
 /** Indexes of this size are not worth a query that counts them. */
@@ -95,15 +85,6 @@ async function statisticsOf(
     indexes: Number(textOf(indexes, 'count')),
     writtenMs: 1000 * Number(textOf(row, 'written')),
   };
-}
-
-export async function listAccounts(
-  ask: SqlAsk,
-): Promise<readonly { readonly user: string; readonly host: string }[]> {
-  const rows = await ask('SELECT User AS user, Host AS host FROM mysql.user');
-  return rows
-    .map((row) => ({ user: textOf(row, 'user'), host: textOf(row, 'host') }))
-    .filter(({ user, host }) => !ownAccounts.has(`${user}@${host}`));
 }
 
 async function listSchemas(

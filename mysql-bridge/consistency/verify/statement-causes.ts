@@ -1,5 +1,7 @@
 import type { CheckDifference } from '../compare/check-report.ts';
+import { usersOf } from '../compare/core/account-mentions.ts';
 import { joinMentions, type Mentions, mentionTest, wordsOf } from '../compare/core/mentions.ts';
+import type { StatementScope } from '../compare/core/statement-scope.ts';
 import type { StatementEffect } from './core/statement-effects.ts';
 import type { StatementRun } from './statement-log.ts';
 
@@ -45,9 +47,18 @@ export function isTouched(runs: readonly StatementRun[], name: string): boolean 
 }
 
 export function mentionsOf(names: readonly string[]): Mentions {
-  const hasAccounts = names.some(mayBeAccount);
+  const accounts = { hasAccounts: names.some(mayBeAccount), accounts: usersOf(names) };
   const words = names.flatMap(wordsOf);
-  return joinMentions([{ words, names: names.flatMap(partsOf), hasUndecoded: false, hasAccounts }]);
+  return joinMentions([{ words, names: names.flatMap(partsOf), hasUndecoded: false, ...accounts }]);
+}
+
+/** Returns a test of whether a comparison of this scope includes all of an object. */
+export function coverTest({ allRows, definitions }: StatementScope): (name: string) => boolean {
+  const hasRows = mentionTest(allRows);
+  const { hasAccounts, accounts } = definitions;
+  const hasUser = (user: string): boolean =>
+    hasAccounts && (accounts?.users.includes(user) ?? true);
+  return (name) => hasRows(name) && usersOf([name]).users.every(hasUser);
 }
 
 /** Any dot may be the one between the schema and the object. */

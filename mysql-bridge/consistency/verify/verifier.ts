@@ -2,7 +2,7 @@ import { logIndex } from '../../../raft/core/types.ts';
 import { type CheckProgress, type CheckReport, isBrokenOff } from '../compare/check-report.ts';
 import { runCheck } from '../compare/check-run.ts';
 import { faultOf } from '../compare/compare-protocol.ts';
-import { isEmptyMentions, joinMentions, mentionTest } from '../compare/core/mentions.ts';
+import { isEmptyMentions, joinMentions } from '../compare/core/mentions.ts';
 import { joinScopes, type StatementScope, wholeScope } from '../compare/core/statement-scope.ts';
 import type { LatePolicy } from '../compare/late-replicas.ts';
 import { Pacer } from '../compare/pacer.ts';
@@ -23,7 +23,7 @@ import {
 import { ReseedRequests } from './reseed-requests.ts';
 import { chooseMembers, mayBeCompared, pauseReason, type Round } from './round.ts';
 import { SlowReplicas } from './slow-replicas.ts';
-import { computedColumns, isTouched } from './statement-causes.ts';
+import { computedColumns, coverTest, isTouched } from './statement-causes.ts';
 import { mergeRuns, StatementLog, type StatementRun } from './statement-log.ts';
 import type { VerificationParts } from './verification-parts.ts';
 import type { VerificationState } from './verification-state.ts';
@@ -350,7 +350,7 @@ export class Verifier {
     round.signal.throwIfAborted();
     const evidence = {
       report: this.#reseeds.curable(report),
-      covers: mentionTest(scope.allRows),
+      covers: coverTest(scope),
       statements: round.statements,
       later: this.#laterThan(round),
       retried,

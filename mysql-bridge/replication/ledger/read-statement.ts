@@ -19,6 +19,8 @@ import {
 /** A statement follows the GTID event, or the BEGIN after that in `CREATE TABLE … SELECT`. */
 const eventsMax = 3;
 const transactionControl = /^(?:BEGIN|COMMIT|ROLLBACK|SAVEPOINT|XA)\b/;
+/** In this character set, `[` and some other bytes of ASCII are Swedish letters. */
+const swe7Collations: readonly number[] = [10, 82];
 const decoder = new TextDecoder();
 
 export interface StatementEvent {
@@ -61,9 +63,10 @@ export function findStatementEvent(events: Uint8Array): StatementEvent | null {
 
 function textOf(query: QueryEvent): Omit<ReplicatedStatement, 'isCut'> {
   const { schema, statement, statusVariables } = query;
+  const { clientCollation } = readQueryStatus(statusVariables);
   const hasUndecoded =
-    statement.some((byte) => byte > 0x7f) &&
-    !isUtf8Collation(readQueryStatus(statusVariables).clientCollation);
+    swe7Collations.includes(clientCollation) ||
+    (statement.some((byte) => byte > 0x7f) && !isUtf8Collation(clientCollation));
   const bytes = hasUndecoded
     ? Uint8Array.from(statement, (byte) => (byte > 0x7f ? 0x20 : byte))
     : statement;

@@ -17,14 +17,23 @@ export interface TableProgress {
   readonly indexShare?: number;
 }
 
+/** One object, or one account as `user@host` with an empty `schema`. */
+export interface DefinedName extends TableName {
+  /** An account's user. Version 0.6.0 and earlier do not say it, and cannot look an account up. */
+  readonly user?: string | undefined;
+}
+
 /** The name of objects of any kind on some node. An empty `schema` stands for all accounts. */
 export interface ComparedName extends TableName, TableEstimate {
   /** When a table was last written, on a wall clock; 0 if no server knows. */
   readonly writtenMs: number;
+  /** The accounts that this name stands for. */
+  readonly accounts?: readonly DefinedName[];
 }
 
 /** The number of objects whose definitions are read in one request. */
 export const namesPerRequest = 100;
+const usersPerRequest = 250;
 /** The fixed cost of comparing an object, expressed in rows. */
 const objectRows = 2000;
 
@@ -48,6 +57,16 @@ export function contentWeightOf(table: TableEstimate, done?: TableProgress): num
   const checkedBytes = done.rows > 0 ? bytes : Math.min(bytes, done.pages * pageBytes);
   const ofPages = (pageShare * checkedBytes) / bytesPerRow;
   return ofPages + (ofRows - ofPages) * Math.min(1, done.rows / Math.max(1, rows));
+}
+
+/** Divides accounts among requests. A node that cannot look them up reads all for each request. */
+export function accountBatches(
+  accounts: readonly DefinedName[],
+): readonly (readonly DefinedName[])[] {
+  if (accounts.some(({ user }) => user === undefined)) return [accounts];
+  const users = Map.groupBy(accounts, ({ user }) => user).values();
+  const batches = Map.groupBy(users, (_, at) => Math.floor(at / usersPerRequest));
+  return [...batches.values()].map((batch) => batch.flat());
 }
 
 /** Orders by code units, which is the same on every node. */

@@ -1,3 +1,5 @@
+import { type AccountMentions, joinAccountMentions } from './account-mentions.ts';
+
 // Which objects some statements may have touched. Nothing is parsed: a statement can only change an
 // object directly by naming it, so every object whose name is made of the statement's words counts.
 // That errs on the safe side, whatever the syntax, quoting or SQL mode.
@@ -13,8 +15,10 @@ export interface Mentions {
   readonly names?: readonly string[] | undefined;
   /** A statement has characters that were not decoded, so any word outside ASCII may be in it. */
   readonly hasUndecoded: boolean;
-  /** A statement may have changed accounts. One role or grant can affect all of them. */
+  /** A statement may have changed accounts. */
   readonly hasAccounts: boolean;
+  /** Which ones; without it, any. Version 0.6.0 and earlier ignore it, and answer with all. */
+  readonly accounts?: AccountMentions | undefined;
 }
 
 export const noMentions: Mentions = {
@@ -53,11 +57,13 @@ export function joinMentions(all: readonly Mentions[]): Mentions {
   const isAll = words.size > wordsMax || all.some((one) => one.words === null);
   const names = new Set(all.flatMap((one) => one.names ?? []));
   const hasNames = !isAll && names.size <= wordsMax && all.every((one) => one.names !== undefined);
+  const ofAccounts = all.filter(({ hasAccounts }) => hasAccounts).map(({ accounts }) => accounts);
   return {
     words: isAll ? null : [...words],
     ...(hasNames && { names: [...names] }),
     hasUndecoded: all.some((one) => one.hasUndecoded),
-    hasAccounts: all.some((one) => one.hasAccounts),
+    hasAccounts: ofAccounts.length > 0,
+    ...(ofAccounts.length > 0 && { accounts: joinAccountMentions(ofAccounts) }),
   };
 }
 

@@ -1,4 +1,5 @@
 import type { ReplicatedStatement } from '../../../formats/binlog/statement-events.ts';
+import { accountMentionsOf } from './account-mentions.ts';
 import {
   allMentions,
   isEmptyMentions,
@@ -46,8 +47,10 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
   const words = wordsOf(plain);
   const names = [...namesOf(plain), schema];
   const has = (...some: readonly string[]): boolean => some.some((word) => words.includes(word));
-  const mentionsOf = (named: readonly string[], hasAccounts = false): Mentions =>
-    joinMentions([{ words: [...named, ...wordsOf(schema)], names, hasUndecoded, hasAccounts }]);
+  const mentionsOf = (named: readonly string[]): Mentions =>
+    joinMentions([{ ...noMentions, words: [...named, ...wordsOf(schema)], names, hasUndecoded }]);
+  const hasAccounts = has(...accountWords) || (has('flush') && has('privileges'));
+  const accounts = hasAccounts && !hasUndecoded ? accountMentionsOf(text) : undefined;
   const isAboutTables = has('table', 'tables');
   const renames = isAboutTables && has('rename', 'exchange') ? mentionsOf(words) : noMentions;
   // Where the altered table is plain to see, a column named like a large table costs no scan.
@@ -57,7 +60,7 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
   const generatesValues = has('create') && (isCut || (has('generated') && has('transaction')));
   const hasRows = isAboutTables && (has(...rebuildWords) || generatesValues);
   return {
-    definitions: isCut ? allMentions : mentionsOf(words, has(...accountWords)),
+    definitions: isCut ? allMentions : { ...mentionsOf(words), hasAccounts, accounts },
     rows: hasRows ? mentionsOf(rebuilt) : noMentions,
     allRows: noMentions,
     renames,

@@ -6,6 +6,7 @@ import {
   type CompareRequest,
   compareMethod,
   compareRevision,
+  type ObjectDigest,
   type RowRepairStep,
 } from '../../../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import { isWanted } from '../../../../mysql-bridge/consistency/compare/core/wanted-names.ts';
@@ -27,6 +28,12 @@ export class FakeNode implements ComparedNode {
   /** The size of those tables that have long rows. */
   bytes: Map<string, number> = new Map();
   definition = 'CREATE TABLE';
+  /** The digest of each account, by `user@host`. */
+  readonly accounts: Map<string, string> = new Map();
+  /** How many accounts each request for definitions has read. */
+  readonly accountsRead: number[] = [];
+  /** Makes it a node of version 0.6.0, which cannot look accounts up. */
+  readsAllAccounts = false;
   readonly asked: string[] = [];
   readonly rebuiltFor: string[] = [];
   /** Called for each request. It may return a fault, which replaces the response. */
@@ -87,7 +94,7 @@ export class FakeNode implements ComparedNode {
             bytes: this.bytes.get(name) ?? 0,
           }))
           .filter((table) => isWanted(request.with.wanted, table));
-        return { objects };
+        return { objects: [...objects, ...this.#accountsFor(request.with)] };
       }
       case 'indexes':
         return { reads: [] };
@@ -115,6 +122,20 @@ export class FakeNode implements ComparedNode {
       default:
         return {};
     }
+  }
+
+  #accountsFor(request: CompareRequest<'objects'>['with']): readonly ObjectDigest[] {
+    const { wanted, mentions, isListOnly } = request;
+    if (wanted.length > 0 || mentions?.hasAccounts === false) return [];
+    const users = this.readsAllAccounts ? undefined : mentions?.accounts?.users;
+    const found = [...this.accounts].flatMap(([name, digest]) => {
+      const [user = ''] = name.split('@');
+      const account = { kind: 'account', schema: '', name, digest } as const;
+      if (users?.includes(user) === false) return [];
+      return this.readsAllAccounts ? account : { ...account, user };
+    });
+    if (!isListOnly) this.accountsRead.push(found.length);
+    return found;
   }
 
   #repair(step: RowRepairStep): CompareAnswers['repair'] {
