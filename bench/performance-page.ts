@@ -13,6 +13,7 @@ const pageAt = (path: string): string => fileURLToPath(new URL(path, import.meta
 /** The pages that show results. */
 export const resultPages: readonly string[] = [
   pageAt('../docs/performance.md'),
+  pageAt('../docs/operating/sizing.md'),
   pageAt('../README.md'),
   pageAt('results/README.md'),
 ];

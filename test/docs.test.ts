@@ -127,13 +127,16 @@ test("the manual turns off ProxySQL's retries before it has a server, and no rul
   expect(read('docs/developing/high-availability.md')).toContain(setting);
 });
 
-test('the figures of the README are those of docs/performance.md', () => {
+test('the figures of the README are those of the pages that it cites', () => {
   const [, section = ''] = read('README.md').split(/^## Figures$/m);
   const table = section.slice(0, section.search(/^## /m));
-  const figures = namesOf(table, /(?<![\w.])([\d.]+(?:\/s| ms)|\d+\.\d+)/g);
+  const [loginRow = '', loginRatio = 'none'] =
+    /^\| a new connection .* \| (.+) \|$/m.exec(table) ?? [];
+  const figures = namesOf(table.replace(loginRow, ''), /(?<![\w.])([\d.]+(?:\/s| ms)|\d+\.\d+)/g);
   const page = read('docs/performance.md');
   expect(figures.length).toBeGreaterThan(5);
   expect(figures.filter((figure) => !page.includes(figure))).toEqual([]);
+  expect(read('bench/results/README.md')).toContain(`/s; ${loginRatio} |`);
 });
 
 test('docs/reference/log-events.md is current (regenerate it: vitest run test/docs.test.ts -u)', async () => {

@@ -9,6 +9,7 @@ import { failoverComparison } from './failover.ts';
 import { flowComparison } from './flow.ts';
 import { followComparison } from './follow.ts';
 import { growthComparison } from './growth.ts';
+import { loginsComparison } from './logins.ts';
 import { neighboursComparison } from './neighbours.ts';
 import { raftComparison } from './raft.ts';
 import { readsComparison } from './reads.ts';
@@ -24,6 +25,7 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
   ['bulk', bulkComparison],
   ['reads', readsComparison],
   ['tls', tlsComparison],
+  ['logins', loginsComparison],
   ['neighbours', neighboursComparison],
   ['raft', raftComparison],
   ['failover', failoverComparison],
@@ -42,5 +44,5 @@ export const comparisons: ReadonlyMap<string, MakeComparison> = new Map([
 
 /** A run that names none has these. The others run only if they are named. */
 export const usualComparisons: readonly string[] = [...comparisons.keys()].filter(
-  (name) => !['bulk', 'warming', 'audit', 'follow', 'cutover', 'release'].includes(name),
+  (name) => !['bulk', 'logins', 'warming', 'audit', 'follow', 'cutover', 'release'].includes(name),
 );

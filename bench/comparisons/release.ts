@@ -1,6 +1,7 @@
 import { sessionsText } from '../../base/latency-text.ts';
 import type { Bar } from '../core/bars.ts';
 import { lastRelease } from '../core/last-release.ts';
+import { loginClients } from '../core/login-plan.ts';
 import { idleMeasure, type Metric, metric, metricFormats } from '../core/sample.ts';
 import { inSlices, type Load, measureOf } from '../slices/loads.ts';
 import { startLastRelease, startThreeNodes } from '../systems/binraft.ts';
@@ -12,14 +13,18 @@ const twin = 'same-build';
 /** A loss of 5% shows only in this many times as many slices as other comparisons have. */
 const lengthFactor = 4;
 const transactions: Load = { test: 'oltp_read_write', threads: 16 };
+const login: Load = { test: 'login', threads: loginClients };
 /** The reads come last, so that MySQL has written its pages when the idle time is measured. */
 const loads: readonly Load[] = [
+  login,
+  { ...login, isForwarded: true },
   transactions,
   { ...transactions, isolation: 'READ COMMITTED' },
   { ...transactions, link: 'tls' },
   { test: 'oltp_insert', threads: 16 },
   { test: 'oltp_insert', threads: 1 },
   { test: 'oltp_point_select', threads: 16 },
+  { test: 'oltp_point_select', threads: 16, isForwarded: true },
   { test: 'oltp_point_select', threads: 1 },
 ];
 
@@ -29,7 +34,7 @@ export function releaseComparison({
   seconds,
   warmUpSeconds,
 }: ComparisonOptions): Comparison {
-  const plan = { loads, seconds: lengthFactor * seconds, warmUpSeconds: 1.5 * warmUpSeconds };
+  const plan = { loads, seconds: lengthFactor * seconds, warmUpSeconds: 2 * warmUpSeconds };
   const contender = (name: string, title: string, start: StartSystem): Contender => ({
     name,
     title,
@@ -52,6 +57,7 @@ export function releaseComparison({
       ...loads.flatMap((load) => [
         bar(peer, load, 'throughput', { kind: 'at least', value: 0.95 }),
         bar(peer, load, 'overhead', { kind: 'at most', value: 1.05 }),
+        bar(peer, load, 'cpuMicroseconds', { kind: 'at most', value: 1.05 }),
       ]),
       bar(peer, transactions, 'memoryMiB', { kind: 'at most', value: 1.2 }),
       bar(peer, null, 'cpuPercent', { kind: 'at most', value: 1.1 }),

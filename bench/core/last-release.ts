@@ -1,2 +1,2 @@
 /** The released version that this one is compared with, and its name as a contender. */
-export const lastRelease = { name: 'last-release', version: '0.5.0', commit: '98e7e00' } as const;
+export const lastRelease = { name: 'last-release', version: '0.6.0', commit: 'a39e3a70' } as const;

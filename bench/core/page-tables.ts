@@ -5,6 +5,8 @@ import { changesMeasures } from './changes-measures.ts';
 import { actionCosts, terabyteCosts } from './data-growth-tables.ts';
 import { flowContenders, flowMeasure } from './flow-plan.ts';
 import { lastRelease } from './last-release.ts';
+import { loginClients } from './login-plan.ts';
+import { loginCores, loginRates, loginTimes } from './login-tables.ts';
 import { cutoverMeasure, cutoverSizes, followMeasures } from './move-measures.ts';
 import {
   far,
@@ -20,15 +22,12 @@ import type { Table } from './report.ts';
 import {
   idleMeasure,
   type Metric,
-  metric,
   pooledDistribution,
-  ratioBetween,
-  roundValues,
   type Series,
   samplesOf,
   type TurnSample,
 } from './sample.ts';
-import { spreadOf } from './statistics.ts';
+import { medianText, quantileText, ratioText } from './table-cells.ts';
 
 // The tables of the pages with results. They use the manual's words, and show no targets.
 
@@ -69,6 +68,11 @@ const headlineLoads: readonly (readonly [label: string, ours: Series, peer: stri
   [
     "the same at a follower's port",
     { contender: 'binraft-forwarded', measure: readWrite, x: 16 },
+    routed,
+  ],
+  [
+    'a new connection for each read',
+    { contender: 'binraft', measure: 'login', x: loginClients },
     routed,
   ],
 ];
@@ -117,7 +121,7 @@ export const pageTables: readonly PageTable[] = [
   { name: 'audit', comparison: 'audit', make: featureCost('unaudited', audited) },
   { name: 'switchover', comparison: 'switchover', make: idleSessionGaps },
   { name: 'flow', comparison: 'flow', make: slowedReplicas },
-  { name: 'headline', comparison: 'commit', make: headline },
+  { name: 'headline', comparison: 'commit', beside: 'logins', make: headline },
   { name: 'ratios', comparison: 'commit', make: ratios },
   { name: 'inserts', comparison: 'commit', make: speeds(insert, writers) },
   { name: 'applied-inserts', comparison: 'commit', make: appliedInserts },
@@ -131,6 +135,9 @@ export const pageTables: readonly PageTable[] = [
   { name: 'reads', comparison: 'reads', make: speeds('oltp_point_select', readers) },
   { name: 'idle', comparison: 'reads', make: idleCost },
   { name: 'tls', comparison: 'tls', make: tlsCost },
+  { name: 'login-rates', comparison: 'logins', make: loginRates },
+  { name: 'login-times', comparison: 'logins', make: loginTimes },
+  { name: 'login-cores', comparison: 'logins', make: loginCores },
   { name: 'neighbours', comparison: 'neighbours', make: speeds('orders', neighbours) },
   { name: 'raft', comparison: 'raft', make: speeds('put', rafts) },
   { name: 'nodes', comparison: 'growth', make: speeds('oltp_insert', sizes) },
@@ -195,13 +202,6 @@ function ratios(samples: Samples): Table {
   return { headers: ['load', 'binraft divided by', ...xs.map(sessionsText)], rows };
 }
 
-function ratioText(samples: Samples, ours: Series, peer: string): string {
-  const theirs = { ...ours, contender: peer };
-  const spread = ratioBetween(samples, { ours, theirs, statistic: metric('throughput') });
-  if (spread === null) return '-';
-  return `${numberText(spread.median)} (${numberText(spread.min)} to ${numberText(spread.max)})`;
-}
-
 function appliedInserts(samples: Samples): Table {
   const xs = sessionCounts(samples, insert);
   return {
@@ -233,7 +233,11 @@ function clientKinds(samples: Samples): Table {
 }
 
 function sinceLastRelease(samples: Samples): Table {
-  const labels: Labels = { ...loads, oltp_point_select: 'reads of one row' };
+  const labels: Labels = {
+    ...loads,
+    oltp_point_select: 'reads of one row',
+    login: 'a new connection for each read',
+  };
   return {
     headers: ['load', 'sessions', 'throughput, divided by that of the release before'],
     rows: samples
@@ -484,13 +488,4 @@ function cutoverPauses(samples: Samples): Table {
 function sessionCounts(samples: Samples, measure: string): readonly number[] {
   const xs = samples.filter((sample) => sample.measure === measure).map(({ x }) => x);
   return [...new Set(xs)].sort((left, right) => left - right);
-}
-
-function medianText(samples: Samples, series: Series, name: Metric): string {
-  const values = roundValues(samples, series, metric(name)).map(({ value }) => value);
-  return numberText(spreadOf(values)?.median ?? Number.NaN);
-}
-
-function quantileText(samples: Samples, series: Series, share: number): string {
-  return numberText(nearestRank(pooledDistribution(samples, series), share) ?? Number.NaN);
 }

@@ -42,6 +42,7 @@ export function sampleOfSlices(slices: readonly Slice[]): Omit<Sample, 'measure'
     slices: slices.map((slice) => ({
       throughput: rounded(countOf(slice.latenciesMs) / slice.seconds),
       overhead: rounded(slice.hostMicroseconds / slice.serverMicroseconds),
+      cpuMicroseconds: rounded(slice.allMicroseconds / (countOf(slice.latenciesMs) || 1)),
       sustained: rounded(
         countOf(slice.latenciesMs) / (slice.seconds + (slice.catchUpMs ?? 0) / 1000),
       ),

@@ -5,9 +5,10 @@ import { SystemClock } from '../../base/clock.ts';
 import { type Distribution, pooled } from '../../base/distribution.ts';
 import { BenchError } from '../errors.ts';
 import { type LoadTarget, type SysbenchHost, sysbenchCommand } from '../sysbench.ts';
-import type { Load } from './loads.ts';
+import { isLogin, type Load } from './loads.ts';
 
 const script = fileURLToPath(new URL('sliced.lua', import.meta.url));
+const requestScript = fileURLToPath(new URL('requests.lua', import.meta.url));
 /** Latencies are counted in buckets that are this far apart. */
 const bucketRatio = 1.02;
 /** The last transactions of a slice may wait for a slow disk. */
@@ -53,6 +54,7 @@ export class OpenLoad implements AsyncDisposable {
     const env = {
       ...process.env,
       BENCH_TEST: test,
+      BENCH_SCRIPT: isLogin(test) ? requestScript : undefined,
       BENCH_BUCKET_RATIO: String(bucketRatio),
       BENCH_SESSION_SQL: `${level};${sessionSql}`,
     };

@@ -14,13 +14,11 @@ import { failureText } from '../errors.ts';
 import { benchPorts } from '../ports.ts';
 import type { ComparisonResult, RunOptions } from '../runner.ts';
 import { removeDirectory } from '../work-directory.ts';
-import { isSlowed, type Load, measureOf } from './loads.ts';
+import { isSlowed, type Load, measureOf, warmUpLoadsOf } from './loads.ts';
 import { countProcessorTime, countStolenTime } from './processors.ts';
 import { type SlicedLoad, WarmSystem } from './warm-system.ts';
 
 const sliceMs = 500;
-/** More sessions would share their rounds, so that the code for a round would run less often. */
-const warmUpThreads = 4;
 const warmUpSlices = 16;
 const warmUpPassesMax = 4;
 const idleSliceMs = 2000;
@@ -123,15 +121,15 @@ export class SliceRun {
    * that is measured first comes last.
    */
   async #warmUp(): Promise<void> {
-    const tests = new Set(this.#entrants.flatMap((entrant) => [...testsOf(entrant)]));
-    for (const test of [...tests].reverse()) {
+    const loads = warmUpLoadsOf(this.#entrants.flatMap(({ slices }) => slices.loads));
+    for (const [measure, load] of [...loads].reverse()) {
       await using opened = new AsyncDisposableStack();
-      const entrants = this.#entrants.filter((entrant) => testsOf(entrant).has(test));
-      let rising = await this.#open(entrants, { test, threads: warmUpThreads }, 'warm up', opened);
+      const entrants = this.#entrants.filter((entrant) => warmUpsOf(entrant).has(measure));
+      let rising = await this.#open(entrants, load, 'warm up', opened);
       for (let pass = 0; pass < warmUpPassesMax && rising.size > 0; pass += 1)
         rising = await this.#warmUpPass(rising);
       for (const { name } of rising.keys())
-        this.#notes.add(`${name}: the rate of ${test} was still rising after the warm-up`);
+        this.#notes.add(`${name}: the rate of ${measure} was still rising after the warm-up`);
     }
   }
 
@@ -142,7 +140,7 @@ export class SliceRun {
     const arms = [...sessions].map(([entrant, open]) => ({ entrant, open, rates: [] as number[] }));
     for (let slice = 0; slice < warmUpSlices; slice += 1) {
       for (const { entrant, open, rates } of shuffled(arms, this.#random)) {
-        const ms = (entrant.slices.warmUpSeconds * 1000) / testsOf(entrant).size / warmUpSlices;
+        const ms = (entrant.slices.warmUpSeconds * 1000) / warmUpsOf(entrant).size / warmUpSlices;
         await this.#attempt(entrant, 'warm up', async () => {
           const { latenciesMs, seconds } = await open.slice(ms);
           rates.push(countOf(latenciesMs) / seconds);
@@ -285,8 +283,8 @@ export class SliceRun {
   }
 }
 
-function testsOf({ slices }: Entrant): ReadonlySet<Load['test']> {
-  return new Set(slices.loads.map(({ test }) => test));
+function warmUpsOf({ slices }: Entrant): ReadonlyMap<string, Load> {
+  return warmUpLoadsOf(slices.loads);
 }
 
 function titleOf(load: Load): string {

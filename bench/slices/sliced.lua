@@ -1,8 +1,9 @@
--- Runs a stock test of sysbench in slices, over connections that stay open.
+-- Runs a stock test of sysbench, or the script in BENCH_SCRIPT, in slices, without ending between them.
 -- Each thread reads the end of its next slice from standard input, as a double in milliseconds of
 -- CLOCK_MONOTONIC. It then prints "slice", its retries, and "bucket:count" for its latencies.
 
-require(os.getenv("BENCH_TEST"))
+local script = os.getenv("BENCH_SCRIPT")
+if script then dofile(script) else require(os.getenv("BENCH_TEST")) end
 
 local ffi = require("ffi")
 ffi.cdef [[

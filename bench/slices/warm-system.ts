@@ -13,7 +13,7 @@ import {
   type RunningSystem,
   type StartSystem,
 } from '../systems/system.ts';
-import type { Load, LoadPlan } from './loads.ts';
+import { isReadOnly, type Load, type LoadPlan } from './loads.ts';
 import { OpenLoad } from './open-load.ts';
 import { countMainThreadTime, countProcessorTime, pin, processorsOf } from './processors.ts';
 
@@ -67,7 +67,7 @@ export class WarmSystem {
 
   /** Resolves when all sessions have logged in. */
   async open(load: Load, plan: LoadPlan): Promise<SlicedLoad> {
-    const route = this.#routeOf(plan);
+    const route = this.#routeOf(load.isForwarded === true ? 'forwarded' : plan.route);
     const launcher = [...this.#turn.launcher, 'taskset', '--cpu-list', processorsOf('others')];
     const target = { endpoints: route.endpoints, database };
     await using opening = new AsyncDisposableStack();
@@ -85,7 +85,7 @@ export class WarmSystem {
         const serverMicroseconds = timeOf(route.serverPids);
         const hostMicroseconds = timeOf(route.hostPids);
         const mainMicroseconds = mainTime();
-        const catchUpMs = load.test === 'oltp_point_select' ? null : await this.#catchUpMs();
+        const catchUpMs = isReadOnly(load) ? null : await this.#catchUpMs();
         const allMicroseconds = timeOf(this.pids);
         pin(route.hostPids, 'others');
         const times = { serverMicroseconds, hostMicroseconds, allMicroseconds, mainMicroseconds };
@@ -101,7 +101,7 @@ export class WarmSystem {
     return sizes === undefined ? {} : { memoryMiB: Math.max(...sizes) };
   }
 
-  #routeOf({ route }: LoadPlan): Route {
+  #routeOf(route: LoadPlan['route']): Route {
     const { endpoints, leaderPids, routes } = this.running;
     if (route === undefined)
       return { endpoints, hostPids: leaderPids, serverPids: leaderPids.slice(0, 1) };

@@ -12,6 +12,7 @@ import type { Turn } from '../environment.ts';
 import { BenchError } from '../errors.ts';
 import { type SqlEndpoint, withSql } from '../sql.ts';
 import { writeClientFiles } from '../tls-files.ts';
+import { addAccounts } from './many-accounts.ts';
 import { type RunningSystem, requireGlobals } from './system.ts';
 
 export interface BinraftOptions {
@@ -21,6 +22,8 @@ export interface BinraftOptions {
   readonly main?: string;
   /** YAML that is added to each `node.yaml`. */
   readonly settings?: string;
+  /** The number of further accounts, which no load uses. */
+  readonly accounts?: number;
 }
 
 /** With these, each commit waits for the Raft log, which is what makes it durable. */
@@ -36,6 +39,7 @@ const primarySettings: Readonly<Record<string, string>> = {
 export async function startBinraft(turn: Turn, options: BinraftOptions): Promise<RunningSystem> {
   const cluster = await startCluster(turn, options);
   try {
+    if (options.accounts !== undefined) await addAccounts(turn, cluster, options.accounts);
     const leader = await unlessAborted(turn.signal, cluster.leader());
     const app = { user: 'app', password: cluster.appPassword };
     const all = await unlessAborted(turn.signal, cluster.settled());

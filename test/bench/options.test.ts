@@ -9,7 +9,8 @@ import { benchPorts, portsUsed } from '../../bench/ports.ts';
 test('without arguments everything is compared, with 1, 16 and 64 threads in three rounds', () => {
   expect(readOptions([], undefined)).toMatchObject({
     chosen: [...comparisons.keys()].filter(
-      (name) => !['bulk', 'warming', 'audit', 'follow', 'cutover', 'release'].includes(name),
+      (name) =>
+        !['bulk', 'logins', 'warming', 'audit', 'follow', 'cutover', 'release'].includes(name),
     ),
     threads: [1, 16, 64],
     rounds: 3,

@@ -30,6 +30,9 @@ function lossesAt(ourSpeed: number): readonly string[] {
 }
 
 test('the loss of a tenth fails the comparison with the last release, and noise does not', () => {
-  expect(lossesAt(0.9)).toEqual(['oltp_insert, 1 session: throughput, to last-release']);
+  expect(lossesAt(0.9)).toEqual([
+    'oltp_insert, 1 session: throughput, to last-release',
+    'oltp_insert, 1 session: CPU of members, to last-release',
+  ]);
   expect(lossesAt(1)).toEqual([]);
 });
