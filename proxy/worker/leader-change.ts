@@ -295,6 +295,12 @@ export class LeaderChange {
     return this.obstacle ?? 'it was in the middle of a command that cannot be sent again';
   }
 
+  /** The deadline of a move is set when its client begins to wait. */
+  get #waitedMs(): number | null {
+    const { limits, nowMs } = this.#host;
+    return this.#dueMs === null ? null : nowMs - (this.#dueMs - limits.failoverWaitMs);
+  }
+
   #isClientWaiting(): boolean {
     const { isClientSilent, phase } = this.#session.machine;
     return !isClientSilent || phase === 'turn';
@@ -341,12 +347,12 @@ export class LeaderChange {
     const server = this.#session.server();
     this.#session.detach({ isKept: from === server });
     if (machine.phase !== 'idle') this.#session.step({ kind: 'left' });
-    const isClientWaiting = (): boolean => this.#dueMs !== null;
-    this.#move = new SessionMove({ client, isClientWaiting, machine, port }, this.#host);
+    const waitedMs = (): number | null => this.#waitedMs;
+    this.#move = new SessionMove({ client, machine, port, waitedMs }, this.#host);
     this.#host.gate.countMove('moving');
     this.#beginWait('move');
     const { moving } = this.#host.gate.moves;
-    if (from !== server || moving < crowdOfMoves || isClientWaiting()) this.#runMove(from);
+    if (from !== server || moving < crowdOfMoves || this.#dueMs !== null) this.#runMove(from);
     else this.#postponed = { from: server, untilMs: this.#host.nowMs + postponedMs + moving };
   }
 

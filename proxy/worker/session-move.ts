@@ -26,6 +26,11 @@ const idleDelayMs = 300;
 /** This many moves take seconds anyway, so idle sessions also wait for the busy ones to arrive. */
 export const crowdOfMoves = 100;
 const crowdDelayMs = 1500;
+/**
+ * A waiting client's move queues for this long at most. Moves that take longer are waiting for a
+ * distant or slow server, and lose nothing by running together.
+ */
+export const queueMsMax = 300;
 /** A replica that has not greeted after this long is given up if there is another. */
 export const greetingMs: number = scaledDeadline(1_000);
 const unknownPassword = 'its password has changed or is unknown';
@@ -47,7 +52,8 @@ export interface MovingSession {
   /** Its record does not change during the move, and is made only when it is needed. */
   readonly machine: Pick<SessionMachine, 'login' | 'record'>;
   readonly port: PortName;
-  readonly isClientWaiting: () => boolean;
+  /** For how long the client has waited for this move; null if it is idle. */
+  readonly waitedMs: () => number | null;
 }
 
 /**
@@ -72,7 +78,11 @@ export class SessionMove implements QueuedMove {
   }
 
   get isUrgent(): boolean {
-    return this.#isCancelled || this.#session.isClientWaiting();
+    return this.#isCancelled || this.#session.waitedMs() !== null;
+  }
+
+  get isOverdue(): boolean {
+    return this.#isCancelled || (this.#session.waitedMs() ?? 0) >= queueMsMax;
   }
 
   /** `from` is the connection to the former primary, or the state that its node has read there. */

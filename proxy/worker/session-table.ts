@@ -46,8 +46,8 @@ export const sweepMs = 100;
  * response arrives, so that one round serves many (proxy/DESIGN.md).
  */
 const crowd = 4;
-/** The number of idle sessions that leave the former primary, or enter the new one, at a time. */
-const idleMovesMax = 4;
+/** The number of sessions that leave the former primary, or enter the new one, at a time. */
+const movesAtOnce = { urgentMax: 2, idleMax: 4 } as const;
 /** A full replica refuses a forwarded session before its greeting, so that it can try another. */
 const portsWithReserve: readonly PortName[] = ['readWrite', 'readOnly', 'forwardReadWrite'];
 
@@ -69,8 +69,8 @@ export class SessionTable implements SessionHost {
   readonly abandoned: AbandonedStatements;
   readonly readers: LeavingReaders;
   readonly movedIds: SharedMovedIds;
-  readonly departures: MoveQueue = new MoveQueue(idleMovesMax);
-  readonly arrivals: MoveQueue = new MoveQueue(idleMovesMax);
+  readonly departures: MoveQueue = new MoveQueue(movesAtOnce);
+  readonly arrivals: MoveQueue = new MoveQueue(movesAtOnce);
   readonly #settings: WorkerSettings;
   readonly #post: (message: FromWorker) => void;
   readonly #sessions = new Set<Session>();

@@ -1,8 +1,10 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Capability, CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { LinkReader, LinkWriter, noticeFrame } from '../../proxy/core/wire/link-frames.ts';
 import { defaultProxyLimits } from '../../proxy/options.ts';
 import type { ProxyView } from '../../proxy/proxy-api.ts';
+import { queueMsMax } from '../../proxy/worker/session-move.ts';
 import { nodeId } from '../../raft/core/types.ts';
 import { answer, command, greeting, modern, query, Response } from './core/wire.ts';
 import { TableUnderTest } from './table-under-test.ts';
@@ -31,17 +33,22 @@ function onFormerPrimary(port: 'readWrite' | 'forwardReadWrite') {
   return { worker, client };
 }
 
-function onOtherNode() {
-  const worker = new TableUnderTest(ledBy('n2'));
+function announcedSession(worker: TableUnderTest) {
   const client = worker.connect();
   const server = worker.newestServer;
   server.say(new LinkWriter().bytes(greeting(tracked), null));
   client.say(answer(tracked, 'mover'));
   server.say(new LinkWriter().bytes(new Response(tracked, 2).ok().bytes, null));
   server.say(noticeFrame({ kind: 'switchover' }) ?? new Uint8Array());
-  worker.table.receive({ kind: 'view', view: ledBy('n3') });
   server.take();
-  return { worker, client, server };
+  return { client, server };
+}
+
+function onOtherNode() {
+  const worker = new TableUnderTest(ledBy('n2'));
+  const session = announcedSession(worker);
+  worker.table.receive({ kind: 'view', view: ledBy('n3') });
+  return { worker, ...session };
 }
 
 test.each([
@@ -84,4 +91,29 @@ test('a session is counted as ended if the former primary dies before its turn',
   server.emit('close');
 
   expect(worker.gate.moves.ended).toBe(1);
+});
+
+test('two sessions whose clients wait enter at a time, and a third waits only briefly', async () => {
+  const worker = new TableUnderTest(ledBy('n2'));
+  const sessions = [1, 2, 3].map(() => announcedSession(worker));
+  worker.table.receive({ kind: 'view', view: ledBy('n3') });
+  const variables = { changed: [], defaults: [] };
+  const state = { account: 'mover@%', roles: 'NONE', insertId: '0', statements: [], variables };
+  const dials = async (step: () => void): Promise<boolean> => {
+    const before = worker.newestServer;
+    step();
+    await nextTurn();
+    return worker.newestServer !== before;
+  };
+
+  const haveDialed: boolean[] = [];
+  for (const { client, server } of sessions) {
+    client.say(query('DO 1'));
+    const frame = noticeFrame({ kind: 'state', state }) ?? new Uint8Array();
+    haveDialed.push(await dials(() => server.say(frame)));
+  }
+
+  expect(haveDialed).toEqual([true, true, false]);
+  expect(await dials(() => worker.pass(queueMsMax - 1))).toBe(false);
+  expect(await dials(() => worker.pass(1))).toBe(true);
 });
