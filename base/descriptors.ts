@@ -15,6 +15,11 @@ const reserveMin = 24;
 const reserveMax = 256;
 const retryMs = 20;
 const retriesMax = 3000;
+/** Reading the limit would be a large part of the cost of a connection. */
+const limitKeptMs = 50;
+
+/** The descriptors below `belowReserve` are in no reserve. */
+let known = { belowReserve: 0, untilMs: 0 };
 
 /** Whether an error, or its cause, says that the process or the host has too many open files. */
 export function lacksDescriptors(thrown: unknown): boolean {
@@ -55,11 +60,14 @@ export async function withDescriptor<Result>(call: () => Promise<Result>): Promi
 
 /** Null stands for the lowest free descriptor. The limit can change while a process runs. */
 function isInReserve(descriptor: number | null, caller: Caller): boolean {
+  const nowMs = performance.now();
+  if (descriptor !== null && descriptor < known.belowReserve && nowMs < known.untilMs) return false;
   let file: number | undefined;
   try {
     file = openSync('/proc/self/limits', 'r');
     const limit = Number(/^Max open files +(\d+)/m.exec(readFileSync(file, 'latin1'))?.[1]);
     const reserve = Math.min(Math.max(limit / 16, reserveMin), reserveMax);
+    known = { belowReserve: limit - reserve, untilMs: nowMs + limitKeptMs };
     return (descriptor ?? file) >= limit - (caller === 'client' ? reserve : reserve / 2);
   } catch (thrown) {
     return lacksDescriptors(thrown);
