@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { RepeatedCheck } from '../base/failing-checks.ts';
 import { directoryFormats } from '../base/new-formats.ts';
 import { PausableFeed } from '../mysql-bridge/consistency/compare/pausable-feed.ts';
 import type { Verification } from '../mysql-bridge/consistency/verify/verification.ts';
 import type { ConsumerLogins } from '../mysql-bridge/consumers/consumer-logins.ts';
+import type { AccountChanges } from '../mysql-bridge/replication/ledger/account-changes.ts';
 import { CommitFinder } from '../mysql-bridge/replication/ledger/commit-finder.ts';
 import { Bridge } from '../mysql-bridge/replication/role/bridge.ts';
 import { isServerUp } from '../mysql-bridge/replication/role/core/role-servers.ts';
@@ -33,6 +33,7 @@ import type { DiskSpaceWatch } from './status/disk-space-watch.ts';
 import type { MoveWatch } from './status/move-watch.ts';
 import { nodeStatus } from './status/node-status-view.ts';
 import { SwitchoverHold } from './switchover-hold.ts';
+import { accountBackend, followAccountChanges } from './wiring/account-wiring.ts';
 import { bridgeOptions } from './wiring/bridge-options.ts';
 import { bridgeParts, type IntakeHolder } from './wiring/bridge-wiring.ts';
 import { NodeComparison } from './wiring/compare-wiring.ts';
@@ -74,6 +75,7 @@ export class NodeParts {
   readonly bridge: Bridge;
   readonly flow: NodeFlow;
   readonly freshness: Freshness;
+  readonly accountChanges: AccountChanges;
   readonly control: ControlPlane;
   readonly zoneLag: ZoneLag;
   readonly comparison: NodeComparison;
@@ -125,6 +127,7 @@ export class NodeParts {
     this.#repairFiles = repairFiles(world, config.dataDirectory);
     this.flow = this.#buildFlow();
     this.bridge = this.#buildBridge();
+    this.accountChanges = followAccountChanges(ledger, this);
     this.freshness = lifetime.own(this.#buildFreshness());
     this.control = shell.createControlPlane(this.#localMember(), storage.hasLeft);
     this.#promotion = this.#buildPromotionCheck();
@@ -172,24 +175,12 @@ export class NodeParts {
       passwords: knownPasswords(shell.accounts.current),
       host: { readIndex: () => raft.readIndex(), leaseUntilMs: () => raft.leaseUntilMs() },
       killConnections: (ids) => this.bridge.killConnections(ids),
-      readAccounts: (users) => this.bridge.readAccounts(users),
-      readPasswordKey: async () => (await this.bridge.accountAdmin?.readPasswordKey?.()) ?? null,
+      ...accountBackend(shell, this),
       serverSocket: world.localhostSocket?.(this.server),
-      admission: this.#admissionBackend(),
       onStatement: (event) => this.#statements.receive(event),
       onReads: (samples) => this.warming?.supplier.add(samples),
     };
     return shell.createProxy(backend, raft);
-  }
-
-  #admissionBackend(): NonNullable<ProxyBackend['admission']> {
-    const check = new RepeatedCheck('the check of account limits', 0, this.#foundation.shell);
-    return {
-      readAttributes: () =>
-        check.run(async () => (await this.bridge.accountAdmin?.readAttributes()) ?? null),
-      killQuery: async (id) => await this.bridge.accountAdmin?.killQuery(id),
-      refresh: () => this.freshness.refresh(),
-    };
   }
 
   #sourceAccess(): SourceAccess {
@@ -321,6 +312,7 @@ export class NodeParts {
       server: this.server,
       account: this.#account,
       isServerUp: () => isServerUp(this.bridge.state.kind),
+      changes: this.accountChanges,
       checks: shell.checks,
       clock: shell.clock,
       logger: shell.logger,
@@ -375,7 +367,10 @@ export class NodeParts {
         timings,
         commitRounds: this.proxy.commitRounds,
         flow: this.flow.control,
-        onTransaction: (transaction) => limits.receive(transaction),
+        onTransaction: (transaction) => {
+          this.accountChanges.receive(transaction);
+          limits.receive(transaction);
+        },
         onErrantWriter: (connectionId) => this.#statements.wroteOnReplica(connectionId),
       },
       extraOptions: extraOptions(config),

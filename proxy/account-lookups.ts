@@ -11,8 +11,12 @@ const passwordsEachMax = 8;
 
 /** What a worker needs for the login of one user. */
 export interface UserLookup {
-  /** The user's accounts, the anonymous ones, and one that asks for TLS if there is any. */
+  /** The user's accounts, and the anonymous ones. */
   readonly accounts: readonly Account[];
+  /** Some account asks for TLS. The accounts of other users count only for a client with TLS. */
+  readonly needsTls: boolean;
+  /** The lookup holds while `SharedGate.accountsVersion` is this. Null if a change is under way. */
+  readonly version: number | null;
   /** The passwords with which the user has logged in at this node's server. */
   readonly passwords: readonly Uint8Array[];
   /** See `ProxyOptions.readPasswordKey`. */
@@ -21,29 +25,36 @@ export interface UserLookup {
 
 interface Question {
   readonly user: string;
+  readonly hasTls: boolean;
   readonly answer: (lookup: UserLookup | null) => void;
 }
 
-type LookupSources = Pick<ProxyOptions, 'logger' | 'readAccounts' | 'readPasswordKey'>;
+type LookupSources = Pick<
+  ProxyOptions,
+  'areAccountsSettled' | 'hasTlsAccounts' | 'logger' | 'readAccounts' | 'readPasswordKey'
+>;
 
 /**
  * Main thread: reads accounts from the local server, with one query for all waiting logins.
- * Accounts are not cached, so a new account works at once. Passwords are kept only in memory.
+ * Workers remember the result (`worker/login-memory.ts`). Passwords are kept only in memory.
  */
 export class AccountLookups {
   readonly #sources: LookupSources;
   readonly #waiting: Question[] = [];
   readonly #passwords = new Map<string, readonly Uint8Array[]>();
+  readonly #version: () => number;
+  #tlsAccounts: { readonly version: number | null; readonly exist: boolean } | null = null;
   #isAsking = false;
 
-  constructor(sources: LookupSources) {
+  constructor(sources: LookupSources, version: () => number = () => 0) {
     this.#sources = sources;
+    this.#version = version;
   }
 
   /** Returns null if the server does not answer. */
-  ask(user: string): Promise<UserLookup | null> {
+  ask(user: string, { hasTls = false } = {}): Promise<UserLookup | null> {
     return new Promise((answer) => {
-      this.#waiting.push({ user, answer });
+      this.#waiting.push({ user, hasTls, answer });
       if (!this.#isAsking) void this.#askAll();
     });
   }
@@ -64,23 +75,39 @@ export class AccountLookups {
   }
 
   async #askFor(asked: readonly Question[]): Promise<void> {
-    const { logger, readAccounts, readPasswordKey } = this.#sources;
     const byUser = Map.groupBy(asked, ({ user }) => user);
     try {
-      const all = await readAccounts([...byUser.keys()]);
-      const passwordKey = (await readPasswordKey?.()) ?? null;
-      for (const { user, answer } of asked) {
-        const accounts = all.filter((each) => [user, ''].includes(each.user) || each.needsTls);
-        answer({ accounts, passwordKey, passwords: this.#passwords.get(user) ?? [] });
-      }
+      await this.#answer(asked, [...byUser.keys()]);
     } catch (thrown) {
       if (byUser.size > 1 && mayBeDueToOneUser(thrown)) {
         for (const own of byUser.values()) await this.#askFor(own);
         return;
       }
-      logger.warn('accounts-not-read', { reason: messageOf(thrown) });
+      this.#sources.logger.warn('accounts-not-read', { reason: messageOf(thrown) });
       for (const { answer } of asked) answer(null);
     }
+  }
+
+  async #answer(asked: readonly Question[], users: readonly string[]): Promise<void> {
+    const { areAccountsSettled, readAccounts, readPasswordKey } = this.#sources;
+    const version = areAccountsSettled?.() === true ? this.#version() : null;
+    const all = await readAccounts(users);
+    const passwordKey = (await readPasswordKey?.()) ?? null;
+    const othersNeedTls =
+      asked.some(({ hasTls }) => hasTls) && (await this.#hasTlsAccounts(version));
+    for (const { user, hasTls, answer } of asked) {
+      const accounts = all.filter((each) => [user, ''].includes(each.user));
+      const needsTls = (hasTls && othersNeedTls) || accounts.some((each) => each.needsTls);
+      const passwords = this.#passwords.get(user) ?? [];
+      answer({ accounts, needsTls, version, passwordKey, passwords });
+    }
+  }
+
+  /** This scans all accounts, so it is asked once for each version. */
+  async #hasTlsAccounts(version: number | null): Promise<boolean> {
+    if (version === null || this.#tlsAccounts?.version !== version)
+      this.#tlsAccounts = { version, exist: (await this.#sources.hasTlsAccounts?.()) ?? false };
+    return this.#tlsAccounts.exist;
   }
 }
 

@@ -25,6 +25,7 @@ export class AdmissionService {
   readonly #afterRead: (() => void)[] = [];
   readonly #recentUsers = new Map<number, string>();
   #attributes: readonly AccountAttribute[] = [];
+  #attributesByUser = new Map<string, readonly AccountAttribute[]>();
   #isReading = false;
   #hasRead = false;
   #isReadOwed = true;
@@ -84,7 +85,7 @@ export class AdmissionService {
   }
 
   #settingsOf({ user, host }: Pick<Account, 'user' | 'host'>): string | null {
-    return this.#attributes.find((one) => one.user === user && one.host === host)?.json ?? null;
+    return this.#attributesByUser.get(user)?.find((one) => one.host === host)?.json ?? null;
   }
 
   /** Reads all settings again, unless the workers have the current settings of these accounts. */
@@ -145,6 +146,7 @@ export class AdmissionService {
       this.#isReadOwed ||= attributes === null;
       if (this.#isClosed || !this.#hasRead) break;
       this.#attributes = attributes ?? this.#attributes;
+      this.#attributesByUser = Map.groupBy(this.#attributes, ({ user }) => user);
       if (attributes !== null) this.limits.update(attributes);
       for (const callback of this.#afterRead.splice(0, served)) callback();
     } while (this.#afterRead.length > 0);

@@ -100,11 +100,11 @@ export class NodeProxy implements ProxyContract {
       onConfirmed: () => this.#wakeWaitingWorkers(),
     });
     this.#holdings = new HoldingsService(options.readHoldings);
-    const accounts = new AccountLookups(options);
+    const accounts = new AccountLookups(options, () => this.#gate.accountsVersion);
     const waiters = new LockWaiters((blockers) => this.#holdings.lockWaits(blockers));
     this.#services = {
-      lookUpUser: async (user) => {
-        const lookup = await accounts.ask(user);
+      lookUpUser: async ({ user, hasTls }) => {
+        const lookup = await accounts.ask(user, { hasTls });
         await this.#admission?.catchUpWith(lookup?.accounts ?? []);
         return lookup;
       },
@@ -316,6 +316,11 @@ export class NodeProxy implements ProxyContract {
   /** Sets the host parts of the local server's accounts. */
   setAccountHosts(hosts: readonly string[]): void {
     this.#pool?.postAll({ kind: 'account-hosts', hosts });
+  }
+
+  /** Call this before a change of the local server's accounts or settings can take effect. */
+  forgetLogins(): void {
+    this.#gate.advanceAccountsVersion();
   }
 
   endReaders(connectionIds: readonly number[]): void {

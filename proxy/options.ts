@@ -141,6 +141,13 @@ export interface ProxyOptions extends ConfirmationLists {
   readonly killConnections: (connectionIds: readonly number[]) => Promise<void>;
   /** Reads the local server's accounts of these users, and its anonymous accounts. */
   readonly readAccounts: (users: readonly string[]) => Promise<readonly Account[]>;
+  /** Whether any account of the local server has a TLS requirement. */
+  readonly hasTlsAccounts?: () => Promise<boolean>;
+  /**
+   * Whether the accounts stay as they are until the next call of `NodeProxy.forgetLogins`. No login
+   * is remembered when this is left out.
+   */
+  readonly areAccountsSettled?: () => boolean;
   /** The private RSA key with which the local server receives passwords, as PEM. */
   readonly readPasswordKey?: () => Promise<string | null>;
   /** The local server's Unix socket, which leads to the accounts at `localhost`. */

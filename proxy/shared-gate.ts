@@ -56,9 +56,10 @@ const Cell = {
   ended: 7,
   moving: 8,
   isDiskFull: 9,
+  accountsVersion: 10,
   /** One for each port. */
-  sessions: 10,
-  firstWorker: 10 + portNames.length,
+  sessions: 11,
+  firstWorker: 11 + portNames.length,
 } as const;
 
 const roundsOffset = 64;
@@ -147,6 +148,16 @@ export class SharedGate {
 
   setDiskFull(isFull: boolean): void {
     Atomics.store(this.#cells, Cell.isDiskFull, Number(isFull));
+  }
+
+  /** A worker may use what it has learned about a login only while this number stays the same. */
+  get accountsVersion(): number {
+    return Atomics.load(this.#cells, Cell.accountsVersion);
+  }
+
+  /** Main thread only, before a change can take effect. */
+  advanceAccountsVersion(): void {
+    Atomics.add(this.#cells, Cell.accountsVersion, 1);
   }
 
   // Freshness.

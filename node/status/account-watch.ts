@@ -5,7 +5,7 @@ import type { Logger } from '../../base/logger.ts';
 import { ownAddresses } from '../../base/own-addresses.ts';
 import { type ScheduledTask, schedule } from '../../base/scheduler.ts';
 import type { Bridge } from '../../mysql-bridge/replication/role/bridge.ts';
-import type { AccountRow } from '../../mysql-bridge/server/accounts/account-rows.ts';
+import type { AccountNeeds } from '../../mysql-bridge/server/accounts/open-accounts.ts';
 import { isOutOfReach, type SeenAddresses } from '../../proxy/core/login/source-host.ts';
 import type { NodeProxy } from '../../proxy/index.ts';
 import type { NodeConfig } from '../config/config-schema.ts';
@@ -16,7 +16,7 @@ const namedMax = 5;
 const hostsMax = 100;
 
 export interface AccountWatchOptions extends CheckReporting {
-  readonly bridge: Pick<Bridge, 'readOpenAccounts' | 'state'>;
+  readonly bridge: Pick<Bridge, 'accountAdmin' | 'state'>;
   readonly proxy: Pick<NodeProxy, 'setAccountHosts'>;
   readonly config: Pick<NodeConfig, 'clientAuthorityFile' | 'mysql'>;
   readonly clock: Clock;
@@ -57,22 +57,24 @@ export class AccountWatch {
     const { bridge, config } = this.#options;
     const takesCertificates = config.clientAuthorityFile !== null;
     const addresses = config.mysql.clientAddresses ? 'any' : ownAddresses();
-    const accounts = await bridge.readOpenAccounts([internalUser, replicaUser]);
-    // Only the primary reports this, so that the problem appears once.
+    const isHost = (host: string): boolean => isOutOfReach(host, addresses);
+    // Only the primary reports lost accounts, so that the problem appears once.
     const isPrimary = bridge.state.kind === 'primary';
-    this.#problem = isPrimary ? lostAccounts(accounts, { addresses, takesCertificates }) : null;
-    this.#tellHosts(accounts);
+    const accounts = await bridge.accountAdmin?.accountReader.readOpenAccounts({
+      ownUsers: [internalUser, replicaUser],
+      unusual: isPrimary ? { isHost, isCertificate: !takesCertificates } : null,
+    });
+    this.#problem = lostAccounts(accounts?.unusual ?? [], { addresses, takesCertificates });
+    this.#tellHosts(accounts?.hosts ?? []);
   }
 
-  #tellHosts(accounts: readonly AccountRow[]): void {
-    const hosts = [...new Set(accounts.map(({ host }) => host))].toSorted().slice(0, hostsMax);
+  #tellHosts(all: readonly string[]): void {
+    const hosts = all.toSorted().slice(0, hostsMax);
     if (String(hosts) === String(this.#hosts)) return;
     this.#hosts = hosts;
     this.#options.proxy.setAccountHosts(hosts);
   }
 }
-
-export type AccountNeeds = Pick<AccountRow, 'user' | 'host' | 'needsCertificate' | 'needsCipher'>;
 
 /** Describes the accounts that cannot log in; null if all can. Pure. */
 export function lostAccounts(
@@ -80,10 +82,14 @@ export function lostAccounts(
   options: { readonly addresses: SeenAddresses; readonly takesCertificates: boolean },
 ): string | null {
   const { addresses, takesCertificates } = options;
+  const byUser = Map.groupBy(accounts, ({ user }) => user);
   const reasons = [
     lostBy(
       'the host in the account',
-      accounts.filter((one) => isOutOfReach(one.host, addresses) && !isSpare(one, accounts)),
+      accounts.filter(
+        (one) =>
+          isOutOfReach(one.host, addresses) && !isSpare(one.host, byUser.get(one.user) ?? []),
+      ),
     ),
     lostBy(
       'REQUIRE, as node.yaml has no clientAuthorityFile',
@@ -98,9 +104,8 @@ export function lostAccounts(
 }
 
 /** Installers create a user at several spellings of a host, and one that works is enough. */
-function isSpare({ user, host }: AccountNeeds, accounts: readonly AccountNeeds[]): boolean {
-  const has = (other: string): boolean =>
-    accounts.some((one) => one.user === user && one.host === other);
+function isSpare(host: string, ofUser: readonly AccountNeeds[]): boolean {
+  const has = (other: string): boolean => ofUser.some((one) => one.host === other);
   if (['::1', 'localhost.localdomain'].includes(host) && has('localhost')) return true;
   const isNoAddress = /[g-z]|\..*:/i.test(host);
   return isNoAddress && has('%');

@@ -1,4 +1,4 @@
-import { fromLatin1, latin1, utf8 } from '../../base/bytes.ts';
+import { bytesEqual, fromLatin1, latin1, utf8 } from '../../base/bytes.ts';
 import { sha1 } from '../../base/sha1.ts';
 import { sha256 } from '../../base/sha256.ts';
 import type { Account } from '../../mysql-bridge/formats/protocol/account-hosts.ts';
@@ -14,7 +14,7 @@ import {
   mayKeep,
   ownAccounts,
 } from '../core/login/login-route.ts';
-import type { LoginVerifier } from '../core/login/login-script.ts';
+import type { LoginReport, LoginVerifier } from '../core/login/login-script.ts';
 import {
   type LoginSecret,
   type MoveSecret,
@@ -22,14 +22,26 @@ import {
 } from '../core/login/password-capture.ts';
 import type { PasswordKey } from '../core/login/server-login.ts';
 import { accessDeniedText, encodeClientError } from '../mysql-errors.ts';
+import type { LoginMemory } from './login-memory.ts';
 import { passwordKeyOf } from './password-key.ts';
 import type { SessionHost } from './session-host.ts';
 import { isValidSecret } from './valid-secrets.ts';
 
-export type LoginHost = Pick<SessionHost, 'limits' | 'log' | 'main' | 'passwordOf'>;
+export type LoginHost = Pick<
+  SessionHost,
+  'gate' | 'limits' | 'log' | 'logins' | 'main' | 'nowMs' | 'passwordOf'
+>;
 
 export interface LocalCaller extends Caller {
   readonly hasTls: boolean;
+}
+
+/** How a login reaches the server. */
+export interface LoginWay {
+  readonly lookup: UserLookup;
+  readonly sourceHost: string;
+  /** Null for a change of user. */
+  readonly memory: LoginMemory | null;
 }
 
 /** One login or change of user at the local server: its account, and its password. */
@@ -38,16 +50,18 @@ export class LocalLogin implements LoginVerifier {
   /** Null if the user has no account for this client. */
   readonly password: PasswordCapture | null;
   readonly #caller: Caller;
-  readonly #accounts: readonly Account[];
+  readonly #way: LoginWay;
   readonly #expected: Account | undefined;
   readonly #host: LoginHost;
+  #hasNewPassword = false;
 
-  constructor(caller: LocalCaller, lookup: UserLookup, host: LoginHost) {
+  constructor(caller: LocalCaller, way: LoginWay, host: LoginHost) {
+    const { lookup } = way;
     const [account] = ownAccounts(lookup.accounts, caller);
     const ofFile = host.passwordOf(caller.user);
     const known = ofFile === null ? lookup.passwords : [utf8(ofFile), ...lookup.passwords];
     this.#caller = caller;
-    this.#accounts = lookup.accounts;
+    this.#way = way;
     this.#expected = account;
     this.#host = host;
     this.key = lookup.passwordKey === null ? null : passwordKeyOf(lookup.passwordKey);
@@ -60,14 +74,34 @@ export class LocalLogin implements LoginVerifier {
   accepted(): void {
     const password = this.password?.accepted(this.key) ?? null;
     const { user } = this.#caller;
-    if (password !== null) void this.#host.main.ask('rememberPassword', { user, password });
+    if (password === null) return;
+    void this.#host.main.ask('rememberPassword', { user, password });
+    this.#hasNewPassword = !this.#way.lookup.passwords.some((one) => bytesEqual(one, password));
   }
 
-  verify(chosen: ChosenAccount | null): string | null {
+  /** The server has refused the client. */
+  refused(): void {
+    this.#way.memory?.forget();
+  }
+
+  recall(): LoginReport | null {
+    return this.#way.memory?.answer ?? null;
+  }
+
+  verify(answer: LoginReport): string | null {
+    const { lookup, memory, sourceHost } = this.#way;
+    const user = this.#userOf(answer.chosen);
+    // The next lookup will have the password, which spares clients with TLS from sending it whole.
+    if (user === null || this.#hasNewPassword) memory?.forget();
+    else memory?.remember({ answer, lookup, sourceHost });
+    return user;
+  }
+
+  #userOf(chosen: ChosenAccount | null): string | null {
     const { address, user } = this.#caller;
     // Without the server's answer, only a name that is the same in all character sets is certain.
     if (chosen === null) return /^[\w.@-]+$/.test(user) ? (this.#expected?.user ?? null) : null;
-    if (mayKeep(chosen, this.#accounts, this.#caller)) return chosen.user;
+    if (mayKeep(chosen, this.#way.lookup.accounts, this.#caller)) return chosen.user;
     const reason = `MySQL chose '${chosen.user}'@'${chosen.host}', which is not for this name and address`;
     this.#host.log('login-refused', { user, address, reason });
     return null;
@@ -93,7 +127,10 @@ export class LocalLogin implements LoginVerifier {
   }
 
   async secretForMove(): Promise<MoveSecret> {
-    const lookup = await this.#host.main.ask('lookUpUser', this.#caller.user);
+    const lookup = await this.#host.main.ask('lookUpUser', {
+      user: this.#caller.user,
+      hasTls: false,
+    });
     const [account] = ownAccounts(lookup?.accounts ?? [], this.#caller);
     if (lookup === null || account === undefined)
       return this.#expected?.countsFailures ? 'no-login' : null;

@@ -5,15 +5,18 @@ import { localhost } from '../../mysql-bridge/formats/protocol/account-hosts.ts'
 import { ResponseHeader, wireHeaderBytes } from '../../mysql-bridge/formats/protocol/constants.ts';
 import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import { tlsRequestFor, withTls } from '../../mysql-bridge/formats/protocol/tls-request.ts';
+import type { UserLookup } from '../account-lookups.ts';
 import type { ClientTls } from '../core/login/client-tls.ts';
 import { KnownPassword } from '../core/login/known-password.ts';
 import { GreetingReader } from '../core/login/login.ts';
 import { type LoginPacket, readChangeUser, readFirstLogin } from '../core/login/login-packet.ts';
 import { routeLogin } from '../core/login/login-route.ts';
+import type { LoginMoment } from '../core/login/remembered-logins.ts';
 import { ServerLogin, type ServerLoginEffect } from '../core/login/server-login.ts';
 import { encodeClientError } from '../mysql-errors.ts';
 import { LayeredSocket } from './layered-socket.ts';
-import { LocalLogin, type LoginHost } from './local-login.ts';
+import { type LocalCaller, LocalLogin, type LoginHost, type LoginWay } from './local-login.ts';
+import { LoginMemory } from './login-memory.ts';
 import { sealOrNull } from './seal-or-null.ts';
 import type { ServerTls } from './server-tls.ts';
 import type { SessionSocket } from './session-socket.ts';
@@ -40,6 +43,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
   otherConnectionId: number | 'undecided' | null = 'undecided';
   readonly #options: LocalServerOptions;
   readonly #host: LoginHost;
+  readonly #connected: LoginMoment;
   #sourceHost: string;
   #exchange: ServerLogin;
   /** Null unless a password file has the user's password. */
@@ -52,7 +56,9 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
 
   constructor(options: LocalServerOptions, host: LoginHost) {
     const [sourceHost] = options.sourceHosts;
+    const connected = { version: host.gate.accountsVersion, atMs: host.nowMs };
     super(options.connectFrom(sourceHost));
+    this.#connected = connected;
     this.#options = options;
     this.#host = host;
     this.#sourceHost = sourceHost;
@@ -138,6 +144,7 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
   /** Takes one packet of the server during a login. */
   #answer(bytes: Uint8Array): void {
     if (bytes[wireHeaderBytes] === ResponseHeader.ok) this.login?.accepted();
+    else if (bytes[wireHeaderBytes] === ResponseHeader.err) this.login?.refused();
     const known = this.#known;
     const effects: readonly ServerLoginEffect[] =
       known === null || known.isOver ? [{ kind: 'to-session', bytes }] : known.fromServer(bytes);
@@ -154,34 +161,48 @@ export class LocalServer extends LayeredSocket implements SessionSocket {
     const { address, sourceHosts, tls } = this.#options;
     this.#namedUser = null;
     this.#waiting = [];
-    const lookup = await this.#host.main.ask('lookUpUser', user);
-    if (lookup === null || this.destroyed) {
-      this.destroy();
-      return;
-    }
     const caller = { user, address, hasTls: tls() !== null };
+    const isChange = sequenceOf(packet) === 0;
+    const fields = this.#fieldsOf(packet);
+    const memory = isChange ? null : this.#memoryOf(caller, fields);
+    const recalled = memory?.recall(sourceHosts) ?? null;
+    const lookup = recalled?.lookup ?? (await this.#host.main.ask('lookUpUser', caller));
+    if (lookup === null || this.destroyed) return this.destroy();
     const sequence = (sequenceOf(packet) + 1) & 0xff;
+    const sourceHost = recalled?.sourceHost ?? this.#sourceHostOf(lookup, caller, isChange);
+    const way = { lookup, memory, sourceHost: sourceHost ?? this.#sourceHost };
+    this.login = new LocalLogin(caller, way, this.#host);
+    const risksLock = await this.login.risksLock(fields.proof, this.#exchange.nonce);
+    if (this.destroyed) return;
     if (this.#options.requiresTls === true && !caller.hasTls)
       return this.#refuse(encodeClientError({ code: 'PROXY_TLS_REQUIRED', sequence }));
-    const isChange = sequenceOf(packet) === 0;
-    const route = routeLogin(lookup.accounts, caller, isChange ? [this.#sourceHost] : sourceHosts);
-    if (route.obstacle !== null)
-      this.#host.log('login-refused', { user, address, reason: route.obstacle });
-    this.login = new LocalLogin(caller, lookup, this.#host);
-    const risksLock = await this.login.risksLock(
-      this.#fieldsOf(packet).proof,
-      this.#exchange.nonce,
-    );
-    if (this.destroyed) return;
-    if (route.sourceHost === null || risksLock) return this.#refuse(this.login.refusal(sequence));
-    let passed = packet;
-    if (!isChange) {
-      passed = await this.#connectAt(route.sourceHost, packet);
-      // This is decided once, and the session may change to any account later.
-      if (lookup.accounts.some(({ needsTls }) => needsTls)) passed = await this.#startTls(passed);
-    }
-    this.#known = isChange ? null : this.#knownPassword(user);
-    this.#pass(passed);
+    if (sourceHost === null || risksLock) return this.#refuse(this.login.refusal(sequence));
+    if (isChange) this.#known = null;
+    this.#pass(isChange ? packet : await this.#prepareFirst(packet, user, way));
+  }
+
+  #memoryOf({ address, hasTls }: LocalCaller, { collation, name }: LoginPacket): LoginMemory {
+    const { gate, logins } = this.#host;
+    const connected = this.#connected;
+    return new LoginMemory({ address, collation, hasTls, name }, { connected, gate, logins });
+  }
+
+  /** Null if the login must be refused. A change of user keeps its connection. */
+  #sourceHostOf({ accounts }: UserLookup, caller: LocalCaller, isChange: boolean): string | null {
+    const { address, user } = caller;
+    const sourceHosts = isChange ? ([this.#sourceHost] as const) : this.#options.sourceHosts;
+    const { obstacle, sourceHost } = routeLogin(accounts, caller, sourceHosts);
+    if (obstacle !== null) this.#host.log('login-refused', { user, address, reason: obstacle });
+    return sourceHost;
+  }
+
+  /** Readies the connection for its first login. Returns the packet as it is to be sent. */
+  async #prepareFirst(packet: Uint8Array, user: string, way: LoginWay): Promise<Uint8Array> {
+    const answer = await this.#connectAt(way.sourceHost, packet);
+    // This is decided once, and the session may change to any account later.
+    const passed = way.lookup.needsTls ? await this.#startTls(answer) : answer;
+    this.#known = this.#knownPassword(user);
+    return passed;
   }
 
   #refuse(error: Uint8Array): void {

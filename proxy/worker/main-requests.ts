@@ -11,7 +11,10 @@ import type { Survey } from '../holdings-service.ts';
 /** The requests that a worker can send to the main thread. */
 export interface MainServices {
   /** Resolves once the workers have the user's settings too; null if the server does not answer. */
-  lookUpUser(user: string): Promise<UserLookup | null>;
+  lookUpUser(login: {
+    readonly user: string;
+    readonly hasTls: boolean;
+  }): Promise<UserLookup | null>;
   rememberPassword(login: { readonly user: string; readonly password: Uint8Array }): Promise<void>;
   /** See `HoldingsService` for both. */
   survey(nothing: null): Promise<Survey | null>;

@@ -1,6 +1,7 @@
 import type { LogEvent } from '../../base/log-events.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
+import type { RememberedLogins } from '../core/login/remembered-logins.ts';
 import type { MoveQueue } from '../core/move/move-queue.ts';
 import type { SessionMachineOptions } from '../core/session-types.ts';
 import type { SuspectStatements } from '../core/suspect-statements.ts';
@@ -13,6 +14,7 @@ import type { AbandonedStatements } from './abandoned-statements.ts';
 import { accessOf, type Binding, isForwarding } from './binding.ts';
 import type { IdleWatch } from './idle-watch.ts';
 import type { LeavingReaders } from './leaving-readers.ts';
+import type { RememberedLogin } from './login-memory.ts';
 import { userOf } from './login-name.ts';
 import type { MainRequests } from './main-requests.ts';
 import type { ReadSampler } from './read-sampler.ts';
@@ -27,6 +29,7 @@ export interface SessionHost {
   readonly gate: SharedGate;
   readonly world: SessionWorld;
   readonly main: MainRequests;
+  readonly logins: RememberedLogins<RememberedLogin>;
   readonly abandoned: AbandonedStatements;
   readonly readers: LeavingReaders;
   readonly movedIds: SharedMovedIds;

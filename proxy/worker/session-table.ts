@@ -5,6 +5,7 @@ import type { LogFields } from '../../base/logger.ts';
 import type { ClientErrorCode } from '../core/client-error.ts';
 import type { DrainStage } from '../core/drain-rule.ts';
 import type { ClientOrigin } from '../core/login/proxy-header.ts';
+import { RememberedLogins } from '../core/login/remembered-logins.ts';
 import { MoveQueue } from '../core/move/move-queue.ts';
 import { ReplicaChoice } from '../core/replica-choice.ts';
 import { SuspectStatements } from '../core/suspect-statements.ts';
@@ -63,6 +64,7 @@ export class SessionTable implements SessionHost {
   readonly serverSettings: SessionHost['serverSettings'];
   readonly suspects: SuspectStatements = new SuspectStatements();
   readonly main: MainRequests;
+  readonly logins: SessionHost['logins'] = new RememberedLogins();
   readonly admission: WorkerAdmission;
   readonly reads: ReadSampler;
   readonly audit: WorkerAudit | null;

@@ -10,6 +10,7 @@ import type { WorkerSettings } from './worker-messages.ts';
 
 /** A machine seldom gets or loses an address. */
 const refreshMs = 1000;
+const clientsMax = 1000;
 
 type Settings = Pick<WorkerSettings, 'addressKey' | 'serverSocket'>;
 
@@ -19,19 +20,32 @@ export class SourceHosts {
   readonly #settings: Settings;
   #ownAddresses: readonly string[] = [];
   #refreshAtMs = Number.NEGATIVE_INFINITY;
-  /** Host parts of the server's accounts. */
-  accountHosts: readonly string[] = [];
+  #accountHosts: readonly string[] = [];
+  /** By client. Each choice compares the hosts of all accounts. */
+  readonly #chosen = new Map<string, readonly [string, ...string[]]>();
 
   constructor(world: SessionWorld, settings: Settings) {
     this.#world = world;
     this.#settings = settings;
   }
 
+  /** Host parts of the server's accounts. */
+  set accountHosts(hosts: readonly string[]) {
+    this.#accountHosts = hosts;
+    this.#chosen.clear();
+  }
+
   of(client: string, nowMs: number): readonly [string, ...string[]] {
     if (nowMs >= this.#refreshAtMs) this.#refresh(nowMs);
-    const { accountHosts } = this;
-    const isAnnounced = this.#settings.addressKey !== undefined;
-    return sourceHostsFor(client, { ownAddresses: this.#ownAddresses, accountHosts, isAnnounced });
+    const chosen =
+      this.#chosen.get(client) ??
+      sourceHostsFor(client, {
+        ownAddresses: this.#ownAddresses,
+        accountHosts: this.#accountHosts,
+        isAnnounced: this.#settings.addressKey !== undefined,
+      });
+    if (this.#chosen.size < clientsMax) this.#chosen.set(client, chosen);
+    return chosen;
   }
 
   connect(server: ListenAddress, sourceHost: string, clientPort: number): SessionSocket {
@@ -48,6 +62,7 @@ export class SourceHosts {
     try {
       this.#ownAddresses = this.#world.ownAddresses();
       this.#refreshAtMs = nowMs + refreshMs;
+      this.#chosen.clear();
     } catch {
       // The system call needs a file descriptor. The known addresses serve until the next session.
     }

@@ -42,7 +42,7 @@ test("a password is checked against the hash of each of the server's plugins", a
   for (const plugin of String(plugins).split(','))
     for (const password of ['', 'p', 'pä$$😀', 'x'.repeat(32), 'long'.repeat(50)]) {
       await root.query(`ALTER USER other IDENTIFIED WITH ${plugin} BY ?`, [password]);
-      const stored = (await admin.readAccounts(['other']))[0]?.storedPassword ?? '';
+      const stored = (await admin.accountReader.readAccounts(['other']))[0]?.storedPassword ?? '';
       expect(await isHashOf(stored, utf8(password)), plugin).toBe(true);
       expect(await isHashOf(stored, utf8(`${password}x`)), plugin).toBe(false);
     }
@@ -121,6 +121,6 @@ test('a password from the history gets the storage format that the server enforc
     await admin.ensureAppAccount({ user: 'modern', password });
 
   expect(await accountOf('modern', 'one')).toBe('modern@%');
-  const stored = (await admin.readAccounts(['modern']))[0]?.storedPassword ?? '';
+  const stored = (await admin.accountReader.readAccounts(['modern']))[0]?.storedPassword ?? '';
   expect([stored.slice(0, 3), await isHashOf(stored, utf8('one'))]).toEqual(['$B$', true]);
 });

@@ -8,8 +8,10 @@ import { SystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/logger.ts';
 import { defaultCacheDirectory, findMySql } from '../../cli/find-mysql/find-mysql.ts';
-import { type AccountRow, readAccounts } from '../../mysql-bridge/server/accounts/account-rows.ts';
-import { readPasswordKey } from '../../mysql-bridge/server/accounts/password-key.ts';
+import {
+  type AccountReader,
+  accountReader,
+} from '../../mysql-bridge/server/accounts/account-reader.ts';
 import {
   defaultTuning,
   type ServerTuning,
@@ -49,11 +51,7 @@ export interface TestMySql extends AsyncDisposable {
   /** An ordinary connection over the unix socket; closed with the server. */
   connect(): Promise<Connection>;
   /** The login settings that a node passes to its proxy. */
-  readonly logins: {
-    readonly readAccounts: (users: readonly string[]) => Promise<readonly AccountRow[]>;
-    readonly readPasswordKey: () => Promise<string | null>;
-    readonly serverSocket: string;
-  };
+  readonly logins: AccountReader & { readonly serverSocket: string };
 }
 
 /** The secret of clusters that start on initialised data directories. */
@@ -135,8 +133,7 @@ function handle(parts: {
     ...parts,
     account: testAccount,
     logins: {
-      readAccounts: (users) => readAccounts(control, users, { timeoutMs: 60_000 }),
-      readPasswordKey: () => readPasswordKey(control, { timeoutMs: 60_000 }),
+      ...accountReader(control, { timeoutMs: 60_000 }),
       serverSocket: parts.server.socketPath,
     },
     async connect() {

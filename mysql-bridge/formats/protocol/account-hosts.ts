@@ -1,4 +1,6 @@
 import { ipv4Number } from '../../../base/ip-address.ts';
+import { cachingSha2Password } from './auth/caching-sha2-password.ts';
+import { nativePassword, sha256Password } from './auth/older-passwords.ts';
 
 /** A MySQL account. An empty `user` is the anonymous account. */
 export interface Account {
@@ -21,6 +23,13 @@ export interface Account {
 
 /** The host that MySQL gives to connections on its Unix socket. */
 export const localhost = 'localhost';
+
+/** The plugins that check a password, and nothing else. */
+export const passwordPlugins: readonly string[] = [
+  cachingSha2Password,
+  nativePassword,
+  sha256Password,
+];
 
 type Name = Pick<Account, 'user' | 'host'>;
 

@@ -123,8 +123,13 @@ export class Bridge {
   }
 
   /** The operations that logins and account limits need; null while no server runs. */
-  get accountAdmin(): Pick<ServerAdmin, 'killQuery' | 'readAttributes' | 'readPasswordKey'> | null {
+  get accountAdmin(): Pick<ServerAdmin, 'accountReader' | 'killQuery'> | null {
     return this.#server.admin;
+  }
+
+  /** The server has applied the log up to here. It is 0 until that is known after a start. */
+  get appliedIndex(): LogIndex {
+    return this.#server.currentAppliedIndex;
   }
 
   /** Null while no server runs. */
@@ -238,19 +243,14 @@ export class Bridge {
     await this.#server.admin?.killConnections(connectionIds);
   }
 
-  /** See `ServerAdmin.readAccounts`. Rejects with MYSQL_NOT_RUNNING while no server runs. */
+  /** See `AccountReader`. Rejects with MYSQL_NOT_RUNNING while no server runs. */
   async readAccounts(users: readonly string[]): Promise<readonly AccountRow[]> {
-    return await this.#server.running.readAccounts(users);
+    return await this.#server.running.accountReader.readAccounts(users);
   }
 
   /** Null while no server runs. */
   async readHoldings(): Promise<ServerHoldings | null> {
     return (await this.#server.admin?.readHoldings?.()) ?? null;
-  }
-
-  /** See `readOpenAccounts` of `account-rows.ts`; none while no server runs. */
-  async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {
-    return (await this.#server.admin?.readOpenAccounts(ownUsers)) ?? [];
   }
 
   /** This node then campaigns as late as one without a server. */

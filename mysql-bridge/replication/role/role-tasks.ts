@@ -278,7 +278,7 @@ export class RoleTasks {
     await admin.setEventScheduler(false);
     await this.#server.follow(admin, this.#options.source);
     // The first login after a failover would wait for this key. If this fails, that login reads it.
-    admin.readPasswordKey?.().catch(endOnAssertion);
+    admin.accountReader.readPasswordKey().catch(endOnAssertion);
   }
 
   async #catchUp(term: number, signal: AbortSignal): Promise<void> {

@@ -8,6 +8,7 @@ import type { Logger } from '../../../base/logger.ts';
 import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import { clusterSettings, settingsRole } from '../../formats/protocol/cluster-settings.ts';
 import { bellLock, receiptLock, ticketForm } from '../../formats/protocol/node-requests.ts';
+import type { AccountChanges } from '../../replication/ledger/account-changes.ts';
 import { SqlConnection } from '../../server/connection/sql-connection.ts';
 import type { InternalAccount, MySqlServer } from '../../server/mysql-server.ts';
 import { NodeRequestHandler } from './node-request-handler.ts';
@@ -25,6 +26,8 @@ export interface SettingsManagerOptions extends CheckReporting {
   readonly account: InternalAccount;
   /** Whether the server has started and accepts statements. */
   readonly isServerUp: () => boolean;
+  /** Learns of each `SET GLOBAL`, because new sessions then begin with other settings. */
+  readonly changes?: Pick<AccountChanges, 'during'>;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -124,8 +127,10 @@ export class SettingsManager {
   /** Null on success, or the server's reason for refusing the value. */
   async #set(name: string, value: string): Promise<string | null> {
     const literal = /^\d+(?:\.\d+)?$/.test(value) ? value : quote(value);
+    const set = (): Promise<unknown> =>
+      this.#connection.query(`SET GLOBAL ${name} = ${literal}`, { timeoutMs });
     try {
-      await this.#connection.query(`SET GLOBAL ${name} = ${literal}`, { timeoutMs });
+      await (this.#options.changes?.during(set) ?? set());
       return null;
     } catch (thrown) {
       if (codeOf(thrown) === 'MYSQL_STATEMENT_FAILED') return messageOf(thrown);

@@ -1,6 +1,5 @@
 import { escape as quote } from 'mysql2';
-import { cachingSha2Password } from '../../formats/protocol/auth/caching-sha2-password.ts';
-import { nativePassword, sha256Password } from '../../formats/protocol/auth/older-passwords.ts';
+import { passwordPlugins } from '../../formats/protocol/account-hosts.ts';
 import type { SqlConnection } from '../connection/sql-connection.ts';
 import type { SqlRow } from '../connection/sql-session.ts';
 import { textOf } from '../control/server-facts.ts';
@@ -10,8 +9,6 @@ export interface AccountRow {
   readonly host: string;
   /** The account has a TLS requirement: `REQUIRE SSL`, `X509`, `SUBJECT`, … */
   readonly needsTls: boolean;
-  readonly needsCertificate: boolean;
-  readonly needsCipher: boolean;
   /** It is at `localhost`, and is `root`, anonymous, or not protected by a password. */
   readonly isSocketOnly: boolean;
   readonly plugin: string;
@@ -27,9 +24,14 @@ export interface AccountRow {
 
 /** The most accounts that one query returns. */
 const rowsMax = 10_000;
+/** For more users than this, one scan of all accounts is cheaper than a search for each. */
+const searchedUsersMax = 8;
 /** `mysql.user` holds up to 32 characters of utf8mb3. Another name could fail the whole query. */
 const storableName = /^[\0-\ud7ff\ue000-\uffff]{0,32}$/;
-const passwordPlugins: readonly string[] = [cachingSha2Password, nativePassword, sha256Password];
+
+/** The condition for `AccountRow.isSocketOnly` of the account `a`. */
+export const socketOnlySql: string = `(a.Host = 'localhost' AND (a.User IN ('root', '')
+  OR a.plugin NOT IN (${quote([...passwordPlugins])}) OR COALESCE(a.authentication_string, '') = ''))`;
 
 /**
  * The key `binraft` of the account `a`, without `applied`, which is the node's own digest of a
@@ -39,34 +41,38 @@ const settingsSql = `COALESCE(IF(JSON_STORAGE_SIZE(a.User_attributes->'$.metadat
   '"a value of more than 4 KiB"',
   CAST(JSON_REMOVE(a.User_attributes->'$.metadata.binraft', '$.applied') AS CHAR)), '{}')`;
 
-/**
- * Reads the accounts of these users, and the anonymous ones. If any account requires TLS, the
- * result includes one that does.
- */
+/** Reads the accounts of these users, and the anonymous ones. */
 export async function readAccounts(
   connection: SqlConnection,
   users: readonly string[],
   options: { readonly timeoutMs: number },
 ): Promise<readonly AccountRow[]> {
-  const storable = users.filter((user) => storableName.test(user));
-  const names = [...storable, ''].map((user) => quote(user)).join(', ');
-  const withTls = "SELECT MIN(User) FROM mysql.user WHERE ssl_type <> ''";
-  return await readRows(connection, `k.User IN (${names}) OR k.User = (${withTls})`, options);
+  const names = [...new Set([...users, ''])].filter((user) => storableName.test(user));
+  // The key begins with the host. Only for a single name does MySQL skip from host to host.
+  const groups = names.length > searchedUsersMax ? [names] : names.map((name) => [name]);
+  const keys = groups.map(
+    (group) => `SELECT Host, User FROM mysql.user WHERE User IN (${quote(group)})`,
+  );
+  // The search for `k` reads no attributes, so the large ones of one account slow no other login.
+  const sql = `SELECT a.User AS user, a.Host AS host, a.ssl_type, a.plugin,
+      ${settingsSql} AS settings, IF(${socketOnlySql}, 'Y', 'N') AS socket_only,
+      COALESCE(a.authentication_string, '') AS password,
+      a.User_attributes->>'$.additional_password' AS retained,
+      IF(a.User_attributes->'$.Password_locking.failed_login_attempts' > 0, 'Y', 'N') AS counts
+    FROM (${keys.join(' UNION ')} LIMIT ${rowsMax}) k
+      STRAIGHT_JOIN mysql.user a FORCE INDEX (PRIMARY) ON a.Host = k.Host AND a.User = k.User`;
+  const rows = await connection.query(sql, options);
+  if (rows.length === rowsMax) throw new RangeError(`there are ${rowsMax} such accounts or more`);
+  return rows.map(accountOf);
 }
 
-/**
- * Reads the accounts that clients can use on the proxy's ports. Locked ones, such as roles, are
- * left out.
- */
-export async function readOpenAccounts(
+/** Whether any account has a TLS requirement. This scans all accounts. */
+export async function hasTlsAccounts(
   connection: SqlConnection,
-  ownUsers: readonly string[],
   options: { readonly timeoutMs: number },
-): Promise<readonly AccountRow[]> {
-  const names = ownUsers.map((user) => quote(user)).join(', ');
-  const condition = `k.account_locked = 'N' AND k.User NOT IN (${names})`;
-  const rows = await readRows(connection, condition, options);
-  return rows.filter(({ isSocketOnly }) => !isSocketOnly);
+): Promise<boolean> {
+  const sql = "SELECT 1 AS found FROM mysql.user WHERE ssl_type <> '' LIMIT 1";
+  return (await connection.query(sql, options)).length > 0;
 }
 
 /** The key `binraft` in the attributes of an account. */
@@ -92,43 +98,15 @@ export async function readAttributes(
   }));
 }
 
-async function readRows(
-  connection: SqlConnection,
-  condition: string,
-  options: { readonly timeoutMs: number },
-): Promise<readonly AccountRow[]> {
-  // The scan of `k` reads no attributes, so the large ones of one account slow no other login.
-  const sql = `SELECT a.User AS user, a.Host AS host, a.ssl_type, a.plugin,
-      IF(a.ssl_cipher = '', '', 'CIPHER') AS cipher, ${settingsSql} AS settings,
-      COALESCE(a.authentication_string, '') AS password,
-      a.User_attributes->>'$.additional_password' AS retained,
-      IF(a.User_attributes->'$.Password_locking.failed_login_attempts' > 0, 'Y', 'N') AS counts
-    FROM mysql.user k STRAIGHT_JOIN mysql.user a FORCE INDEX (PRIMARY)
-      ON a.Host = k.Host AND a.User = k.User
-    WHERE ${condition} LIMIT ${rowsMax}`;
-  const rows = await connection.query(sql, options);
-  if (rows.length === rowsMax) throw new RangeError(`there are ${rowsMax} such accounts or more`);
-  return rows.map(accountOf);
-}
-
 function accountOf(row: SqlRow): AccountRow {
-  const user = textOf(row, 'user');
-  const host = textOf(row, 'host');
-  const plugin = textOf(row, 'plugin');
-  const storedPassword = textOf(row, 'password');
-  const hasPassword = passwordPlugins.includes(plugin) && storedPassword !== '';
-  const wanted = textOf(row, 'ssl_type');
-  const needsCipher = textOf(row, 'cipher') !== '';
   const settings = textOf(row, 'settings');
   return {
-    user,
-    host,
-    needsTls: wanted !== '',
-    needsCertificate: wanted === 'X509' || (wanted === 'SPECIFIED' && !needsCipher),
-    needsCipher,
-    isSocketOnly: host === 'localhost' && (user === 'root' || user === '' || !hasPassword),
-    plugin,
-    storedPassword,
+    user: textOf(row, 'user'),
+    host: textOf(row, 'host'),
+    needsTls: textOf(row, 'ssl_type') !== '',
+    isSocketOnly: textOf(row, 'socket_only') === 'Y',
+    plugin: textOf(row, 'plugin'),
+    storedPassword: textOf(row, 'password'),
     retainedPassword: textOf(row, 'retained'),
     countsFailures: textOf(row, 'counts') === 'Y',
     settings: settings === '{}' ? null : settings,

@@ -13,20 +13,13 @@ import {
 import type { CommitWaits } from '../../replication/role/core/commit-progress.ts';
 import type { ApplierBlocker } from '../../replication/role/core/reader-holds.ts';
 import type { Bypasses, RestoredSettings } from '../../replication/role/core/server-trust.ts';
-import {
-  type AccountRow,
-  type AttributeRow,
-  readAccounts,
-  readAttributes,
-  readOpenAccounts,
-} from '../accounts/account-rows.ts';
+import { type AccountReader, accountReader } from '../accounts/account-reader.ts';
 import {
   type AppAccount,
   ensureAppAccount,
   type MatchedMark,
   previewAppAccount,
 } from '../accounts/app-account.ts';
-import { readPasswordKey } from '../accounts/password-key.ts';
 import type { CheckedRole } from '../config/required-settings.ts';
 import { roleStatement, schedulerStatement } from '../config/role-settings.ts';
 import {
@@ -114,7 +107,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
    * opens late.
    */
   readonly #accounts: SqlConnection;
-  #passwordKey: string | null = null;
+  readonly accountReader: AccountReader;
   /** The connection that reads what clients' sessions hold. It also opens on demand. */
   readonly #holdings: SqlConnection;
   /** For changes to the accounts of `node.yaml`, which must not delay a change of role. */
@@ -148,6 +141,7 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     this.#control = connection();
     this.#waits = connection();
     this.#accounts = connection();
+    this.accountReader = accountReader(this.#accounts, { timeoutMs: statementTimeoutMs });
     this.#accountChanges = connection();
     this.#holdings = connection();
     this.#flushes = connection();
@@ -451,10 +445,6 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     await previewAppAccount({ account, matches, control: this.#accounts });
   }
 
-  async readAccounts(users: readonly string[]): Promise<readonly AccountRow[]> {
-    return await readAccounts(this.#accounts, users, { timeoutMs: statementTimeoutMs });
-  }
-
   async readHoldings(): Promise<ServerHoldings | null> {
     const probe = this.#newConnection();
     const deadline = { timeoutMs: holdingsTimeoutMs };
@@ -465,19 +455,6 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
       },
       this.#settings.unmeasured,
     ).finally(() => probe.close());
-  }
-
-  async readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]> {
-    return await readOpenAccounts(this.#accounts, ownUsers, { timeoutMs: statementTimeoutMs });
-  }
-
-  async readPasswordKey(): Promise<string | null> {
-    this.#passwordKey ??= await readPasswordKey(this.#accounts, { timeoutMs: statementTimeoutMs });
-    return this.#passwordKey;
-  }
-
-  async readAttributes(): Promise<readonly AttributeRow[]> {
-    return await readAttributes(this.#accounts, { timeoutMs: statementTimeoutMs });
   }
 
   close(): void {

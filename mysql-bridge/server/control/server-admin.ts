@@ -3,7 +3,7 @@ import type { ApplierFailure } from '../../replication/role/core/applier-errors.
 import type { CommitWaits } from '../../replication/role/core/commit-progress.ts';
 import type { ApplierBlocker } from '../../replication/role/core/reader-holds.ts';
 import type { Bypasses, RestoredSettings } from '../../replication/role/core/server-trust.ts';
-import type { AccountRow, AttributeRow } from '../accounts/account-rows.ts';
+import type { AccountReader } from '../accounts/account-reader.ts';
 import type { AppAccount } from '../accounts/app-account.ts';
 import type { ServerHoldings } from '../sessions/session-holdings.ts';
 import type { ServerPulse } from './server-pulse.ts';
@@ -88,16 +88,9 @@ export interface ServerAdmin {
   ensureAppAccount(account: AppAccount): Promise<void>;
   /** Changes nothing on the server, and makes a later `ensureAppAccount` quicker. */
   previewAppAccount(account: AppAccount): Promise<void>;
-  /** The accounts of these users, and those without a name. */
-  readAccounts(users: readonly string[]): Promise<readonly AccountRow[]>;
+  readonly accountReader: AccountReader;
   /** What the sessions of the server hold. Sessions do not move if this is left out. */
   readHoldings?(): Promise<ServerHoldings | null>;
-  /** See `readOpenAccounts` of `account-rows.ts`. */
-  readOpenAccounts(ownUsers: readonly string[]): Promise<readonly AccountRow[]>;
-  /** See `password-key.ts`. */
-  readPasswordKey?(): Promise<string | null>;
-  /** See `readAttributes` of `account-rows.ts`. */
-  readAttributes(): Promise<readonly AttributeRow[]>;
   /** Drops every connection at once. */
   close(): void;
 }

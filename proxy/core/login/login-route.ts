@@ -3,6 +3,7 @@ import {
   accountsFor,
   localhost,
   matchesHost,
+  passwordPlugins,
 } from '../../../mysql-bridge/formats/protocol/account-hosts.ts';
 
 // MySQL chooses an account by the source host of a connection. These rules find a source host for
@@ -64,6 +65,22 @@ export function mayKeep(
     user === chosen.user && host === chosen.host;
   // Any other account was created during the login, or is reached by GRANT PROXY.
   return ownAccounts(accounts, caller).some(isChosen) || matchesHost(chosen.host, caller.address);
+}
+
+/**
+ * Whether the server will choose this account again at the same source host: it is the only one
+ * that the grant tables lead to, so `FLUSH PRIVILEGES` changes nothing, and no plugin maps it.
+ */
+export function isCertainChoice(
+  chosen: ChosenAccount,
+  accounts: readonly (HostedAccount & Pick<Account, 'plugin'>)[],
+  sourceHost: string,
+): boolean {
+  const [only, other] = accountsFor(accounts, { user: chosen.loginName, address: sourceHost });
+  if (only === undefined || other !== undefined) return false;
+  return (
+    only.user === chosen.user && only.host === chosen.host && passwordPlugins.includes(only.plugin)
+  );
 }
 
 /** The accounts that a plain MySQL may choose for this client, without those for the socket. */

@@ -3,16 +3,25 @@ import { ErrorNumber } from '../../../mysql-bridge/formats/protocol/error-number
 import { killRole } from '../../../mysql-bridge/formats/protocol/kill-role.ts';
 import { activateRole } from '../guard/script-steps.ts';
 import type { OwnAnswer, Script } from '../own-statements.ts';
+import type { StateChange } from '../wire/state-report.ts';
 import type { ChosenAccount } from './login-route.ts';
 import { passing, readingColumns, type SessionFacts, variablesIn } from './session-facts.ts';
 
+/** What the server says about a session that has just logged in. */
+export interface LoginReport {
+  /** Null if the session cannot run a statement yet. */
+  readonly chosen: ChosenAccount | null;
+  readonly variables: readonly StateChange[];
+  /** No `init_connect` has run, which could give the next session other variables. */
+  readonly isRepeatable: boolean;
+}
+
 /** Decides whether a client that the local server has admitted may stay. */
 export interface LoginVerifier {
-  /**
-   * Returns the user of the account, or null to refuse. `chosen` is null if the session cannot run
-   * a statement yet.
-   */
-  verify(chosen: ChosenAccount | null): string | null;
+  /** The answer to an earlier login, if the server is certain to give it again. */
+  recall(): LoginReport | null;
+  /** Returns the user of the account, or null to refuse. */
+  verify(answer: LoginReport): string | null;
   /** The wire packet that refuses the login. */
   refusal(sequence: number): Uint8Array;
 }
@@ -33,27 +42,37 @@ const restrictions: readonly number[] = [
   ErrorNumber.userLimitReached,
 ];
 
+const question = `SELECT CAST(CURRENT_USER() AS BINARY), CAST(USER() AS BINARY), ${readingColumns},
+  CAST(LENGTH(@@init_connect) AS BINARY) LIMIT 1`;
+
 /** Runs between the server's OK to a login, which is `loginEnd`, and the answer to the client. */
 export function* loginScript(loginEnd: Uint8Array, context: LoginScriptContext): Script {
   const { administrator, admits, learn, verifier, login } = context;
   const sequence = loginEnd[3] ?? 0;
   if (verifier !== null) {
-    const asked = yield `SELECT CAST(CURRENT_USER() AS BINARY), CAST(USER() AS BINARY),
-      ${readingColumns} LIMIT 1`;
-    if (asked.error !== null && !restrictions.includes(asked.error))
-      return passing(asked.bytes.with(3, sequence));
-    const chosen = chosenIn(asked);
-    const user = verifier.verify(chosen);
+    let answer = verifier.recall();
+    if (answer === null) {
+      const asked = yield question;
+      if (asked.error !== null && !restrictions.includes(asked.error))
+        return passing(asked.bytes.with(3, sequence));
+      answer = answerIn(asked);
+    }
+    const user = verifier.verify(answer);
     if (user === null || !admits(user)) return passing(verifier.refusal(sequence));
     login.user = user;
-    learn({ accountHost: chosen?.host, variables: variablesIn(asked.rows[0]?.slice(2) ?? []) });
+    learn({ accountHost: answer.chosen?.host, variables: answer.variables });
   }
   if (login.user === administrator) yield* activateRole(killRole);
   return passing(loginEnd);
 }
 
-function chosenIn({ rows: [row] }: OwnAnswer): ChosenAccount | null {
-  const [account, named] = (row ?? []).map((value) => {
+function answerIn({ rows: [row = []] }: OwnAnswer): LoginReport {
+  const chosen = chosenIn(row.slice(0, 2));
+  return { chosen, variables: variablesIn(row.slice(2)), isRepeatable: row.at(-1) === '0' };
+}
+
+function chosenIn(values: readonly string[]): ChosenAccount | null {
+  const [account, named] = values.map((value) => {
     const text = fromUtf8(latin1(value));
     const at = text.lastIndexOf('@');
     return { user: text.slice(0, at), host: text.slice(at + 1) };

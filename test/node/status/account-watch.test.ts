@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { AccountRow } from '../../../mysql-bridge/server/accounts/account-rows.ts';
-import { type AccountNeeds, lostAccounts } from '../../../node/status/account-watch.ts';
+import type { AccountNeeds } from '../../../mysql-bridge/server/accounts/open-accounts.ts';
+import { lostAccounts } from '../../../node/status/account-watch.ts';
 
 const options = { addresses: ['10.0.0.1'], takesCertificates: false };
 
-function account(host: string, needs: Partial<AccountRow> = {}): AccountNeeds {
-  const none = { needsTls: false, needsCertificate: false, needsCipher: false };
+function account(host: string, needs: Partial<AccountNeeds> = {}): AccountNeeds {
+  const none = { needsCertificate: false, needsCipher: false };
   return { user: 'app', host, ...none, ...needs };
 }
 
@@ -29,10 +29,10 @@ test('the redundant spellings of a host that installers add are not reported', (
 });
 
 test('accounts that require a certificate are reported if the proxy accepts none', () => {
-  const certified = account('%', { needsTls: true, needsCertificate: true });
+  const certified = account('%', { needsCertificate: true });
   expect(lostAccounts([certified], options)).toContain('clientAuthorityFile');
   expect(lostAccounts([certified], { ...options, takesCertificates: true })).toBeNull();
-  const ciphered = account('%', { needsTls: true, needsCipher: true });
+  const ciphered = account('%', { needsCipher: true });
   expect(lostAccounts([ciphered, account('::1')], { ...options, takesCertificates: true })).toBe(
     "nobody can log in with 'app'@'::1', because of the host in the account, nor with 'app'@'%', because of REQUIRE CIPHER",
   );

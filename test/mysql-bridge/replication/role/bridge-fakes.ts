@@ -124,9 +124,6 @@ export class FakeAdmin implements ServerAdmin {
   killQuery(): Promise<void> {
     return Promise.resolve();
   }
-  readAttributes(): Promise<readonly never[]> {
-    return Promise.resolve([]);
-  }
   blockingSessions(): Promise<readonly ApplierBlocker[]> {
     return Promise.resolve(this.blocking);
   }
@@ -205,12 +202,13 @@ export class FakeAdmin implements ServerAdmin {
   ensureAppAccount(): Promise<void> {
     return this.#calls.make('app-account');
   }
-  readAccounts(): Promise<readonly []> {
-    return Promise.resolve([]);
-  }
-  readOpenAccounts(): Promise<readonly []> {
-    return Promise.resolve([]);
-  }
+  readonly accountReader = {
+    readAccounts: async () => [],
+    hasTlsAccounts: async () => false,
+    readOpenAccounts: async () => ({ hosts: [], unusual: [] }),
+    readAttributes: async () => [],
+    readPasswordKey: async () => null,
+  };
   close(): void {
     this.isClosed = true;
     this.#calls.record('admin-closed');
