@@ -31,12 +31,15 @@ export function fromUtf8(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
+/** The arguments of a call must fit on the stack. */
+const argumentsMax = 4096;
+
 /** One character for each byte, whatever character set the bytes are in. */
 export function fromLatin1(bytes: Uint8Array): string {
-  // One call makes a flat string, where the loop makes a chain of pieces.
-  if (bytes.length <= 256) return Reflect.apply(String.fromCharCode, null, bytes);
+  if (bytes.length <= argumentsMax) return Reflect.apply(String.fromCharCode, null, bytes);
   let text = '';
-  for (const byte of bytes) text += String.fromCharCode(byte);
+  for (let at = 0; at < bytes.length; at += argumentsMax)
+    text += fromLatin1(bytes.subarray(at, at + argumentsMax));
   return text;
 }
 

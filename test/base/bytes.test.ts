@@ -6,6 +6,7 @@ import {
   ByteWriter,
   bytesEqual,
   concatBytes,
+  fromLatin1,
   fromUtf8,
   lengthEncodedIntegerBytes,
   utf8,
@@ -136,4 +137,10 @@ test('bytes are concatenated and compared like strings', () => {
       expect(bytesEqual(joined, utf8(`${parts.join('')}x`))).toBe(false);
     }),
   );
+});
+
+test.each([0, 4096, 4097, 1_000_000])('%i bytes become as many characters', (length) => {
+  const bytes = Uint8Array.from({ length }, (_, at) => at % 257);
+
+  expect(fromLatin1(bytes)).toBe(Buffer.from(bytes).toString('latin1'));
 });
