@@ -7,7 +7,8 @@ import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { kill } from '../support/processes.ts';
 
 // A thousand clients lose their leader, and log in again at once at the other nodes. Each must
-// succeed or get an error. Prints the time that this took, and the CPU time of each program.
+// succeed or get an error, and the new primary must keep its role. Prints the time that this took,
+// and the CPU time of each program.
 // `node test/load/logins.ts [--clients 1000] [--tls] [--base-port 16000]`
 
 const { values } = parseArgs({
@@ -41,6 +42,7 @@ const programs = new Map<string, number>(
 );
 programs.set('all clients', process.pid);
 const before = processorTimes();
+const promotionsBefore = promotions();
 kill(leader.mysql.pid, 'SIGKILL');
 kill(leader.pid, 'SIGKILL');
 const startMs = performance.now();
@@ -50,6 +52,9 @@ const outcomes = await Promise.all(
   ),
 );
 const after = processorTimes();
+// A leader that has just lost its role has no successor yet.
+const { raft } = await cluster.leader();
+const newPrimaries = promotions() - promotionsBefore;
 
 const byOutcome = Object.entries(Object.groupBy(outcomes, ({ what }) => what));
 const rows = byOutcome.map(([what, all = []]) => {
@@ -63,7 +68,12 @@ print(
   ['program', 'processor time'],
   [...after].map(([name, ms]) => [name, `${ms - (before.get(name) ?? 0)} ms`]),
 );
-process.exitCode = outcomes.every(({ isAnswered }) => isAnswered) ? 0 : 1;
+print(
+  ['elections', 'new primaries'],
+  [[String(raft.term - leader.raft.term), String(newPrimaries)]],
+);
+// A split vote takes a second election before any login is served, so the primaries decide.
+process.exitCode = newPrimaries === 1 && outcomes.every(({ isAnswered }) => isAnswered) ? 0 : 1;
 
 async function logIn(port: number): Promise<Outcome> {
   const took = (): number => performance.now() - startMs;
@@ -85,6 +95,12 @@ async function logIn(port: number): Promise<Outcome> {
     const isAnswered = thrown instanceof Error && 'errno' in thrown && Number(thrown.errno) > 0;
     return { what: String(thrown), isAnswered, tookMs: took() };
   }
+}
+
+/** How often a node has begun to serve as the primary. */
+function promotions(): number {
+  const events = cluster.nodes.flatMap(({ id }) => cluster.logOf(id));
+  return events.filter((event) => JSON.stringify(event).includes('"gate-opened"')).length;
 }
 
 /** The CPU time of each program since its start, in milliseconds. */

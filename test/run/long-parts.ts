@@ -57,7 +57,7 @@ export const longParts: Readonly<Record<string, readonly string[]>> = {
   'large-changes': load('changes'),
   'large-transactions': load('large'),
   'log-files': load('log-files'),
-  logins: load('logins'),
+  logins: [...load('logins'), '--tls'],
   'many-sessions-and-tables': load('many'),
   moves: load('moves'),
   'many-accounts': load('many-accounts'),
