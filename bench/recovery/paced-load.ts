@@ -10,7 +10,10 @@ export const createOrders =
   'CREATE TABLE shop.orders (id BIGINT PRIMARY KEY, server INT UNSIGNED NOT NULL)';
 const slotMs = 1000 / loadPlan.perSecond;
 
-/** The last write that the former primary acknowledged, and the first one of its successor. */
+/**
+ * The last write that the former primary acknowledged, and the first one of its successor. Writes
+ * are 50 ms apart anyway, and other sessions may still wait at the end: `lostSeconds` counts those.
+ */
 export interface Pause {
   readonly beganMs: number;
   readonly endedMs: number;
