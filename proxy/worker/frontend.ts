@@ -59,6 +59,10 @@ export class Frontend {
 
   /** Tells the node that has forwarded the session. Does nothing for an application. */
   notify(notice: LinkNotice | FactsNotice): void {
+    if (notice.kind === 'facts') {
+      this.#frames?.facts(notice);
+      return;
+    }
     const frame = this.isFramed ? noticeFrame(notice) : null;
     if (frame !== null) this.socket.write(frame);
   }

@@ -48,10 +48,19 @@ export type LinkNotice =
 /** Turns what a session sends into frames. */
 export class LinkWriter {
   #index = -1;
+  #facts: Uint8Array | null = null;
+
+  /** The facts go with the answer that follows them, which saves a packet in each login. */
+  facts(notice: FactsNotice): void {
+    const frames = [this.#facts, noticeFrame(notice)];
+    this.#facts = concatBytes(frames.filter((frame) => frame !== null));
+  }
 
   /** Returns the frames for `bytes`, preceded by a frame for the mark if that has advanced. */
   bytes(bytes: Uint8Array, mark: LogMark | null): Uint8Array {
-    const writer = new ByteWriter(bytes.length + 32);
+    const writer = new ByteWriter(bytes.length + 32 + (this.#facts?.length ?? 0));
+    if (this.#facts !== null) writer.bytes(this.#facts);
+    this.#facts = null;
     if (mark !== null && mark.index !== this.#index) {
       this.#index = mark.index;
       writeMark(writer, mark);

@@ -43,3 +43,15 @@ test('the unframed bytes of an earlier release pass unchanged', () => {
     }),
   );
 });
+
+test('facts arrive once, in front of the next answer', () => {
+  const [writer, reader] = [new LinkWriter(), new LinkReader()];
+  const bytes = Uint8Array.of(1);
+  const notices = ['%', 'localhost'].map(
+    (accountHost) => ({ kind: 'facts', facts: { accountHost, variables: [] } }) as const,
+  );
+  for (const notice of notices) writer.facts(notice);
+
+  expect(reader.take(writer.bytes(bytes, null))).toEqual([...notices, { kind: 'bytes', bytes }]);
+  expect(reader.take(writer.bytes(bytes, null))).toEqual([{ kind: 'bytes', bytes }]);
+});
