@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -399,4 +401,23 @@ test('idle links do not count for their worker', async () => {
 
   const next = await Promise.all(Array.from({ length: 3 }, () => nodes.begin()));
   expect(next.map(({ worker }) => worker)).toEqual([1, 1, 1]);
+});
+
+test('idle links give up their descriptors when only the reserve is left', async () => {
+  const nodes = await Nodes.start();
+  await nodes.leaveIdle(2);
+  const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1];
+  const setLimit = (soft: unknown): unknown =>
+    execFileSync('prlimit', [`--pid=${process.pid}`, `--nofile=${soft}:`], { stdio: 'ignore' });
+  const lowestFree = openSync('/dev/null', 'r');
+  closeSync(lowestFree);
+
+  setLimit(lowestFree + 24);
+  try {
+    nodes.clocks.near.advance(1000);
+  } finally {
+    setLimit(limit);
+  }
+
+  expect(nodes.near.idleCount).toBe(0);
 });

@@ -23,6 +23,8 @@ export interface WorkloadOptions {
   readonly idPrefix?: string;
   /** See `usualRestMs`. With 0, the writers always run at full speed. */
   readonly restMs?: number;
+  /** Each write has a connection of its own. */
+  readonly isReconnecting?: boolean;
 }
 
 /** Records the writes of one run, to decide which rows must, may and must not be in the table. */
@@ -137,7 +139,7 @@ export class Workload implements AsyncDisposable {
       this.history.record(id, outcome);
       if (outcome === 'acked') {
         await this.#rest();
-        continue;
+        if (this.#options.isReconnecting !== true) continue;
       }
       // Whatever failed, the next write starts on a fresh session: this one may be on a deposed
       // primary.
