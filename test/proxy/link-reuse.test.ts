@@ -409,6 +409,7 @@ test('idle links give up their descriptors when only the reserve is left', async
   const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1];
   const setLimit = (soft: unknown): unknown =>
     execFileSync('prlimit', [`--pid=${process.pid}`, `--nofile=${soft}:`], { stdio: 'ignore' });
+  const forRestoring = Array.from({ length: 8 }, () => openSync('/dev/null', 'r'));
   const lowestFree = openSync('/dev/null', 'r');
   closeSync(lowestFree);
 
@@ -416,6 +417,7 @@ test('idle links give up their descriptors when only the reserve is left', async
   try {
     nodes.clocks.near.advance(1000);
   } finally {
+    for (const descriptor of forRestoring) closeSync(descriptor);
     setLimit(limit);
   }
 

@@ -132,6 +132,13 @@ class End {
     if (!this.#hasLeft) this.sent[this.session] = (this.sent[this.session] ?? 0) + length;
   }
 
+  /** Credit that follows the goodbye could arrive in the next session. */
+  giveCredit(): void {
+    const frame = this.link.credit();
+    if (this.#hasLeft) expect(frame).toBeNull();
+    this.write(frame);
+  }
+
   leave(): void {
     this.#hasLeft = true;
     this.write(this.link.goodbye());
@@ -174,7 +181,7 @@ const acts = {
   send: (end: End, _other: End, size: number) => end.send(size),
   read: (end: End, other: End, size: number) => end.read(other, size),
   readAll: (end: End, other: End) => end.read(other, Number.POSITIVE_INFINITY),
-  credit: (end: End) => end.write(end.link.credit()),
+  credit: (end: End) => end.giveCredit(),
   tick: (end: End) => end.write(end.link.tick()),
   answer: (end: End) => end.write(end.link.answer()),
   leave: (end: End) => end.leave(),
