@@ -17,7 +17,9 @@ import {
   type Release,
 } from '../support/released-data.ts';
 import { ReleasedProgram } from '../support/released-program.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { mustSucceed, runCommand } from '../support/run-command.ts';
+import { isVerified } from '../support/verified-nodes.ts';
 import { verify } from '../support/verify.ts';
 import { Workload } from '../support/workload.ts';
 
@@ -138,6 +140,13 @@ function testMixedVersions(release: Release): void {
     });
   }
 
+  if (release.version === '0.6.0') {
+    test.for(['n1', 'n2'])(
+      'an account that a statement left different is repaired when %s leads both versions',
+      expectAccountRepaired,
+    );
+  }
+
   test('a node of either version finds the nodes of both versions equal', async () => {
     await restart('n1');
     await settled();
@@ -197,6 +206,31 @@ async function expectMovesTo(target: string): Promise<void> {
     await expect(pending.query('DELETE FROM shop.visits WHERE FALSE')).rejects.toThrow(
       /READ ONLY|closed|PROXY_NOT_EXECUTED/,
     );
+  }
+}
+
+async function expectAccountRepaired(leader: string): Promise<void> {
+  await restart('n1');
+  await settled();
+  await runCommand(['transfer', leader, ...admin()]);
+  const servers = (await settled()).map(({ mysql }) => mysql.pid);
+  const [user, table] = [`user_${leader}`, `shop.granted_${leader}`];
+  await using primary = await connectRoot({ directory: nodes.directoryOf(leader) });
+  await primary.query(`CREATE TABLE ${table} (id INT PRIMARY KEY)`);
+  await primary.query(`CREATE USER ${user}`);
+
+  // MySQL logs only one of the two privileges.
+  await primary.query(`GRANT SELECT, SELECT (id) ON ${table} TO ${user}`);
+
+  const verified = await eventually(async () => {
+    const statuses = await settled();
+    return statuses.every(isVerified) ? statuses : null;
+  }, 'all statements are verified');
+  expect(verified.map(({ mysql }) => mysql.pid)).toEqual(servers);
+  const [grants] = await primary.query(`SHOW GRANTS FOR ${user}`);
+  for (const id of ids) {
+    await using root = await connectRoot({ directory: nodes.directoryOf(id) });
+    expect((await root.query(`SHOW GRANTS FOR ${user}`))[0]).toEqual(grants);
   }
 }
 
