@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createConnection } from 'mysql2/promise';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
+import { connectRoot } from '../support/root-connection.ts';
 import { runCommand } from '../support/run-command.ts';
 import { untilVerified } from '../support/verified-nodes.ts';
 
@@ -19,7 +20,6 @@ const { values } = parseArgs({
   },
 });
 const seconds = 10;
-const accountsPerStatement = 500;
 
 await using cluster = await BinraftCluster.start({
   basePort: Number(values['base-port']),
@@ -36,11 +36,21 @@ let leases = 0;
 
 print('processor time in ms', ['main threads', 'mysqld', 'elapsed']);
 await measureAll('few');
-for (let first = 0; first < Number(values.accounts); first += accountsPerStatement) {
-  const names = Array.from({ length: accountsPerStatement }, (_, at) => `customer${first + at}`);
-  await administrator.query(`CREATE USER ${names.join(', ')}`);
-}
+await addAccounts(Number(values.accounts));
 await measureAll(values.accounts);
+
+/** Writes the grant table, because MySQL takes minutes to create so many accounts. */
+async function addAccounts(count: number): Promise<void> {
+  await using root = await connectRoot(cluster.node((await cluster.leader()).node));
+  const rows = Array.from({ length: count }, (_, at) => `('%', 'customer${at}', '', '', '')`);
+  await root.query(
+    `INSERT INTO mysql.user (Host, User, ssl_cipher, x509_issuer, x509_subject) VALUES ${rows.join()}`,
+  );
+  await root.query('FLUSH PRIVILEGES');
+  // The verification pauses after a long round, and this statement waits for that pause.
+  await untilVerified(cluster);
+  await createLease();
+}
 
 async function measureAll(size: string): Promise<void> {
   await measure(`${size}: idle for ${seconds} s`, () => delay(1000 * seconds));
