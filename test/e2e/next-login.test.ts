@@ -11,8 +11,8 @@ import { eventually } from '../support/eventually.ts';
 import { connectRoot } from '../support/root-connection.ts';
 
 // Workers remember logins. A change of an account races with clients that keep logging in, and must
-// be in force for the very next login. The client is at 10.0.0.5, which MySQL never sees, so only the
-// proxy can enforce the hosts of accounts.
+// be in force for the very next login. The client is at 10.0.0.5, which MySQL never sees, so only
+// the proxy can enforce the hosts of accounts.
 
 const host = '127.0.0.1';
 const balancer = '127.0.0.9';
