@@ -1,4 +1,8 @@
+import { scaledDeadline } from '../../base/deadline.ts';
+import { CommandCode } from '../../mysql-bridge/formats/protocol/constants.ts';
+import { encodePacket } from '../../mysql-bridge/formats/protocol/packet-writer.ts';
 import type { CommitQuestion } from '../../mysql-bridge/replication/ledger/commit-search.ts';
+import type { SessionPhase } from '../core/session-types.ts';
 import {
   type FactsNotice,
   type LinkNotice,
@@ -9,6 +13,10 @@ import type { Binding } from './binding.ts';
 import type { SessionClient } from './session-client.ts';
 import type { SessionHost } from './session-host.ts';
 import type { SessionSocket } from './session-socket.ts';
+
+/** A server closes at once after COM_QUIT, unless its client has sent only a part of that. */
+const quitMs = scaledDeadline(1000);
+const quitPacket = encodePacket(Uint8Array.of(CommandCode.quit), 0);
 
 export interface BackendEvents {
   onBytes(bytes: Uint8Array): void;
@@ -37,6 +45,7 @@ export class Backend {
   /** A command is with the server. */
   #isBusy = false;
   #isReleased = false;
+  #isLost = false;
 
   constructor(
     to: { readonly binding: Binding; readonly client: SessionClient },
@@ -49,6 +58,7 @@ export class Backend {
     this.socket = host.connect(to.binding, to.client);
     const onLost = (): void => {
       this.#isBusy = false;
+      this.#isLost = true;
       if (!this.#isReleased) this.events?.onLost();
     };
     this.socket.on('data', (bytes) => this.#receive(bytes));
@@ -152,14 +162,15 @@ export class Backend {
       void this.#host.main.ask('killAbandoned', connectionId);
   }
 
-  /** `hasQuit`: a COM_QUIT is on its way, and should still arrive. */
-  release(session: { readonly connectionId: number | null; readonly hasQuit: boolean }): void {
-    const { connectionId, hasQuit } = session;
+  /** In the phase `quit`, a COM_QUIT is on its way, and should still arrive. */
+  release(session: { readonly connectionId: number | null; readonly phase: SessionPhase }): void {
+    const { connectionId, phase } = session;
     this.#isReleased = true;
     const isAbandoned = this.#isRunningLocally && connectionId !== null;
     if (isAbandoned) this.#host.abandoned.add(this.socket, connectionId);
-    if (this.isLocalReplica) this.#host.readers.servers.letGo(this.socket, connectionId);
-    else if (hasQuit) this.socket.destroySoon();
+    if (this.isLocalReplica) this.#leaveReplica(connectionId, phase);
+    else if (phase === 'quit' && this.isLocal) this.#letServerClose();
+    else if (phase === 'quit') this.socket.destroySoon();
     else if (isAbandoned) this.#closeWhenAnswered();
     else this.socket.destroy();
   }
@@ -176,11 +187,37 @@ export class Backend {
     return isRunning && this.isLocal && this.hasPermission;
   }
 
+  /** The connection stays until the server closes it. See `ReadOnlyServers`. */
+  #leaveReplica(connectionId: number | null, phase: SessionPhase): void {
+    const { socket } = this;
+    if (socket.destroyed) return;
+    this.#host.readers.servers.add(socket, connectionId);
+    if (phase === 'idle' && !this.#isLost) socket.write(quitPacket);
+    if (phase === 'idle' || phase === 'quit') this.#letServerClose();
+    else this.#closeOwnHalf();
+  }
+
+  /**
+   * The end that closes first keeps its port in TIME_WAIT for a minute. Linux gives no such port to
+   * a connection with a chosen source address, so 500 sessions a second would use up all ports.
+   */
+  #letServerClose(): void {
+    if (this.#isLost) this.socket.destroy();
+    else {
+      this.socket.on('end', () => this.socket.destroy());
+      this.socket.setTimeout(quitMs, () => this.#closeOwnHalf());
+      this.socket.resume();
+    }
+  }
+
+  #closeOwnHalf(): void {
+    this.socket.end();
+    this.socket.resume();
+  }
+
   /** The server sees its client leave, and the open half shows when it has noticed. */
   #closeWhenAnswered(): void {
-    const { socket } = this;
-    socket.on('data', () => socket.destroy());
-    socket.end();
-    socket.resume();
+    this.socket.on('data', () => this.socket.destroy());
+    this.#closeOwnHalf();
   }
 }

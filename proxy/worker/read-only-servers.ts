@@ -23,14 +23,11 @@ export class ReadOnlyServers {
     return [...this.#connections.values()].filter((id) => id !== null);
   }
 
-  letGo(server: SessionSocket, connectionId: number | null): void {
-    if (server.destroyed) return;
+  add(server: SessionSocket, connectionId: number | null): void {
     this.#connections.set(server, connectionId);
     server.once('close', () => {
       this.#connections.delete(server);
       if (this.isEmpty) this.#onEmpty();
     });
-    server.end();
-    server.resume();
   }
 }

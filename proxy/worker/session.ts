@@ -503,6 +503,6 @@ export class Session {
     this.#confirmation.end();
     this.#admission.release();
     const { login, phase } = this.#machine;
-    if (!isKept) server.release({ connectionId: login.connectionId, hasQuit: phase === 'quit' });
+    if (!isKept) server.release({ connectionId: login.connectionId, phase });
   }
 }
