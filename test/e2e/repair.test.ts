@@ -150,6 +150,32 @@ test('a wrong guess of the replicas is found by its key, and repaired', async ()
   await run('DROP TABLE bank.mail, bank.visit');
 });
 
+test('an account is repaired while other users come and go, and dropped roles raise no alarm', async () => {
+  const roleNames = Array.from({ length: 200 }, (_, at) => `role${at}`);
+  await run('CREATE USER dev, holder', `CREATE ROLE ${roleNames}`, `GRANT ${roleNames} TO holder`);
+  const { primary, replicas } = await roles();
+  const stop = new AbortController();
+  const churn = repeat(stop.signal, 'CREATE USER lease', 'DROP USER lease');
+  const accountOfAll = () =>
+    queryEach(cluster, "SELECT account_locked AS locked FROM mysql.user WHERE User = 'dev'");
+
+  try {
+    for (const role of roleNames) await run(`DROP ROLE ${role}`);
+    await change(replicas.slice(0, 1), 'ALTER USER dev ACCOUNT LOCK');
+    await run('GRANT SELECT ON bank.* TO dev');
+    await eventually(async () => {
+      const accounts = await accountOfAll().catch(() => null);
+      return accounts?.every((rows) => JSON.stringify(rows) === '[{"locked":"N"}]') || null;
+    }, 'the repair of the account');
+  } finally {
+    stop.abort();
+    await churn;
+  }
+
+  await untilVerified(cluster);
+  await expectUntouched([primary, ...replicas.slice(1)]);
+});
+
 test('tables that never stop changing hold up the verification of no other table', async () => {
   const { primary, replicas } = await roles();
   await run('CREATE TABLE bank.busy (id INT PRIMARY KEY)');

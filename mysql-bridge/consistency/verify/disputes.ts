@@ -1,7 +1,7 @@
 import { type CheckDifference, type CheckReport, detailOf } from '../compare/check-report.ts';
 import { mayReseed, ruleOn } from '../repair/core/verdict.ts';
 import type { RetriedRows } from './core/retried-rows.ts';
-import { canHaveCaused, isTouched } from './statement-causes.ts';
+import { canHaveCaused, mayLookDifferent } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';
 import type { Dispute, VerificationFinding, VerifiedPeer } from './verification-status.ts';
 
@@ -59,7 +59,7 @@ export function updateDisputes(
   const unsettled = new Set([...differences, ...notCompared].map(({ name }) => name));
   const absentOf = (odd: readonly string[]): string[] => odd.filter((id) => !nodes.includes(id));
   // Definitions are read as they are now, so a later statement can make them look different.
-  const certain = differences.filter(({ name }) => !isTouched(later, name));
+  const certain = differences.filter(({ name }) => !mayLookDifferent(later, name));
   const found = certain.map((difference): Dispute => {
     const { name, odd } = difference;
     const earlier = known.find((dispute) => dispute.name === name);

@@ -1,6 +1,6 @@
 import type { CheckReport } from '../compare/check-report.ts';
 import { type Mentions, mentionTest, noMentions } from '../compare/core/mentions.ts';
-import { effectsOn, isTouched, mentionsOf } from './statement-causes.ts';
+import { effectsOn, isTouched, mayLookDifferent, mentionsOf } from './statement-causes.ts';
 import type { StatementRun } from './statement-log.ts';
 import type { VerificationFinding } from './verification-status.ts';
 
@@ -36,7 +36,7 @@ export class PostponedObjects {
     round: { readonly after: number; readonly statements: StatementRun },
     later: readonly StatementRun[],
   ): readonly VerificationFinding[] {
-    const changing = differences.filter(({ name }) => isTouched(later, name));
+    const changing = differences.filter(({ name }) => mayLookDifferent(later, name));
     const open = [...changing.map(({ name }) => ({ name, reason: '' })), ...notCompared];
     const objects = new Map<string, Postponed>();
     const findings: VerificationFinding[] = [];

@@ -46,6 +46,21 @@ export function isTouched(runs: readonly StatementRun[], name: string): boolean 
   );
 }
 
+/**
+ * Whether one of these later statements can make an object look different although it is not. A
+ * difference was the same in two reads, between which all servers caught up. Dropped roles cannot
+ * cause that in an account that only loses them, because the second read sees the first loss on all.
+ */
+export function mayLookDifferent(later: readonly StatementRun[], name: string): boolean {
+  const { users } = usersOf([name]);
+  return later.some(({ scope: { definitions } }) => {
+    const { accounts, hasAccounts } = definitions;
+    const isAffected = (user: string): boolean =>
+      accounts === undefined || accounts.mayGiveToOthers === true || accounts.users.includes(user);
+    return (hasAccounts && users.some(isAffected)) || mentionTest(definitions)(name);
+  });
+}
+
 export function mentionsOf(names: readonly string[]): Mentions {
   const accounts = { hasAccounts: names.some(mayBeAccount), accounts: usersOf(names) };
   const words = names.flatMap(wordsOf);

@@ -7,6 +7,8 @@ export interface AccountMentions {
   readonly users: readonly string[];
   /** The holders of these roles, and of privileges on such routines and proxied users. */
   readonly granted: readonly string[];
+  /** Accounts that are not named may also have gained something, as by the rename of a role. */
+  readonly mayGiveToOthers?: boolean;
 }
 
 /** The names must fit into one request to another node. */
@@ -30,23 +32,28 @@ const escapes: Readonly<Record<string, string>> = {
   _: '\\_',
 };
 
-/** These change an account without its name, or load all accounts again. */
-const namelessWords = /^(?:current_user|flush)$/i;
+/** These change an account without its name. */
+const namelessWord = /^current_user$/i;
+const flushWord = /^flush$/i;
 const namelessForms = /user\s*(?:\(\s*)?(?:\)|\/\*|\*\/|#|--)|set\s+password/i;
 /** These change only the accounts that they name, even if those are roles. */
 const namingForms = /^\s*(?:(?:CREATE|ALTER)\s+(?:USER|ROLE)|GRANT|REVOKE|SET\s+DEFAULT\s+ROLE)\s/i;
+const droppingForms = /^\s*DROP\s+(?:USER|ROLE)\s/i;
 
 /** Undefined if the statement may have touched any account. */
 export function accountMentionsOf(text: string): AccountMentions | undefined {
   if (longPadding.test(text) || namelessForms.test(text)) return undefined;
   const words = bareWordsOf(text);
-  if (words.some((word) => namelessWords.test(word))) return undefined;
+  const isNaming = namingForms.test(text);
+  const mayGiveToOthers = !isNaming && !droppingForms.test(text);
+  if (words.some((word) => namelessWord.test(word))) return undefined;
+  if (mayGiveToOthers && words.some((word) => flushWord.test(word))) return undefined;
   const spelled = [...words, ...quotedNamesOf(text)].flatMap((name) => [name, trimmed(name)]);
   const names = [...new Set(spelled)].filter(({ length }) => length <= routineLengthMax);
   // MySQL stores other characters in place of those that are invalid, or above U+FFFF.
   if (names.some((name) => /[\ud800-\udfff\ufffd]/.test(name))) return undefined;
   const users = names.filter(({ length }) => length <= userLengthMax);
-  return joinAccountMentions([{ users, granted: namingForms.test(text) ? [] : names }]);
+  return joinAccountMentions([{ users, granted: isNaming ? [] : names, mayGiveToOthers }]);
 }
 
 /** Undefined stands for all accounts. */
@@ -56,7 +63,8 @@ export function joinAccountMentions(
   if (all.includes(undefined)) return undefined;
   const users = [...new Set(all.flatMap((one) => one?.users ?? []))];
   const granted = [...new Set(all.flatMap((one) => one?.granted ?? []))];
-  return Math.max(users.length, granted.length) > namesMax ? undefined : { users, granted };
+  if (Math.max(users.length, granted.length) > namesMax) return undefined;
+  return { users, granted, mayGiveToOthers: all.some((one) => one?.mayGiveToOthers === true) };
 }
 
 /** For accounts in the form `user@host`. Any `@` may be the one between the two. */

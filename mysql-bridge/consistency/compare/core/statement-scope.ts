@@ -49,7 +49,7 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
   const has = (...some: readonly string[]): boolean => some.some((word) => words.includes(word));
   const mentionsOf = (named: readonly string[]): Mentions =>
     joinMentions([{ ...noMentions, words: [...named, ...wordsOf(schema)], names, hasUndecoded }]);
-  const hasAccounts = has(...accountWords) || (has('flush') && has('privileges'));
+  const hasAccounts = mayChangeAccounts(statement, words);
   const accounts = hasAccounts && !hasUndecoded ? accountMentionsOf(text) : undefined;
   const isAboutTables = has('table', 'tables');
   const renames = isAboutTables && has('rename', 'exchange') ? mentionsOf(words) : noMentions;
@@ -65,6 +65,17 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
     allRows: noMentions,
     renames,
   };
+}
+
+function mayChangeAccounts(
+  { schema, text }: ReplicatedStatement,
+  words: readonly string[],
+): boolean {
+  const isInMysql = words.includes('mysql') || schema.toLowerCase() === 'mysql';
+  // Many tables have a column `user` or `password`.
+  if (plainTarget.test(text) && !isInMysql) return false;
+  const isFlush = words.includes('flush') && words.includes('privileges');
+  return isFlush || accountWords.some((word) => words.includes(word));
 }
 
 /** The scope of all these statements, in which rows are also compared under their new names. */

@@ -100,3 +100,15 @@ test.for([
   const { definitions } = scopeAfter('CREATE USER u7', text, 'DROP TABLE t');
   expect(definitions).toMatchObject({ hasAccounts: true, accounts: undefined });
 });
+
+test.for([
+  ['CREATE TABLE visit (id INT PRIMARY KEY, user INT, password TEXT, KEY (user))', false],
+  ['ALTER TABLE mysql.user COMMENT "accounts"', true],
+] as const)('after %s, accounts are compared: %s', ([text, hasAccounts]) => {
+  expect(scopeAfter(text).definitions).toMatchObject({ hasAccounts });
+});
+
+test('a user whose name has the word "flush" does not have all accounts compared', () => {
+  const { accounts } = scopeAfter("CREATE USER 'v-flush-1'", "DROP USER 'v-flush-2'").definitions;
+  expect(accounts?.users).toEqual(expect.arrayContaining(['v-flush-1', 'v-flush-2']));
+});

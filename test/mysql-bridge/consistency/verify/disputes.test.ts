@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
-import { wholeScope } from '../../../../mysql-bridge/consistency/compare/core/statement-scope.ts';
+import {
+  joinScopes,
+  scopeOf,
+  wholeScope,
+} from '../../../../mysql-bridge/consistency/compare/core/statement-scope.ts';
 import {
   gatherDisputes,
   supportsRepair,
@@ -77,3 +81,28 @@ test.for([
     ]);
   },
 );
+
+test.for([
+  [["CREATE USER 'v-1'@'%'", "GRANT reader TO 'v-1'@'%'", "DROP USER 'v-0'@'%'"], true],
+  [['DROP ROLE reader'], true],
+  [['CREATE TABLE visit (user INT, KEY (user))'], true],
+  [['CREATE USER other', "GRANT reader TO 'dev'@'10.%'"], false],
+  [['DROP USER other', 'RENAME USER reader TO writer'], false],
+  [['DROP PROCEDURE shop.refund'], false],
+  [['FLUSH PRIVILEGES'], false],
+] as const)('before %j, a difference in an account counts: %s', ([texts, counts]) => {
+  const nodes = ['n1', 'n2', 'n3'];
+  const differences = [{ name: 'dev@10.%', kind: 'account', what: 'definition', odd: ['n3'] }];
+  const scope = joinScopes(
+    texts.map((text) => scopeOf({ schema: '', text, hasUndecoded: false, isCut: false })),
+  );
+  const round = {
+    report: { primary: 'n1', nodes, differences, notCompared: [] } as unknown as CheckReport,
+    covers: () => true,
+    statements: null,
+    later: [{ first: 9, last: 9, count: 1, scope, effects: [], hasDecision: false, seenMs: 0 }],
+    retried: new Map(nodes.map((id) => [id, null])),
+  };
+
+  expect(updateDisputes([], round).map(({ name }) => name)).toEqual(counts ? ['dev@10.%'] : []);
+});
