@@ -1,6 +1,7 @@
 import { bytesEqual } from '../base/bytes.ts';
 import { codeOf, messageOf } from '../base/errors.ts';
 import type { Account } from '../mysql-bridge/formats/protocol/account-hosts.ts';
+import { rememberedMs } from './core/login/remembered-logins.ts';
 import type { ProxyOptions } from './options.ts';
 
 /** The maximum number of users in one query. Further users wait for the next query. */
@@ -29,9 +30,16 @@ interface Question {
   readonly answer: (lookup: UserLookup | null) => void;
 }
 
+/** Whether any account asked for TLS at some moment. */
+interface TlsAccounts {
+  readonly version: number | null;
+  readonly atMs: number;
+  readonly exist: boolean;
+}
+
 type LookupSources = Pick<
   ProxyOptions,
-  'areAccountsSettled' | 'hasTlsAccounts' | 'logger' | 'readAccounts' | 'readPasswordKey'
+  'areAccountsSettled' | 'clock' | 'hasTlsAccounts' | 'logger' | 'readAccounts' | 'readPasswordKey'
 >;
 
 /**
@@ -43,7 +51,7 @@ export class AccountLookups {
   readonly #waiting: Question[] = [];
   readonly #passwords = new Map<string, readonly Uint8Array[]>();
   readonly #version: () => number;
-  #tlsAccounts: { readonly version: number | null; readonly exist: boolean } | null = null;
+  #tlsAccounts: TlsAccounts | null = null;
   #isAsking = false;
 
   constructor(sources: LookupSources, version: () => number = () => 0) {
@@ -103,11 +111,15 @@ export class AccountLookups {
     }
   }
 
-  /** This scans all accounts, so it is asked once for each version. */
+  /** This scans all accounts, so its answer lasts as long as a remembered login. */
   async #hasTlsAccounts(version: number | null): Promise<boolean> {
-    if (version === null || this.#tlsAccounts?.version !== version)
-      this.#tlsAccounts = { version, exist: (await this.#sources.hasTlsAccounts?.()) ?? false };
-    return this.#tlsAccounts.exist;
+    const atMs = this.#sources.clock.monotonicMs();
+    const known = this.#tlsAccounts;
+    if (version !== null && known?.version === version && atMs - known.atMs < rememberedMs)
+      return known.exist;
+    const exist = (await this.#sources.hasTlsAccounts?.()) ?? false;
+    this.#tlsAccounts = { version, atMs, exist };
+    return exist;
   }
 }
 

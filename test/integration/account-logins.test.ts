@@ -2,6 +2,7 @@ import { connect } from 'node:net';
 import { userInfo } from 'node:os';
 import { type ConnectionOptions, createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { SystemClock } from '../../base/clock.ts';
 import { silentLogger } from '../../base/logger.ts';
 import { AccountLookups } from '../../proxy/account-lookups.ts';
 import { eventually } from '../support/eventually.ts';
@@ -89,7 +90,8 @@ test('a name that no account can have is refused, and the logins beside it succe
 });
 
 test('a user for whom the query of accounts fails does not fail the others in it', async () => {
-  const lookups = new AccountLookups({ ...server.logins, logger: silentLogger });
+  const clock = new SystemClock();
+  const lookups = new AccountLookups({ ...server.logins, logger: silentLogger, clock });
   const root = await server.connect();
   await root.query(`SET cte_max_recursion_depth = 10000;
     INSERT INTO mysql.user (User, Host, ssl_cipher, x509_issuer, x509_subject)

@@ -3,7 +3,11 @@ import { authPlugins } from 'mysql2';
 import { type ConnectionOptions, createConnection, type RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
+import { silentLogger } from '../../base/logger.ts';
+import { AccountLookups } from '../../proxy/account-lookups.ts';
+import { rememberedMs } from '../../proxy/core/login/remembered-logins.ts';
 import { eventually, until } from '../support/eventually.ts';
+import { FakeClock } from '../support/fake-clock.ts';
 import type { TestMySql } from '../support/mysql-server.ts';
 import { serve, startAppServer, startProxy, type TestProxy } from './proxy-support.ts';
 
@@ -135,6 +139,20 @@ test('a change that root makes outside the log counts after a moment, also under
   await untilRemembered('far');
   await root.query("SET sql_log_bin = OFF; RENAME USER far TO far@'127.%'");
   await expect.poll(() => workFor('far'), { interval: 10, timeout: 60_000 }).toEqual(denied);
+});
+
+test('an account that root makes ask for TLS outside the log is noticed after a moment', async () => {
+  const clock = new FakeClock();
+  const sources = { ...server.logins, areAccountsSettled: () => true, logger: silentLogger, clock };
+  const accounts = new AccountLookups(sources);
+  const needsTls = async () => (await accounts.ask('near', { hasTls: true }))?.needsTls;
+  expect(await needsTls()).toBe(false);
+
+  await root.query('SET sql_log_bin = OFF; CREATE USER careful REQUIRE SSL');
+  clock.advance(rememberedMs);
+
+  expect(await needsTls()).toBe(true);
+  await root.query('DROP USER careful');
 });
 
 test('a lookup among 10,000 accounts reads a few rows, and sees no open transaction', async () => {
