@@ -49,7 +49,7 @@ export function isTouched(runs: readonly StatementRun[], name: string): boolean 
 /**
  * Whether one of these later statements can make an object look different although it is not. A
  * difference was the same in two reads, between which all servers caught up. Dropped roles cannot
- * cause that in an account that only loses them, because the second read sees the first loss on all.
+ * cause that in an account that only loses them: by the second read, all servers have that loss.
  */
 export function mayLookDifferent(later: readonly StatementRun[], name: string): boolean {
   const { users } = usersOf([name]);
