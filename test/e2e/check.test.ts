@@ -1,12 +1,12 @@
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Connection, createConnection } from 'mysql2/promise';
+import { createConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { askNode } from '../../cli/client/admin-client.ts';
 import { requestTransfer } from '../../cli/transfer/request-transfer.ts';
 import { compareMethod } from '../../mysql-bridge/consistency/compare/compare-protocol.ts';
 import { type NodeStatus, reachedOf } from '../../node/cluster/status/node-status.ts';
-import { connectApp } from '../support/app-connection.ts';
+import { connectAdministrator, connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
@@ -178,7 +178,7 @@ test('a table that cannot be compared is named, and is not called equal', async 
 test('replicas that a statement left different are reseeded one at a time, although they agree', async () => {
   await verified();
   await using app = await connectApp(cluster, (await cluster.leader()).ports.readWrite);
-  await using administrator = await connectAdministrator();
+  await using administrator = await connectAdministrator(cluster);
   await app.query('CREATE TABLE shop.votes (id INT PRIMARY KEY, vote INT)');
   await app.query('INSERT INTO shop.votes VALUES (1, 1)');
   // A table with such a trigger can only be repaired by a reseed.
@@ -426,13 +426,6 @@ test('the primary compares by itself, and a follower that differs is repaired', 
 
 function verified(): Promise<readonly NodeStatus[]> {
   return untilVerified(cluster);
-}
-
-async function connectAdministrator(): Promise<Connection> {
-  const user = 'administrator';
-  const password = readFileSync(join(cluster.directory, `${user}.password`), 'utf8').trim();
-  const port = (await cluster.leader()).ports.readWrite;
-  return await createConnection({ host: '127.0.0.1', port, user, password });
 }
 
 async function reached(): Promise<readonly NodeStatus[]> {

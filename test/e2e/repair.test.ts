@@ -1,7 +1,7 @@
 import type { RowDataPacket } from 'mysql2/promise';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeStatus } from '../../node/cluster/status/node-status.ts';
-import { connectApp } from '../support/app-connection.ts';
+import { connectAdministrator, connectApp } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { basePortOf } from '../support/cluster-ports.ts';
 import { eventually } from '../support/eventually.ts';
@@ -152,17 +152,24 @@ test('a wrong guess of the replicas is found by its key, and repaired', async ()
 
 test('an account is repaired while other users come and go, and dropped roles raise no alarm', async () => {
   const roleNames = Array.from({ length: 200 }, (_, at) => `role${at}`);
-  await run('CREATE USER dev, holder', `CREATE ROLE ${roleNames}`, `GRANT ${roleNames} TO holder`);
+  await using administrator = await connectAdministrator(cluster);
+  await using leases = await connectAdministrator(cluster);
+  await administrator.query('CREATE USER dev, holder');
+  await administrator.query(`CREATE ROLE ${roleNames}`);
+  await administrator.query(`GRANT ${roleNames} TO holder`);
   const { primary, replicas } = await roles();
   const stop = new AbortController();
-  const churn = repeat(stop.signal, 'CREATE USER lease', 'DROP USER lease');
+  const churn = (async () => {
+    while (!stop.signal.aborted)
+      for (const verb of ['CREATE', 'DROP']) await leases.query(`${verb} USER lease`);
+  })();
   const accountOfAll = () =>
     queryEach(cluster, "SELECT account_locked AS locked FROM mysql.user WHERE User = 'dev'");
 
   try {
-    for (const role of roleNames) await run(`DROP ROLE ${role}`);
+    for (const role of roleNames) await administrator.query(`DROP ROLE ${role}`);
     await change(replicas.slice(0, 1), 'ALTER USER dev ACCOUNT LOCK');
-    await run('GRANT SELECT ON bank.* TO dev');
+    await administrator.query('GRANT SELECT ON bank.* TO dev');
     await eventually(async () => {
       const accounts = await accountOfAll().catch(() => null);
       return accounts?.every((rows) => JSON.stringify(rows) === '[{"locked":"N"}]') || null;

@@ -9,12 +9,14 @@ import { kill } from '../support/processes.ts';
 // A thousand clients lose their leader, and log in again at once at the other nodes. Each must
 // succeed or get an error, and the new primary must keep its role. Prints the time that this took,
 // and the CPU time of each program.
-// `node test/load/logins.ts [--clients 1000] [--tls] [--base-port 16000]`
+// `node test/load/logins.ts [--clients 1000] [--tls] [--main PATH]`. `--main` names the
+// `cli/main.ts` of another version.
 
 const { values } = parseArgs({
   options: {
     clients: { type: 'string', default: '1000' },
     tls: { type: 'boolean', default: false },
+    main: { type: 'string' },
     'base-port': { type: 'string', default: '16000' },
   },
 });
@@ -30,7 +32,10 @@ interface Outcome {
   readonly tookMs: number;
 }
 
-await using cluster = await BinraftCluster.start({ basePort: Number(values['base-port']) });
+await using cluster = await BinraftCluster.start({
+  basePort: Number(values['base-port']),
+  ...(values.main !== undefined && { main: values.main }),
+});
 await cluster.settled();
 const leader = await cluster.leader();
 const followers = (await cluster.settled()).filter(({ node }) => node !== leader.node);

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { createConnection } from 'mysql2/promise';
+import { connectAdministrator } from '../support/app-connection.ts';
 import { BinraftCluster } from '../support/binraft-cluster.ts';
 import { connectRoot } from '../support/root-connection.ts';
 import { runCommand } from '../support/run-command.ts';
@@ -26,12 +25,7 @@ await using cluster = await BinraftCluster.start({
   isPatient: true,
   ...(values.main !== undefined && { main: values.main }),
 });
-await using administrator = await createConnection({
-  host: '127.0.0.1',
-  port: (await cluster.leader()).ports.readWrite,
-  user: 'administrator',
-  password: readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim(),
-});
+await using administrator = await connectAdministrator(cluster);
 let leases = 0;
 
 print('processor time in ms', ['main threads', 'mysqld', 'elapsed']);

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type Connection, createConnection } from 'mysql2/promise';
 import type { BinraftCluster } from './binraft-cluster.ts';
 import { anyTls } from './cluster-settings.ts';
@@ -29,6 +31,18 @@ export async function connectApp(
       connection.destroy();
       return Promise.resolve();
     },
+  });
+}
+
+/** A session of the administrator at the leader. */
+export async function connectAdministrator(cluster: BinraftCluster): Promise<Connection> {
+  return await createConnection({
+    host: '127.0.0.1',
+    port: (await cluster.leader()).ports.readWrite,
+    user: 'administrator',
+    password: readFileSync(join(cluster.directory, 'administrator.password'), 'utf8').trim(),
+    connectTimeout: connectTimeoutMs,
+    ...(cluster.requiresTls && anyTls),
   });
 }
 
