@@ -4,6 +4,7 @@ import { type ConnectionOptions, createConnection, type RowDataPacket } from 'my
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { messageOf } from '../../base/errors.ts';
 import { silentLogger } from '../../base/logger.ts';
+import { lookupsPerCount } from '../../mysql-bridge/server/accounts/account-reader.ts';
 import { AccountLookups } from '../../proxy/account-lookups.ts';
 import { rememberedMs } from '../../proxy/core/login/remembered-logins.ts';
 import { eventually, until } from '../support/eventually.ts';
@@ -155,11 +156,20 @@ test('an account that root makes ask for TLS outside the log is noticed after a 
   await root.query('DROP USER careful');
 });
 
+async function rowsRead(): Promise<number> {
+  const [rows] = await root.query<RowDataPacket[]>("SHOW GLOBAL STATUS LIKE 'Handler_read%'");
+  return rows.reduce((sum, row) => sum + Number(row['Value']), 0);
+}
+
+/** The rows that each lookup reads on average, until the hosts have been counted again. */
+async function rowsPerLookup(): Promise<number> {
+  const before = await rowsRead();
+  for (let count = 0; count < lookupsPerCount; count += 1)
+    await server.logins.readAccounts(['far']);
+  return ((await rowsRead()) - before) / lookupsPerCount;
+}
+
 test('a lookup among 10,000 accounts reads a few rows, and sees no open transaction', async () => {
-  const rowsRead = async () => {
-    const [rows] = await root.query<RowDataPacket[]>("SHOW GLOBAL STATUS LIKE 'Handler_read%'");
-    return rows.reduce((sum, row) => sum + Number(row['Value']), 0);
-  };
   const hostsOf = async (user: string) =>
     (await server.logins.readAccounts([user])).map((account) => account.host).toSorted();
   const insert = `INSERT INTO mysql.user (User, Host, ssl_cipher, x509_issuer, x509_subject)`;
@@ -167,9 +177,8 @@ test('a lookup among 10,000 accounts reads a few rows, and sees no open transact
     WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000)
     SELECT CONCAT('many', i DIV 4), CONCAT('10.0.0.', i % 4), '', '', '' FROM n`);
   const hosts = [0, 1, 2, 3].map((last) => `10.0.0.${last}`);
-  const before = await rowsRead();
   expect(await hostsOf('many77')).toEqual(hosts);
-  expect((await rowsRead()) - before).toBeLessThan(1000);
+  expect(await rowsPerLookup()).toBeLessThan(200);
 
   await root.query(`BEGIN; DELETE FROM mysql.user WHERE User = 'many77' AND Host < '10.0.0.2';
     ${insert} VALUES ('many77', '10.0.0.10', '', '', ''), ('many76', '1', '', '', '')`);
@@ -195,4 +204,18 @@ test('of many open accounts, only the hosts and the unusual users are read', asy
       { user: 'certified', host: '%', ...plain, needsCertificate: true },
     ]),
   );
+});
+
+test('if each account has a host of its own, a lookup scans and does not skip', async () => {
+  await root.query("UPDATE mysql.user SET Host = CONCAT(User, Host) WHERE User LIKE 'many%'");
+  const seeks = async () => {
+    const [[row]] = await root.query<RowDataPacket[]>("SHOW GLOBAL STATUS LIKE 'Handler_read_key'");
+    return Number(row?.['Value']);
+  };
+  const crowd = Array.from({ length: 20 }, (_, at) => `user${at}`);
+  for (let count = 0; count < lookupsPerCount; count += 1) await server.logins.readAccounts(crowd);
+
+  const before = await seeks();
+  expect(await server.logins.readAccounts(['many78'])).toHaveLength(4);
+  expect((await seeks()) - before).toBeLessThan(100);
 });

@@ -26,6 +26,10 @@ export interface AccountRow {
 const rowsMax = 10_000;
 /** For more users than this, one scan of all accounts is cheaper than a search for each. */
 const searchedUsersMax = 8;
+/** Skipping to the next host costs as much as scanning this many rows. */
+const rowsPerSkip = 12;
+/** Skipping over this many hosts is cheap, however few accounts there are. */
+const fewHosts = 50;
 /** `mysql.user` holds up to 32 characters of utf8mb3. Another name could fail the whole query. */
 const storableName = /^[\0-\ud7ff\ue000-\uffff]{0,32}$/;
 
@@ -41,17 +45,32 @@ const settingsSql = `COALESCE(IF(JSON_STORAGE_SIZE(a.User_attributes->'$.metadat
   '"a value of more than 4 KiB"',
   CAST(JSON_REMOVE(a.User_attributes->'$.metadata.binraft', '$.applied') AS CHAR)), '{}')`;
 
+/**
+ * Whether skipping from host to host in the key of `mysql.user` is cheaper than a scan. MySQL's own
+ * choice rests on statistics that can date from a time when the table was small.
+ */
+export async function hasFewHosts(
+  connection: SqlConnection,
+  options: { readonly timeoutMs: number },
+): Promise<boolean> {
+  const sql = `SELECT 1 AS found FROM mysql.user
+    HAVING COUNT(DISTINCT Host) <= GREATEST(${fewHosts}, COUNT(*) / ${rowsPerSkip})`;
+  return (await connection.query(sql, options)).length > 0;
+}
+
 /** Reads the accounts of these users, and the anonymous ones. */
 export async function readAccounts(
   connection: SqlConnection,
   users: readonly string[],
-  options: { readonly timeoutMs: number },
+  { skipsHosts = true, ...options }: { readonly timeoutMs: number; readonly skipsHosts?: boolean },
 ): Promise<readonly AccountRow[]> {
   const names = [...new Set([...users, ''])].filter((user) => storableName.test(user));
   // The key begins with the host. Only for a single name does MySQL skip from host to host.
   const groups = names.length > searchedUsersMax ? [names] : names.map((name) => [name]);
+  const hint = skipsHosts && names.length <= searchedUsersMax ? 'SKIP_SCAN' : 'NO_SKIP_SCAN';
   const keys = groups.map(
-    (group) => `SELECT Host, User FROM mysql.user WHERE User IN (${quote(group)})`,
+    (group) =>
+      `SELECT /*+ ${hint}(user) */ Host, User FROM mysql.user WHERE User IN (${quote(group)})`,
   );
   // The search for `k` reads no attributes, so the large ones of one account slow no other login.
   const sql = `SELECT a.User AS user, a.Host AS host, a.ssl_type, a.plugin,
