@@ -17,7 +17,10 @@ import { connectRoot } from '../support/root-connection.ts';
 const host = '127.0.0.1';
 const balancer = '127.0.0.9';
 const rounds = 3;
-const denied = expect.stringMatching(/^Access denied/);
+/** MySQL 8.4 chooses a plugin for an unknown user at random, even one that it has not loaded. */
+const denied = expect.stringMatching(
+  /^Access denied|^Plugin 'mysql_native_password' is not loaded/,
+);
 const roots = new Map<string, Connection>();
 let cluster: BinraftCluster;
 let administrator: Connection;
@@ -161,6 +164,7 @@ test('a replica that is behind remembers nothing until it has applied the change
   await administrator.query('CREATE DATABASE held');
   await administrator.query('CREATE TABLE held.t (id INT PRIMARY KEY)');
   const blocker = rootOf(replica);
+  await using observer = await connectRoot(replica);
   const lock = () => blocker.query('LOCK TABLES held.t READ').catch(() => null);
   await eventually(lock, 'the replica has the table');
   await administrator.query('INSERT INTO held.t VALUES (1)');
@@ -169,8 +173,16 @@ test('a replica that is behind remembers nothing until it has applied the change
     const logins = await Promise.all([1, 2, 3, 4].map(() => logIn(replica.readOnlyPort)));
     return logins.every(({ isRemembered }) => !isRemembered);
   };
-  await eventually(async () => (await isAsked()) || null, 'the replica knows of the statement');
-  expect([await isAsked(), await isAsked()]).toEqual([true, true]);
+  const [[row]] = await rootOf(primary).query<RowDataPacket[]>('SELECT @@gtid_executed AS gtids');
+  await eventually(async () => {
+    const [[received]] = await observer.query<RowDataPacket[]>(
+      `SELECT 1 FROM performance_schema.replication_connection_status
+       WHERE GTID_SUBSET(?, CONCAT(RECEIVED_TRANSACTION_SET, ',', @@gtid_executed))`,
+      [row?.['gtids']],
+    );
+    return received ?? null;
+  }, 'the replica has received the statement');
+  expect([await isAsked(), await isAsked(), await isAsked()]).toEqual([true, true, true]);
 
   await blocker.query('UNLOCK TABLES');
 
