@@ -56,7 +56,10 @@ export function releaseComparison({
     bars: [lastRelease.name, twin].flatMap((peer) => [
       ...loads.flatMap((load) => [
         bar(peer, load, 'throughput', { kind: 'at least', value: 0.95 }),
-        bar(peer, load, 'overhead', { kind: 'at most', value: 1.05 }),
+        // MySQL's time for a login includes the node's queries, so saving one raises the overhead.
+        ...(load.test === 'login'
+          ? []
+          : [bar(peer, load, 'overhead', { kind: 'at most', value: 1.05 })]),
         bar(peer, load, 'cpuMicroseconds', { kind: 'at most', value: 1.05 }),
       ]),
       bar(peer, transactions, 'memoryMiB', { kind: 'at most', value: 1.2 }),
