@@ -95,13 +95,15 @@ export class ReadCapture {
     if (running === null || response.hasFailed) return;
     const { run, text, end, responseBytes } = running;
     const kind = response.isSeries ? 'other' : running.kind;
+    const report = end(kind === 'table-read' || kind === 'locking-read');
+    if (report === null) return;
     // This is quicker than `fromLatin1`, and keeps the ASCII characters of any character set.
     const sql = fromUtf8(text.subarray(0, kind === 'write' ? writeBytesMax : commandBytesMax));
     const readClass = classifyRead(sql, kind, this.#schema);
     if (readClass === 'none') return;
     const isShort = run.isLast && Math.max(run.length, text.length) <= commandBytesMax;
     const isPlain = isShort && responseBytes <= responseBytesMax && !response.hasCursor;
-    end(readClass === 'repeatable' && isPlain ? () => this.#copy(running, response) : null);
+    report(readClass === 'repeatable' && isPlain ? () => this.#copy(running, response) : null);
   }
 
   /** The command will get no response from this server. */

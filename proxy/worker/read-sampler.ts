@@ -22,6 +22,11 @@ const reportEveryMs = 500;
 const savedMsMax = 200;
 /** The text that a worker copies and digests for one report. */
 const reportBytesMax = 1024 * 1024;
+/** All texts are examined up to this number between two sweeps, and those of slow statements. */
+const quietMax = 30;
+const slowMs = 10;
+/** Of the others, one stands for this many. A prime seldom divides the length of a transaction. */
+const stride = 7;
 
 /**
  * Takes a fixed number of samples each second from the reads of a worker's sessions, so that the
@@ -32,6 +37,8 @@ export class ReadSampler {
   perSecond = 0;
   readonly #options: ReadSamplerOptions;
   #due = 0;
+  #sinceSweep = 0;
+  #skipped = 0;
   #count = 0;
   #tookMs = 0;
   #unrepeatableMs = 0;
@@ -47,12 +54,10 @@ export class ReadSampler {
   readonly sample: SampleRead = () => {
     if (this.perSecond === 0) return null;
     const begunMs = this.#options.readNowMs();
-    return (copy) => {
+    return (isQuery) => {
       const tookMs = this.#options.readNowMs() - begunMs;
-      const isRepeatable = copy !== null && tookMs <= readMsMax && this.#keepIfDue(copy, tookMs);
-      this.#count += 1;
-      this.#tookMs += tookMs;
-      if (!isRepeatable) this.#unrepeatableMs += tookMs;
+      const weight = this.#weightOf(tookMs, isQuery);
+      return weight === 0 ? null : (copy) => this.#add(copy, tookMs, weight);
     };
   };
 
@@ -61,6 +66,7 @@ export class ReadSampler {
     const dueIn = (ms: number): number => (this.perSecond * ms) / 1000;
     this.#due = Math.min(this.#due + dueIn(nowMs - this.#sweptMs), Math.max(1, dueIn(savedMsMax)));
     this.#sweptMs = nowMs;
+    this.#sinceSweep = 0;
     const isEarly = !isLast && nowMs - this.#reportedMs < reportEveryMs;
     if (isEarly || this.#count === 0) return;
     this.#options.post({
@@ -75,6 +81,21 @@ export class ReadSampler {
     this.#tookMs = 0;
     this.#unrepeatableMs = 0;
     this.#bytes = 0;
+  }
+
+  /** The number of statements that this one stands for; 0 if its text is not worth examining. */
+  #weightOf(tookMs: number, isQuery: boolean): number {
+    this.#sinceSweep += 1;
+    if (this.#sinceSweep <= quietMax || tookMs >= slowMs || (isQuery && this.#due >= 1)) return 1;
+    this.#skipped = (this.#skipped + 1) % stride;
+    return this.#skipped === 0 ? stride : 0;
+  }
+
+  #add(copy: CopyRead | null, tookMs: number, weight: number): void {
+    const isRepeatable = copy !== null && tookMs <= readMsMax && this.#keepIfDue(copy, tookMs);
+    this.#count += weight;
+    this.#tookMs += weight * tookMs;
+    if (!isRepeatable) this.#unrepeatableMs += weight * tookMs;
   }
 
   /** Returns false if the read turns out not to be repeatable. */

@@ -27,11 +27,14 @@ export type CapturedRead = Omit<SampledRead, 'shape' | 'tookMs'>;
 /** Copies a read that has ended. Returns null if no replica can repeat it. */
 export type CopyRead = () => CapturedRead | null;
 
+/** Takes a statement that may have read tables, with null if no replica can repeat it. */
+export type ReportRead = (copy: CopyRead | null) => void;
+
 /**
  * Starts the timing of a statement; returns null while the sampling is off. Call the result if the
- * statement has succeeded and may have read tables, with null if no replica can repeat it.
+ * statement has succeeded. That returns null unless the statement's text is to be examined.
  */
-export type SampleRead = () => ((copy: CopyRead | null) => void) | null;
+export type SampleRead = () => ((isQuery: boolean) => ReportRead | null) | null;
 
 /** The primary's proxy samples no slower read, and a replica gives a read no more time. */
 export const readMsMax: number = scaledDeadline(250);
@@ -39,7 +42,7 @@ export const readMsMax: number = scaledDeadline(250);
 /** What the proxy has seen since its previous report. */
 export interface ReadSamples {
   readonly reads: readonly SampledRead[];
-  /** The number of all statements that have read tables, sampled or not. */
+  /** The number of statements that have read tables, sampled or not. Under load, an estimate. */
   readonly count: number;
   /** The time that they took together, and the part of it that no replica could repeat. */
   readonly tookMs: number;

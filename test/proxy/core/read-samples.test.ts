@@ -101,7 +101,12 @@ function sampled({ readsPerSecond = 1000, perSecond = 20, tookMs = 1, isSuspect 
     for (let read = 0; read < readsPerSecond / 10; read += 1) {
       const take = sampler.sample();
       clockMs += tookMs;
-      take?.(() => ({ schema: '', settings: '', sql: 'SELECT 1 FROM t', parameters: null }));
+      take?.(true)?.(() => ({
+        schema: '',
+        settings: '',
+        sql: 'SELECT 1 FROM t',
+        parameters: null,
+      }));
     }
   }
   sampler.sweep(10_001, { isLast: true });
@@ -118,4 +123,37 @@ test('the number of samples does not grow with the load, and a quiet load is sam
 test('a slow read is no sample, nor is one that may have crashed a server', () => {
   expect(sampled({ tookMs: readMsMax + 1 }).reads).toBe(0);
   expect(sampled({ isSuspect: true }).reads).toBe(0);
+});
+
+test('under load few texts are examined, but the times stay right and no long read is missed', () => {
+  const total = { examined: 0, tookMs: 0, unrepeatableMs: 0 };
+  let clockMs = 0;
+  const sampler = new ReadSampler({
+    suspects: { has: () => false },
+    readNowMs: () => clockMs,
+    post: ({ tookMs, unrepeatableMs }) => {
+      total.tookMs += tookMs;
+      total.unrepeatableMs += unrepeatableMs;
+    },
+  });
+  sampler.perSecond = 20;
+  const copy = () => ({ schema: '', settings: '', sql: 'SELECT 1 FROM t', parameters: null });
+  const run = (tookMs: number, isRepeatable: boolean): void => {
+    const end = sampler.sample();
+    clockMs += tookMs;
+    const report = end?.(true);
+    if (report) total.examined += 1;
+    report?.(isRepeatable ? copy : null);
+  };
+
+  for (let sweep = 1; sweep <= 100; sweep += 1) {
+    sampler.sweep(100 * sweep, { isLast: false });
+    for (let read = 0; read < 1000; read += 1) run(0.1, read % 10 > 0);
+    if (sweep === 50) run(3000, false);
+  }
+  sampler.sweep(10_001, { isLast: true });
+
+  expect(total.examined).toBeLessThan(20_000);
+  expect(total.tookMs / 13_000).toBeCloseTo(1, 2);
+  expect(total.unrepeatableMs / 4000).toBeCloseTo(1, 2);
 });
