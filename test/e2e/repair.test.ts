@@ -150,38 +150,44 @@ test('a wrong guess of the replicas is found by its key, and repaired', async ()
   await run('DROP TABLE bank.mail, bank.visit');
 });
 
-test('an account is repaired while other users come and go, and dropped roles raise no alarm', async () => {
-  const roleNames = Array.from({ length: 200 }, (_, at) => `role${at}`);
-  await using administrator = await connectAdministrator(cluster);
-  await using leases = await connectAdministrator(cluster);
-  await administrator.query('CREATE USER dev, holder');
-  await administrator.query(`CREATE ROLE ${roleNames}`);
-  await administrator.query(`GRANT ${roleNames} TO holder`);
-  const { primary, replicas } = await roles();
-  const stop = new AbortController();
-  const churn = (async () => {
-    while (!stop.signal.aborted)
-      for (const verb of ['CREATE', 'DROP']) await leases.query(`${verb} USER lease`);
-  })();
-  const accountOfAll = () =>
-    queryEach(cluster, "SELECT account_locked AS locked FROM mysql.user WHERE User = 'dev'");
+test.for([
+  ['other users come and go', ['CREATE USER lease', 'DROP USER lease']],
+  ['privileges are flushed', ['CREATE USER lease', 'FLUSH PRIVILEGES', 'DROP USER lease']],
+] as const)(
+  'an account is repaired while %s, and dropped roles raise no alarm',
+  async ([, cycle]) => {
+    const roleNames = Array.from({ length: 200 }, (_, at) => `role${at}`);
+    await using administrator = await connectAdministrator(cluster);
+    await using leases = await connectAdministrator(cluster);
+    await administrator.query('CREATE USER dev, holder');
+    await administrator.query(`CREATE ROLE ${roleNames}`);
+    await administrator.query(`GRANT ${roleNames} TO holder`);
+    const { primary, replicas } = await roles();
+    const stop = new AbortController();
+    const churn = (async () => {
+      while (!stop.signal.aborted) for (const sql of cycle) await leases.query(sql);
+    })();
+    const accountOfAll = () =>
+      queryEach(cluster, "SELECT account_locked AS locked FROM mysql.user WHERE User = 'dev'");
 
-  try {
-    for (const role of roleNames) await administrator.query(`DROP ROLE ${role}`);
-    await change(replicas.slice(0, 1), 'ALTER USER dev ACCOUNT LOCK');
-    await administrator.query('GRANT SELECT ON bank.* TO dev');
-    await eventually(async () => {
-      const accounts = await accountOfAll().catch(() => null);
-      return accounts?.every((rows) => JSON.stringify(rows) === '[{"locked":"N"}]') || null;
-    }, 'the repair of the account');
-  } finally {
-    stop.abort();
-    await churn;
-  }
+    try {
+      for (const role of roleNames) await administrator.query(`DROP ROLE ${role}`);
+      await change(replicas.slice(0, 1), 'ALTER USER dev ACCOUNT LOCK');
+      await administrator.query('GRANT SELECT ON bank.* TO dev');
+      await eventually(async () => {
+        const accounts = await accountOfAll().catch(() => null);
+        return accounts?.every((rows) => JSON.stringify(rows) === '[{"locked":"N"}]') || null;
+      }, 'the repair of the account');
+    } finally {
+      stop.abort();
+      await churn;
+    }
 
-  await untilVerified(cluster);
-  await expectUntouched([primary, ...replicas.slice(1)]);
-});
+    await untilVerified(cluster);
+    await expectUntouched([primary, ...replicas.slice(1)]);
+    await administrator.query('DROP USER dev, holder');
+  },
+);
 
 test('tables that never stop changing hold up the verification of no other table', async () => {
   const { primary, replicas } = await roles();

@@ -131,6 +131,28 @@ test.for([
   expect(compared).toEqual(expect.arrayContaining(changed));
 });
 
+test('after one FLUSH PRIVILEGES, accounts look the same during and after any further one', async () => {
+  await root.query(`CREATE ROLE steady_role; CREATE USER steady DEFAULT ROLE steady_role;
+    GRANT SELECT (id), INSERT ON shop.t TO steady; GRANT SELECT ON shop.* TO steady;
+    GRANT BACKUP_ADMIN ON *.* TO steady`);
+  await session.query('GRANT PROXY ON steady_role TO steady');
+  await root.query('FLUSH PRIVILEGES');
+  const shown = () => readDefinitions(askOn(root), [], { ...noMentions, hasAccounts: true });
+  const before = await shown();
+  const flusher = await mysql.connect();
+  let flushes = 0;
+  const flushing = (async () => {
+    for (; flushes < 200; flushes += 1) await flusher.query('FLUSH LOCAL PRIVILEGES');
+  })();
+  try {
+    while (flushes < 200) expect(await shown()).toEqual(before);
+  } finally {
+    await flushing;
+  }
+
+  expect(await shown()).toEqual(before);
+});
+
 test('the creator of a routine is compared although MySQL stores its name wrongly', async () => {
   await root.query('CREATE USER jörg; GRANT ALL ON *.* TO jörg; REVOKE EXECUTE ON *.* FROM jörg');
   await newMentions();

@@ -50,10 +50,12 @@ export function isTouched(runs: readonly StatementRun[], name: string): boolean 
  * Whether one of these later statements can make an object look different although it is not. A
  * difference was the same in two reads, between which all servers caught up. Dropped roles cannot
  * cause that in an account that only loses them: by the second read, all servers have that loss.
+ * Nor can `FLUSH PRIVILEGES`, because a second one changes nothing that the first has changed.
  */
 export function mayLookDifferent(later: readonly StatementRun[], name: string): boolean {
   const { users } = usersOf([name]);
-  return later.some(({ scope: { definitions } }) => {
+  return later.some(({ scope: { definitions, isReload = false } }) => {
+    if (isReload) return false;
     const { accounts, hasAccounts } = definitions;
     const isAffected = (user: string): boolean =>
       accounts === undefined || accounts.mayGiveToOthers === true || accounts.users.includes(user);

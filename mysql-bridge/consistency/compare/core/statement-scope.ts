@@ -19,6 +19,8 @@ export interface StatementScope {
   readonly allRows: Mentions;
   /** Old and new names of tables that may have been renamed. */
   readonly renames: Mentions;
+  /** The statement only loads the accounts from the grant tables again. */
+  readonly isReload?: boolean;
 }
 
 /** For statements that are no longer in the log. */
@@ -33,6 +35,7 @@ export const wholeScope: StatementScope = {
 const accountWords = ['user', 'role', 'grant', 'revoke', 'password', 'procedure', 'function'];
 /** These may rebuild a table, which computes its stored generated columns again. */
 const rebuildWords = ['alter', 'optimize', 'repair'];
+const reloadForm = /^\s*FLUSH\s+PRIVILEGES\b/i;
 
 const namePart = '(?:`(?:[^`]|``)+`|"(?:[^"]|"")+"|[\\w$\\u0080-\\uffff]+)';
 const plainTarget = new RegExp(
@@ -64,6 +67,7 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
     rows: hasRows ? mentionsOf(rebuilt) : noMentions,
     allRows: noMentions,
     renames,
+    ...(reloadForm.test(text) && { isReload: true }),
   };
 }
 

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { CheckReport } from '../../../../mysql-bridge/consistency/compare/check-report.ts';
 import {
-  joinScopes,
   scopeOf,
   wholeScope,
 } from '../../../../mysql-bridge/consistency/compare/core/statement-scope.ts';
@@ -10,6 +9,7 @@ import {
   supportsRepair,
   updateDisputes,
 } from '../../../../mysql-bridge/consistency/verify/disputes.ts';
+import { mergeRuns } from '../../../../mysql-bridge/consistency/verify/statement-log.ts';
 import type {
   Dispute,
   VerifiedPeer,
@@ -89,20 +89,36 @@ test.for([
   [['CREATE USER other', "GRANT reader TO 'dev'@'10.%'"], false],
   [['DROP USER other', 'RENAME USER reader TO writer'], false],
   [['DROP PROCEDURE shop.refund'], false],
-  [['FLUSH PRIVILEGES'], false],
+  [['CREATE USER other', 'flush privileges', 'DROP USER other', 'FLUSH PRIVILEGES'], true],
+  [["GRANT reader TO 'dev'@'10.%'", 'FLUSH PRIVILEGES'], false],
+  [['CREATE PROCEDURE shop.reload() FLUSH PRIVILEGES'], false],
 ] as const)('before %j, a difference in an account counts: %s', ([texts, counts]) => {
   const nodes = ['n1', 'n2', 'n3'];
   const differences = [{ name: 'dev@10.%', kind: 'account', what: 'definition', odd: ['n3'] }];
-  const scope = joinScopes(
-    texts.map((text) => scopeOf({ schema: '', text, hasUndecoded: false, isCut: false })),
-  );
+  const later = texts.map((text, at) => {
+    const scope = scopeOf({ schema: '', text, hasUndecoded: false, isCut: false });
+    const index = 9 + at;
+    return {
+      first: index,
+      last: index,
+      count: 1,
+      scope,
+      effects: [],
+      hasDecision: false,
+      seenMs: 0,
+    };
+  });
   const round = {
     report: { primary: 'n1', nodes, differences, notCompared: [] } as unknown as CheckReport,
     covers: () => true,
     statements: null,
-    later: [{ first: 9, last: 9, count: 1, scope, effects: [], hasDecision: false, seenMs: 0 }],
+    later,
     retried: new Map(nodes.map((id) => [id, null])),
   };
+  const merged = { ...round, later: [mergeRuns(later) ?? expect.unreachable()] };
+  const hasReload = later.some(({ scope }) => scope.isReload);
 
   expect(updateDisputes([], round).map(({ name }) => name)).toEqual(counts ? ['dev@10.%'] : []);
+  // Merged with a reload, the statements no longer say which accounts they name.
+  expect(updateDisputes([], merged)).toHaveLength(counts && !hasReload ? 1 : 0);
 });
