@@ -50,6 +50,8 @@ const fromClause = /\bfrom\b/i;
 const variable = /@/;
 const innerQuery = /\b(?:select|join)\b/i;
 const anyQuery = /\b(?:select|call|execute|handler)\b/i;
+/** These name privileges or store a query, but run none. */
+const definition = /^\s*(?:grant|revoke|create(?!\s+(?:temporary\s+)?table\b))\b/i;
 /** A table, or a call of what may be a stored function. */
 const tableOrCall = new RegExp(
   `\\b(?:from\\b|table\\b|(?!(?:${[...waitingFunctions, ...sessionFunctions, frequentFunctions].join('|')})\\b)\\w+\`?\\()`,
@@ -78,7 +80,8 @@ function isRepeatable(sql: string, schema: string): boolean {
 /** Replication loads the pages that a write changes, but not those of a query inside it. */
 function mayReadTables(sql: string, kind: StatementKind): boolean {
   if (kind === 'write') return hasOutsideStrings(sql, innerQuery);
-  return hasOutsideStrings(sql, kind === 'other' ? anyQuery : tableOrCall);
+  if (kind === 'other') return !definition.test(sql) && hasOutsideStrings(sql, anyQuery);
+  return hasOutsideStrings(sql, tableOrCall);
 }
 
 /** An unusual SQL mode can mislead this test, so nothing that could do harm may rest on it. */

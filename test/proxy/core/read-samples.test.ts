@@ -36,6 +36,8 @@ test.each([
   'HANDLER t READ NEXT',
   '-- a comment\nSELECT * FROM t',
   'INSERT INTO sums SELECT SUM(a) FROM t',
+  'CREATE TABLE sums SELECT SUM(a) FROM t',
+  'create temporary table sums as select sum(a) from t',
   'UPDATE a JOIN t USING (id) SET a.b = t.b',
 ])('this read is not repeated, and lowers the measured share: %s', (sql) => {
   expect(classOf(sql)).toBe('unrepeatable');
@@ -53,6 +55,10 @@ test.each([
   'DELETE FROM t WHERE id = 5',
   'SHOW COLUMNS FROM t',
   'ALTER TABLE t ADD INDEX (a)',
+  'GRANT SELECT ON shop.* TO anna',
+  'revoke execute on shop.* from anna',
+  'CREATE OR REPLACE VIEW v AS SELECT * FROM t',
+  'CREATE DEFINER = anna PROCEDURE report() BEGIN SELECT * FROM t; CALL other(); END',
   'COMMIT',
 ])('this statement is neither repeated nor counted: %s', (sql) => {
   expect(classOf(sql)).toBe('none');
