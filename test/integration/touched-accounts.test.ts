@@ -8,6 +8,7 @@ import {
   readDefinitions,
 } from '../../mysql-bridge/consistency/compare/definitions.ts';
 import type { SqlAsk } from '../../mysql-bridge/consistency/compare/table-shape.ts';
+import { mayLookDifferent } from '../../mysql-bridge/consistency/verify/statement-causes.ts';
 import { mergeRuns, StatementLog } from '../../mysql-bridge/consistency/verify/statement-log.ts';
 import { grantTables } from '../../mysql-bridge/formats/sql/grant-tables.ts';
 import { readAllowedSenders } from '../../mysql-bridge/server-state/settings/request-senders.ts';
@@ -151,6 +152,21 @@ test('after one FLUSH PRIVILEGES, accounts look the same during and after any fu
   }
 
   expect(await shown()).toEqual(before);
+});
+
+test('a FLUSH PRIVILEGES postpones an account only if it may load rows that root has written', async () => {
+  await root.query('CREATE USER toggled');
+  await newMentions();
+  const statements = new StatementLog({ log: source.raft, clock }, source.raft.status.commitIndex);
+  await root.query(`FLUSH PRIVILEGES; INSERT INTO shop.t VALUES (1); FLUSH PRIVILEGES;
+    UPDATE mysql.user SET Select_priv = 'Y' WHERE User = 'toggled'; INSERT INTO shop.t VALUES (2);
+    FLUSH PRIVILEGES; FLUSH PRIVILEGES`);
+  await source.append(mysql);
+  await statements.readUpTo(source.raft.status.commitIndex, signal);
+
+  const postpones = statements.runs.map((run) => mayLookDifferent([run], 'toggled@%'));
+  // Nothing is known about the writes before the first one.
+  expect(postpones).toEqual([true, false, true, false]);
 });
 
 test('the creator of a routine is compared although MySQL stores its name wrongly', async () => {

@@ -50,7 +50,7 @@ export function isTouched(runs: readonly StatementRun[], name: string): boolean 
  * Whether one of these later statements can make an object look different although it is not. A
  * difference was the same in two reads, between which all servers caught up. Dropped roles cannot
  * cause that in an account that only loses them: by the second read, all servers have that loss.
- * Nor can `FLUSH PRIVILEGES`, because a second one changes nothing that the first has changed.
+ * Nor can a `FLUSH PRIVILEGES` that loads no newly written rows, because it takes no change back.
  */
 export function mayLookDifferent(later: readonly StatementRun[], name: string): boolean {
   const { users } = usersOf([name]);

@@ -1,9 +1,10 @@
 import type { Clock } from '../../../base/clock.ts';
 import { codeOf } from '../../../base/errors.ts';
-import type { Entry } from '../../../raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../raft/core/entry.ts';
 import { logIndex } from '../../../raft/core/types.ts';
 import { decodeEntryPayload } from '../../formats/binlog/entry-payload.ts';
 import type { ReplicatedStatement } from '../../formats/binlog/statement-events.ts';
+import { mayChangeAccounts } from '../../replication/ledger/account-changes.ts';
 import { decisionUuid } from '../../replication/ledger/decision-uuid.ts';
 import { type ReadableLog, readLog } from '../../replication/ledger/log-reader.ts';
 import { readStatement } from '../../replication/ledger/read-statement.ts';
@@ -43,6 +44,8 @@ export class StatementLog {
   #index: number;
   #newest: number;
   #runs: StatementRun[] = [];
+  /** Rows of the grant tables may have been written since the last `FLUSH PRIVILEGES`. */
+  #mayHaveUnloadedRows = true;
 
   constructor(parts: { readonly log: ReadableLog; readonly clock: Clock }, after: number) {
     this.#log = parts.log;
@@ -70,6 +73,7 @@ export class StatementLog {
   /** Forgets the statements up to this index. An earlier index than before is read again. */
   beginAfter(index: number): void {
     const isEarlier = index < this.#after;
+    if (isEarlier || index > this.#index) this.#mayHaveUnloadedRows = true;
     if (index > this.#index) this.#newest = Math.max(this.#newest, index);
     this.#runs = isEarlier ? [] : this.#runs.filter(({ last }) => last > index);
     this.#index = isEarlier ? index : Math.max(this.#index, index);
@@ -81,7 +85,9 @@ export class StatementLog {
     for (const entry of entries) {
       if (entry.index !== this.#index + 1) continue;
       const statement = readStatement(entry);
-      if (statement !== null) this.#add(entry.index, meaningOf(entry, statement));
+      if (statement !== null) this.#addStatement(entry.index, meaningOf(entry, statement));
+      else if (entry.kind === EntryKind.data)
+        this.#mayHaveUnloadedRows ||= mayChangeAccounts(entry.payload);
       this.#index = entry.index;
     }
   }
@@ -93,6 +99,7 @@ export class StatementLog {
       if (this.#index < compacted) {
         this.#add(compacted, { scope: wholeScope, effects: [], hasDecision: false });
         this.#index = compacted;
+        this.#mayHaveUnloadedRows = true;
       }
       try {
         const range = { first: logIndex(this.#index + 1), last: logIndex(last) };
@@ -105,6 +112,13 @@ export class StatementLog {
         if (codeOf(thrown) !== 'LOG_STORE_COMPACTED' || !isOvertaken) throw thrown;
       }
     }
+  }
+
+  #addStatement(index: number, meaning: Meaning): void {
+    const loadsRows = meaning.scope.isReload === true && this.#mayHaveUnloadedRows;
+    if (loadsRows) this.#mayHaveUnloadedRows = false;
+    const scope = loadsRows ? { ...meaning.scope, isReload: false } : meaning.scope;
+    this.#add(index, { ...meaning, scope });
   }
 
   #add(last: number, meaning: Meaning): void {

@@ -98,7 +98,7 @@ export class AccountChanges {
 }
 
 /** True in doubt: for a fragment, and for a row that merely contains the schema's name. */
-function mayChangeAccounts(payload: Uint8Array): boolean {
+export function mayChangeAccounts(payload: Uint8Array): boolean {
   const { events, fragment, isFinal } = decodeEntryPayload(payload);
   if (fragment > 0 || !isFinal || findStatementEvent(events) !== null) return true;
   return Buffer.from(events.buffer, events.byteOffset, events.length).includes(systemSchema);

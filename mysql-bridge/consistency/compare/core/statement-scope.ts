@@ -19,7 +19,7 @@ export interface StatementScope {
   readonly allRows: Mentions;
   /** Old and new names of tables that may have been renamed. */
   readonly renames: Mentions;
-  /** The statement only loads the accounts from the grant tables again. */
+  /** It is `FLUSH PRIVILEGES`. `StatementLog` clears this if it may load newly written rows. */
   readonly isReload?: boolean;
 }
 
@@ -67,7 +67,7 @@ export function scopeOf(statement: ReplicatedStatement): StatementScope {
     rows: hasRows ? mentionsOf(rebuilt) : noMentions,
     allRows: noMentions,
     renames,
-    ...(reloadForm.test(text) && { isReload: true }),
+    isReload: reloadForm.test(text),
   };
 }
 
