@@ -141,16 +141,19 @@ test('after one FLUSH PRIVILEGES, accounts look the same during and after any fu
   const shown = () => readDefinitions(askOn(root), [], { ...noMentions, hasAccounts: true });
   const before = await shown();
   const flusher = await mysql.connect();
-  let flushes = 0;
-  const flushing = (async () => {
-    for (; flushes < 200; flushes += 1) await flusher.query('FLUSH LOCAL PRIVILEGES');
-  })();
-  try {
-    while (flushes < 200) expect(await shown()).toEqual(before);
-  } finally {
-    await flushing;
-  }
+  let isFlushing = true;
+  const flush = async () => {
+    for (let count = 0; count < 200; count += 1) await flusher.query('FLUSH LOCAL PRIVILEGES');
+    isFlushing = false;
+  };
+  const read = async () => {
+    while (isFlushing) expect(await shown()).toEqual(before);
+  };
+  await Promise.all([flush(), read()]).finally(() => {
+    isFlushing = false;
+  });
 
+  expect(before.find(({ name }) => name === 'steady@%')?.digest).toEqual(expect.any(String));
   expect(await shown()).toEqual(before);
 });
 

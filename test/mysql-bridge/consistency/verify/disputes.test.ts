@@ -116,7 +116,7 @@ test.for([
     retried: new Map(nodes.map((id) => [id, null])),
   };
   const merged = { ...round, later: [mergeRuns(later) ?? expect.unreachable()] };
-  const hasReload = later.some(({ scope }) => scope.isReload);
+  const hasReload = texts.some((text) => text === 'FLUSH PRIVILEGES');
 
   expect(updateDisputes([], round).map(({ name }) => name)).toEqual(counts ? ['dev@10.%'] : []);
   // Merged with a reload, the statements no longer say which accounts they name.
