@@ -231,7 +231,13 @@ test.skipIf(!isRoot)(
       const ended = await statusFrom(cluster.node('n1'));
       return ended.status === 3 && ended.output.includes('full') ? ended : null;
     }, 'writes are not possible, and the disk is why');
-    expect(seen.output).toMatch(/^No writes since /);
+    expect(seen.output).toMatch(/^No writes\b/);
+    // The command asks the primary itself. The nodes note the time at their next poll.
+    await eventually(async () => {
+      fillDisk(filler);
+      const { status, output } = await statusFrom(cluster.node('n1'));
+      return status === 3 && /^No writes since .*full/s.test(output) ? true : null;
+    }, 'the status says since when no writes are possible');
     await eventually(async () => {
       fillDisk(filler);
       await using session = await connectApp(cluster, readWritePort);
