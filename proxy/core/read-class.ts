@@ -51,7 +51,9 @@ const variable = /@/;
 const innerQuery = /\b(?:select|join)\b/i;
 const anyQuery = /\b(?:select|call|execute|handler)\b/i;
 /** These name privileges or store a query, but run none. */
-const definition = /^\s*(?:grant|revoke|create(?!\s+(?:temporary\s+)?table\b))\b/i;
+const definition = /^\s*(?:grant|revoke|alter|create(?!\s+(?:temporary\s+)?table\b))\b/i;
+/** Comments, and the marks around the text of a comment that MySQL executes. */
+const comments = /\/\*!\d*|\/\*.*?(?:\*\/|$)|\*\/|(?:--\s|#)[^\n]*/gs;
 /** A table, or a call of what may be a stored function. */
 const tableOrCall = new RegExp(
   `\\b(?:from\\b|table\\b|(?!(?:${[...waitingFunctions, ...sessionFunctions, frequentFunctions].join('|')})\\b)\\w+\`?\\()`,
@@ -80,7 +82,8 @@ function isRepeatable(sql: string, schema: string): boolean {
 /** Replication loads the pages that a write changes, but not those of a query inside it. */
 function mayReadTables(sql: string, kind: StatementKind): boolean {
   if (kind === 'write') return hasOutsideStrings(sql, innerQuery);
-  if (kind === 'other') return !definition.test(sql) && hasOutsideStrings(sql, anyQuery);
+  if (kind === 'other')
+    return hasOutsideStrings(sql, anyQuery) && !definition.test(sql.replace(comments, ' '));
   return hasOutsideStrings(sql, tableOrCall);
 }
 

@@ -38,6 +38,8 @@ test.each([
   'INSERT INTO sums SELECT SUM(a) FROM t',
   'CREATE TABLE sums SELECT SUM(a) FROM t',
   'create temporary table sums as select sum(a) from t',
+  'CREATE /* nightly */ TABLE sums SELECT SUM(a) FROM t',
+  '/* grant */ CALL report()',
   'UPDATE a JOIN t USING (id) SET a.b = t.b',
 ])('this read is not repeated, and lowers the measured share: %s', (sql) => {
   expect(classOf(sql)).toBe('unrepeatable');
@@ -58,6 +60,10 @@ test.each([
   'GRANT SELECT ON shop.* TO anna',
   'revoke execute on shop.* from anna',
   'CREATE OR REPLACE VIEW v AS SELECT * FROM t',
+  'ALTER VIEW v AS SELECT * FROM t',
+  '/* migration 7 */ GRANT SELECT ON shop.* TO anna',
+  '-- migration 7\n# step 2\nGRANT SELECT ON shop.* TO anna',
+  '/*!50001 CREATE ALGORITHM=UNDEFINED */ /*!50001 VIEW v AS SELECT * FROM t */',
   'CREATE DEFINER = anna PROCEDURE report() BEGIN SELECT * FROM t; CALL other(); END',
   'COMMIT',
 ])('this statement is neither repeated nor counted: %s', (sql) => {
