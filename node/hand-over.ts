@@ -87,9 +87,10 @@ async function handOverForDrain(
     isWanted: () => drain.state === 'drained',
   });
   if (outcome === 'handed-over') return null;
+  if (outcome === 'aborted') return reason;
   // The reaction to a fault may have overtaken this switchover.
-  if (outcome === 'refused') await untilSettled(parts, clock);
-  return outcome === 'refused' && !leads() ? null : reason;
+  await untilSettled(parts, clock);
+  return leads() ? reason : null;
 }
 
 /** The replica that a planned stop of this node should wait for; null if it need not wait. */

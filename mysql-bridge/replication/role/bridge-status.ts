@@ -9,7 +9,7 @@ import type { RoleState } from './core/role-types.ts';
 
 /** How a planned transfer ended, seen from the node that was primary. */
 export interface TransferOutcome {
-  readonly outcome: 'handed-over' | 'aborted' | 'refused';
+  readonly outcome: 'handed-over' | 'aborted' | 'refused' | 'unknown';
   readonly reason: string;
 }
 

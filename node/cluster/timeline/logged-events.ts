@@ -182,9 +182,9 @@ function mysqlRoleChanged({ kind, reason }: LogFields, context: Context): EventD
 }
 
 function switchover({ outcome, reason }: LogFields, cause: string): EventDraft {
-  return outcome === 'handed-over'
-    ? info('election', `Switchover, because ${cause}`)
-    : warn('election', `A switchover was tried because ${cause}; it was ${outcome}: ${reason}`);
+  if (outcome === 'handed-over') return info('election', `Switchover, because ${cause}`);
+  const end = outcome === 'unknown' ? 'its outcome is unknown' : `it was ${outcome}`;
+  return warn('election', `A switchover was tried because ${cause}; ${end}: ${reason}`);
 }
 
 function rankCause({ target, why }: LogFields): string {

@@ -322,7 +322,8 @@ export class RoleMachine {
     if (this.#leadership.isLeader && (wasWritable || this.#state.kind === 'catching-up')) {
       this.#abdicate(reason, successor);
     }
-    if (wasTransfer) this.#emit({ kind: 'transfer-ended', outcome: 'aborted', reason });
+    // This node no longer serves, and the hand-over or an election may still succeed.
+    if (wasTransfer) this.#emit({ kind: 'transfer-ended', outcome: 'unknown', reason });
     if (wasTransfer || this.#state.kind === 'resuming') {
       this.#emit({ kind: 'release-statements', outcome: 'handed-over' });
     }

@@ -165,7 +165,7 @@ export type RoleEffect =
   | { readonly kind: 'release-statements'; readonly outcome: 'aborted' | 'handed-over' }
   | {
       readonly kind: 'transfer-ended';
-      readonly outcome: 'handed-over' | 'aborted' | 'refused';
+      readonly outcome: 'handed-over' | 'aborted' | 'refused' | 'unknown';
       readonly reason: string;
     }
   | { readonly kind: 'state-changed'; readonly state: RoleState; readonly reason: string };

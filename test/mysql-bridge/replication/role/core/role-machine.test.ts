@@ -178,6 +178,21 @@ test('a transfer past its deadline is given up and everything goes on as before'
   expect(node.openTerm).toBe(2);
 });
 
+test('a transfer in which the server is fenced does not claim that the node still leads', () => {
+  const node = new RoleHarness();
+  node.becomePrimary(2);
+  node.give({ kind: 'transfer-requested', target: 'n2', deadlineMs: 1000 });
+  node.finish('quiesce');
+
+  const effects = node.give({ kind: 'server-unsafe', reason: 'dump lost' });
+
+  expect(effects).toContainEqual({
+    kind: 'transfer-ended',
+    outcome: 'unknown',
+    reason: 'dump lost',
+  });
+});
+
 test('a transfer is refused where the server is not primary, with the role in the reason', () => {
   const node = new RoleHarness();
   node.becomeReplica();
