@@ -20,6 +20,7 @@ const quick: readonly CompareName[] = ['progress', 'record', 'verified', 'checke
 const repeatable: readonly CompareName[] = [
   'progress',
   'objects',
+  'changed',
   'nextKey',
   'hash',
   'indexes',

@@ -24,8 +24,9 @@ export const compareMethod = 2;
  * `progress`, `sample`, `rows` and `repair`, and ignores unknown fields. Version 0.3.0 has
  * revision 1: it lacks `indexes`, `differs`, `checked`, `chosenRows` and `entryZone`, and ignores
  * `rowFormat` and the `accounts` of a range. Version 0.4.0 has revision 3, and lacks `pages`.
+ * Versions 0.5.0 and 0.6.0 have revision 4, and lack `changed`.
  */
-export const compareRevision = 4;
+export const compareRevision = 5;
 
 /** The best format that a node of this revision computes. */
 export function rowFormatOf(revision = 0): RowFormat {
@@ -47,6 +48,12 @@ export interface ListedObject extends DefinedName, Partial<TableEstimate> {
   readonly kind: ObjectKind;
   /** When a table was last written, on a wall clock; 0 if the server does not know. */
   readonly writtenMs?: number;
+}
+
+/** An object with its name in a report, such as `shop.orders` or `anna@%`. */
+export interface NamedObject {
+  readonly kind: ObjectKind;
+  readonly name: string;
 }
 
 /** The part of a table that was rewritten: all, or the named partitions, which may be none. */
@@ -145,6 +152,8 @@ export interface CompareAnswers {
   /** Opens a read view on a single follower, at what is committed now. Version 0.2.0 lacks it. */
   readonly view: LogPoint;
   readonly objects: { readonly objects: readonly ObjectDigest[] };
+  /** Those of some objects that statements may have changed while their definitions were read. */
+  readonly changed: { readonly objects: readonly NamedObject[] };
   /**
    * The end of the next range. `key` is null if fewer rows are left, or the table has no usable
    * key.
@@ -220,6 +229,8 @@ interface CompareArguments {
     /** Asks which tables were rewritten after this log index. */
     readonly statementsAfter?: number | undefined;
   };
+  /** The statements are those after this log index. */
+  readonly changed: { readonly after: number; readonly objects: readonly NamedObject[] };
   readonly nextKey: {
     readonly table: ComparedTable;
     readonly after: Key | null;

@@ -198,11 +198,14 @@ export class ComparedViews {
     }
   }
 
+  /** Nodes with a `compareRevision` below `revisionMin` are not asked. */
   async askAll<Name extends CompareName>(
     name: Name,
     details: CompareRequest<Name>['with'],
+    revisionMin = 0,
   ): Promise<readonly NodeAnswer<Name>[]> {
-    return await this.#each(this.present, (node, stop) => node.ask(name, details, stop));
+    const asked = this.present.filter(({ id }) => (this.#revisions.get(id) ?? 0) >= revisionMin);
+    return await this.#each(asked, (node, stop) => node.ask(name, details, stop));
   }
 
   async askPrimary<Name extends CompareName>(

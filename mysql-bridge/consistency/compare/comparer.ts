@@ -47,6 +47,7 @@ export interface ComparerParts {
   intake(): AckHold | null;
   connect(): SqlConnection;
   ticket(): CheckTicket | undefined;
+  changed(request: CompareRequest<'changed'>['with']): Promise<CompareAnswers['changed']>;
   onFlush(): void;
   onDamage(damage: string): void;
   onRecord(record: unknown): Promise<void>;
@@ -179,6 +180,8 @@ export class Comparer {
         return await this.#join(session, request.with);
       case 'objects':
         return { objects: await this.#objects(session, request.with) };
+      case 'changed':
+        return await this.#parts.changed(request.with);
       case 'nextKey': {
         const { table, after: from, rows, keyTypes } = request.with;
         return await session.nextKey(table, from, rows, keyTypes);

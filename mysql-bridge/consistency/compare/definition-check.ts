@@ -12,6 +12,8 @@ import { noMentions } from './core/mentions.ts';
  * concurrent change can thus appear as a difference, so they are read up to this many times.
  */
 const attemptsMax = 6;
+/** The first `compareRevision` with the request `changed`. */
+const changedRevision = 5;
 
 /** A table that is defined alike on all nodes, so that its rows can be compared. */
 export interface AlikeTable extends TableName {
@@ -35,8 +37,8 @@ interface DivergedDefinition {
 }
 
 /**
- * Compares the definitions of these objects. A difference counts only if it is unchanged after all
- * nodes have caught up to new views.
+ * Compares the definitions of these objects. A difference counts only if it is the same after all
+ * nodes have caught up to new views, and no statement can have changed the object in between.
  */
 export async function compareDefinitions(options: {
   readonly views: ComparedViews;
@@ -55,13 +57,14 @@ export async function compareDefinitions(options: {
     answers = updated(answers, fresh, names);
     const objects = allObjects(answers);
     const diverged = divergedDefinitions(answers, objects, views);
-    const confirmed = new Map(
+    const repeated = new Map(
       [...diverged].flatMap(([id, one]) => {
         const before = earlier.get(id);
         const isSame = before?.texts === one.texts;
         return isSame ? [[id, { ...one, seenAt: [...before.seenAt, ...one.seenAt] }]] : [];
       }),
     );
+    const confirmed = await withoutChanged(repeated, views);
     if (confirmed.size === diverged.size || attempt === attemptsMax) {
       return findings({ answers, objects, diverged, confirmed });
     }
@@ -70,6 +73,26 @@ export async function compareDefinitions(options: {
     names = names.filter((name) => open.has(nameKey(name)));
     await views.renew();
   }
+}
+
+/** A definition that changes back and forth can differ in the same way in two reads by chance. */
+async function withoutChanged(
+  repeated: ReadonlyMap<string, DivergedDefinition>,
+  views: ComparedViews,
+): Promise<ReadonlyMap<string, DivergedDefinition>> {
+  if (repeated.size === 0) return repeated;
+  const all = [...repeated.values()];
+  const after = Math.min(...all.flatMap(({ seenAt }) => seenAt));
+  const objects = all.map(({ object }) => ({ kind: object.kind, name: nameOf(object) }));
+  const answers = await views.withRetries(() =>
+    views.askAll('changed', { after, objects }, changedRevision),
+  );
+  const changed = new Set(
+    answers.flatMap(({ answer }) => answer.objects.map(({ kind, name }) => `${kind} ${name}`)),
+  );
+  return new Map(
+    [...repeated].filter(([, { object }]) => !changed.has(`${object.kind} ${nameOf(object)}`)),
+  );
 }
 
 type Answers = readonly NodeAnswer<'objects'>[];

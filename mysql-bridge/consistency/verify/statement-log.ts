@@ -45,9 +45,15 @@ export class StatementLog {
   #newest: number;
   #runs: StatementRun[] = [];
   /** Rows of the grant tables may have been written since the last `FLUSH PRIVILEGES`. */
-  #mayHaveUnloadedRows = true;
+  #mayHaveUnloadedRows: boolean;
 
-  constructor(parts: { readonly log: ReadableLog; readonly clock: Clock }, after: number) {
+  /** With `ignoresEarlierRows`, no rows up to `after` count as written to the grant tables. */
+  constructor(
+    parts: { readonly log: ReadableLog; readonly clock: Clock },
+    after: number,
+    options: { readonly ignoresEarlierRows?: boolean } = {},
+  ) {
+    this.#mayHaveUnloadedRows = options.ignoresEarlierRows !== true;
     this.#log = parts.log;
     this.#clock = parts.clock;
     this.#after = after;
@@ -93,7 +99,7 @@ export class StatementLog {
   }
 
   /** Reads what is missing up to this committed index. */
-  async readUpTo(last: number, signal: AbortSignal): Promise<void> {
+  async readUpTo(last: number, signal?: AbortSignal): Promise<void> {
     while (this.#index < last) {
       const compacted = this.#log.status.firstIndex - 1;
       if (this.#index < compacted) {
@@ -104,7 +110,7 @@ export class StatementLog {
       try {
         const range = { first: logIndex(this.#index + 1), last: logIndex(last) };
         for await (const entries of readLog(this.#log, range)) {
-          signal.throwIfAborted();
+          signal?.throwIfAborted();
           this.take(entries);
         }
       } catch (thrown) {

@@ -96,6 +96,32 @@ test('a differing definition is reported, and the rows of that table are not com
   });
 });
 
+test('a definition that statements keep changing is not compared, and no node is rebuilt', async () => {
+  const nodes = three();
+  nodes[2].definition = 'CREATE OTHER TABLE';
+  nodes[1].lacksRevision = false;
+  nodes[1].isChanged = () => true;
+
+  expect(await check(nodes)).toMatchObject({
+    differences: [],
+    notCompared: [{ name: 'shop.orders', reason: expect.stringContaining('changed each time') }],
+    rebuilds: [],
+  });
+  expect(nodes[0].asked).not.toContain('changed');
+});
+
+test('a differing definition counts once no statement has changed it since the first of two reads', async () => {
+  const nodes = three();
+  nodes[2].definition = 'CREATE OTHER TABLE';
+  nodes[0].lacksRevision = false;
+  const statementIndex = nodes[0].index + 3;
+  nodes[0].isChanged = (_, after) => after < statementIndex;
+
+  expect((await check(nodes)).differences).toMatchObject([
+    { odd: ['n3'], seenAt: [statementIndex, statementIndex + 1] },
+  ]);
+});
+
 test.for([
   ['unreachable', 'n3 runs an older version'],
   ['moment', 'n3 is behind'],

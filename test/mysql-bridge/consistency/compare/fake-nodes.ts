@@ -28,6 +28,8 @@ export class FakeNode implements ComparedNode {
   /** The size of those tables that have long rows. */
   bytes: Map<string, number> = new Map();
   definition = 'CREATE TABLE';
+  /** Whether its log has statements that may have changed the object of this name. */
+  isChanged: (name: string, after: number) => boolean = () => false;
   /** The digest of each account, by `user@host`. */
   readonly accounts: Map<string, string> = new Map();
   /** How many accounts each request for definitions has read. */
@@ -95,6 +97,10 @@ export class FakeNode implements ComparedNode {
           }))
           .filter((table) => isWanted(request.with.wanted, table));
         return { objects: [...objects, ...this.#accountsFor(request.with)] };
+      }
+      case 'changed': {
+        const { after, objects } = request.with;
+        return { objects: objects.filter(({ name }) => this.isChanged(name, after)) };
       }
       case 'indexes':
         return { reads: [] };
