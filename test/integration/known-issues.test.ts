@@ -109,6 +109,18 @@ const issues: readonly KnownIssue[] = [
     ],
     observe: loggedAndOriginal('CHARSET(v)'),
   },
+  {
+    title: 'a server that loads the grant tables again, as at a restart, shows the same grants',
+    setUp: [
+      'CREATE USER unflushed',
+      "UPDATE mysql.user SET Process_priv = 'Y' WHERE User = 'unflushed'",
+    ],
+    observe: async (session) => {
+      const before = await scalar(session, 'SHOW GRANTS FOR unflushed');
+      await session.query('FLUSH LOCAL PRIVILEGES');
+      return [await scalar(session, 'SHOW GRANTS FOR unflushed'), before];
+    },
+  },
   ...(isMysql8
     ? []
     : [
