@@ -112,8 +112,8 @@ async function runStatus(
 }
 
 /**
- * `binraft transfer NODE`: prints how it ended; ADMIN_TRANSFER_FAILED when leadership stayed where
- * it was.
+ * `binraft transfer NODE`: prints how it ended; ADMIN_TRANSFER_FAILED when it did not hand
+ * leadership over.
  */
 export async function runTransfer(
   admin: AdminAddress,
@@ -126,10 +126,12 @@ export async function runTransfer(
   if (options.json === true) terminal.line(JSON.stringify(report, null, 2));
   else if (report.outcome === 'handed-over') terminal.line(renderHandOver(report));
   if (report.outcome === 'handed-over') return;
-  const what =
-    report.outcome === 'unknown'
-      ? 'whether leadership was handed over is unknown'
-      : `${report.from} still leads, the transfer was ${report.outcome}`;
+  const what = {
+    unknown: 'whether leadership was handed over is unknown',
+    aborted: `${report.from} still leads, the transfer was aborted`,
+    // A node also refuses when it has lost leadership meanwhile.
+    refused: `${report.from} refused the transfer`,
+  }[report.outcome];
   throw new OperationalError('ADMIN_TRANSFER_FAILED', `${what}: ${report.reason}`, {
     retryable: report.outcome === 'aborted',
   });

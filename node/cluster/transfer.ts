@@ -40,7 +40,8 @@ export async function transferLeadership(
   if (raft.role !== 'leader') return await local.transfer(target);
   const { successor, nodes } = await awaitWarmSuccessor(target, options);
   if (successor.kind === 'none') {
-    const { reason } = successor;
+    const isLeader = local.status().raft.role === 'leader';
+    const reason = isLeader ? successor.reason : `${self} lost leadership while it waited`;
     return { outcome: 'refused', reason, from: self, to: target, durationMs: 0 };
   }
   const begunMs = clock.monotonicMs();

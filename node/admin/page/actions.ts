@@ -71,6 +71,8 @@ function drainResult(node: string, { outcome, reason }: DrainReport): ActionResu
 
 function transferResult({ outcome, from, to, reason, ...report }: TransferReport): ActionResult {
   if (outcome === 'unknown') return unknownResult(reason);
+  if (outcome === 'refused')
+    return { tone: 'error', text: `${from} refused the switchover: ${reason}.` };
   if (outcome !== 'handed-over')
     return {
       tone: 'error',

@@ -135,6 +135,19 @@ test('a switchover that is called off during the wait for warmth moves nothing',
   ]);
 });
 
+test('a switchover says so if the leader has lost leadership during the wait for warmth', async () => {
+  const planes = new Planes({}, { warmth: { percent: 10, isWarm: false, heldBackBy: null } }, {});
+  const isWanted = (): boolean => {
+    const status = planes.statuses.get('n1') as NodeStatus;
+    planes.statuses.set('n1', { ...status, raft: { ...status.raft, role: 'follower' } });
+    return false;
+  };
+
+  const report = await planes.operations('n1').transfer(null, { isForwarded: true, isWanted });
+
+  expect([report.reason, planes.steps]).toEqual(['n1 lost leadership while it waited', []]);
+});
+
 test('a removal that was assessed for other members is refused', async () => {
   const planes = new Planes({}, {}, {});
 
