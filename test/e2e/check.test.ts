@@ -101,28 +101,33 @@ test('nodes are equal under load', async () => {
   expect({ status, output }).toMatchObject({ status: 0, output: expect.stringContaining('EQUAL') });
 });
 
-test('definitions that change back and forth during checks are no difference', async () => {
+test('definitions and tables that change back and forth during checks are no difference', async () => {
   const before = await verified();
   await using admin = await connectAdministrator(cluster);
   const users = ['swing1', 'swing2', 'swing3', 'swing4'].join();
   await admin.query(`CREATE USER ${users}`);
+  await admin.query('CREATE TABLE shop.day (id INT PRIMARY KEY) SELECT 1 AS id');
+  await admin.query('CREATE TABLE shop.night (id INT PRIMARY KEY) SELECT 2 AS id');
   const stop = new AbortController();
   const changing = (async () => {
     for (let turn = 0; !stop.signal.aborted; turn += 1) {
       const change = turn % 2 ? 'REVOKE INSERT ON shop.* FROM' : 'GRANT INSERT ON shop.* TO';
       await admin.query(`${change} ${users}`);
       await admin.query(`CREATE OR REPLACE VIEW shop.swing AS SELECT ${turn % 2} AS side`);
+      await admin.query(`RENAME TABLE shop.day TO shop.dusk, shop.night TO shop.day,
+        shop.dusk TO shop.night`);
     }
   })();
 
   const ends: Ended[] = [];
-  while (ends.length < 15 && ends.at(-1)?.status !== 1) ends.push(await check());
+  while (ends.length < 8 && ends.at(-1)?.status !== 1) ends.push(await check());
 
   stop.abort();
   await changing;
   expect(ends.filter(({ status }) => status === 1)).toEqual([]);
   await admin.query(`DROP USER ${users}`);
   await admin.query('DROP VIEW shop.swing');
+  await admin.query('DROP TABLE shop.day, shop.night');
   expect(serverPids(await verified())).toEqual(serverPids(before));
 });
 

@@ -47,6 +47,8 @@ export class SchemaNode implements ComparedNode {
         return { gtids: '', index: 1 };
       case 'objects':
         return { objects: [{ kind: 'table', schema: 'shop', name: 't', digest: 'same' }] };
+      case 'changed':
+        return { objects: [] };
       case 'nextKey':
         return await session.nextKey({ ...asked.table, schema }, asked.after, asked.rows);
       case 'hash':

@@ -52,7 +52,8 @@ export interface ListedObject extends DefinedName, Partial<TableEstimate> {
 
 /** An object with its name in a report, such as `shop.orders` or `anna@%`. */
 export interface NamedObject {
-  readonly kind: ObjectKind;
+  /** `rows` stands for the rows and indexes of a table, and `table` for its definition. */
+  readonly kind: ObjectKind | 'rows';
   readonly name: string;
 }
 
@@ -152,7 +153,7 @@ export interface CompareAnswers {
   /** Opens a read view on a single follower, at what is committed now. Version 0.2.0 lacks it. */
   readonly view: LogPoint;
   readonly objects: { readonly objects: readonly ObjectDigest[] };
-  /** Those of some objects that statements may have changed while their definitions were read. */
+  /** Those of some objects that statements may have changed while they were read. */
   readonly changed: { readonly objects: readonly NamedObject[] };
   /**
    * The end of the next range. `key` is null if fewer rows are left, or the table has no usable

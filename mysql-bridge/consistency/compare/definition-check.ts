@@ -1,6 +1,12 @@
 import { nameOf, type TableName } from '../../formats/sql/table-sql.ts';
+import { changedSince, keptChanging } from './changed-since.ts';
 import type { CheckDifference, NotCompared } from './check-report.ts';
-import { type ObjectDigest, objectKey, type Rewritten } from './compare-protocol.ts';
+import {
+  type NamedObject,
+  type ObjectDigest,
+  objectKey,
+  type Rewritten,
+} from './compare-protocol.ts';
 import type { ComparedViews, NodeAnswer } from './compared-views.ts';
 import { type DefinedName, nameKey } from './core/compared-name.ts';
 import type { CheckVerdict } from './core/divergence.ts';
@@ -12,8 +18,6 @@ import { noMentions } from './core/mentions.ts';
  * concurrent change can thus appear as a difference, so they are read up to this many times.
  */
 const attemptsMax = 6;
-/** The first `compareRevision` with the request `changed`. */
-const changedRevision = 5;
 
 /** A table that is defined alike on all nodes, so that its rows can be compared. */
 export interface AlikeTable extends TableName {
@@ -83,16 +87,12 @@ async function withoutChanged(
   if (repeated.size === 0) return repeated;
   const all = [...repeated.values()];
   const after = Math.min(...all.flatMap(({ seenAt }) => seenAt));
-  const objects = all.map(({ object }) => ({ kind: object.kind, name: nameOf(object) }));
-  const answers = await views.withRetries(() =>
-    views.askAll('changed', { after, objects }, changedRevision),
-  );
-  const changed = new Set(
-    answers.flatMap(({ answer }) => answer.objects.map(({ kind, name }) => `${kind} ${name}`)),
-  );
-  return new Map(
-    [...repeated].filter(([, { object }]) => !changed.has(`${object.kind} ${nameOf(object)}`)),
-  );
+  const named = ({ object }: DivergedDefinition): NamedObject => ({
+    kind: object.kind,
+    name: nameOf(object),
+  });
+  const isChanged = await views.withRetries(() => changedSince(views, after, all.map(named)));
+  return new Map([...repeated].filter(([, one]) => !isChanged(named(one))));
 }
 
 type Answers = readonly NodeAnswer<'objects'>[];
@@ -185,8 +185,7 @@ function findings(facts: {
       const reason = reasonOf(answers, id) ?? 'its definition could not be read';
       notCompared.push({ name, node: null, reason });
     } else if (!confirmed.has(id) || verdict.kind === 'equal') {
-      const reason = 'its definition changed each time it was looked at';
-      notCompared.push({ name, node: null, reason });
+      notCompared.push({ name, node: null, reason: keptChanging });
     } else if (doubt !== null) {
       notCompared.push({ name, node: null, reason: doubt });
     } else {

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Key, nameOf, type RowRange } from '../../formats/sql/table-sql.ts';
 import { CompareError } from '../repair/compare-error.ts';
+import { changedSince, keptChanging } from './changed-since.ts';
 import { type CheckDifference, foundRanges } from './check-report.ts';
 import type { ComparedTable } from './compare-protocol.ts';
 import type { ComparedViews } from './compared-views.ts';
@@ -60,7 +61,7 @@ type Step =
 /**
  * Compares the rows or one index of a table, range by range. A differing range is narrowed down
  * to its first differing row, and compared again in new views. Only a difference that is found
- * twice counts.
+ * twice counts, and only if no statement has changed the table in between.
  */
 export class RowCheck {
   readonly #views: ComparedViews;
@@ -219,6 +220,9 @@ export class RowCheck {
     const { verdict, isChanging, isPrimaryIntact } = await this.#compareRange(range);
     const isSteady = isSameVerdict(first.verdict, verdict) && !isChanging;
     if (verdict.kind === 'equal' || !isSteady) return this.#unconfirmed(range);
+    const rows = { kind: 'rows', name: nameOf(this.#table) } as const;
+    const isChanged = await changedSince(this.#views, firstIndex, [rows]);
+    if (isChanged(rows)) return { kind: 'trouble', reason: keptChanging, isLasting: false };
     return await this.#record(range, { verdict, isPrimaryIntact, firstIndex });
   }
 

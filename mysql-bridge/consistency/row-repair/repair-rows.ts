@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { grantSchema, grantTables } from '../../formats/sql/grant-tables.ts';
 import { nameOf } from '../../formats/sql/table-sql.ts';
+import { changedSince } from '../compare/changed-since.ts';
 import {
   type CheckDifference,
   type CheckProgress,
@@ -175,7 +176,17 @@ class RowRepair {
       }
       await send({ step: 'verify', table, range, checksum });
     }
+    await this.#expectUnchanged(tables);
     return await send({ step: 'commit' });
+  }
+
+  /** After a statement, the primary may have read another table under the same name. */
+  async #expectUnchanged(tables: readonly DifferingTable[]): Promise<void> {
+    const objects = tables
+      .filter(({ accounts }) => accounts === undefined)
+      .map((table) => ({ kind: 'rows', name: nameOf(table) }) as const);
+    const changed = objects.find(await changedSince(this.#views, this.#views.index, objects));
+    if (changed) throw new DisputedError(`a statement changed ${changed.name} during its repair`);
   }
 
   #expectCapableNodes(): void {

@@ -1,13 +1,19 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { ReadableLog } from '../../replication/ledger/log-reader.ts';
 import type { NamedObject } from '../compare/compare-protocol.ts';
-import { isEmptyMentions, mentionTest } from '../compare/core/mentions.ts';
+import { mentionTest } from '../compare/core/mentions.ts';
 import { mayLookDifferent } from './statement-causes.ts';
 import { StatementLog, type StatementRun } from './statement-log.ts';
 
 /**
- * The objects whose definitions the committed statements after a log index may have changed back
- * and forth. Equal servers can show different definitions of them, even twice in a row.
+ * A foreign key follows its renamed parent table or column, and a trigger follows its table. A
+ * table shows the name of its tablespace, and settings in which it differs from its schema.
+ */
+const indirectWords = ['rename', 'alter change', 'alter database', 'alter schema', 'tablespace'];
+
+/**
+ * The objects that the committed statements after a log index may have changed back and forth.
+ * They can look different on equal servers, even twice in a row.
  */
 export async function changedObjects(
   parts: { readonly log: ReadableLog; readonly clock: Clock },
@@ -25,10 +31,7 @@ export async function changedObjects(
 
 /** Some definitions show the names or the state of other objects. */
 function mayChangeUnnamed({ scope }: StatementRun, kind: NamedObject['kind']): boolean {
+  if (kind === 'account' || kind === 'rows') return false;
   // A view cannot be shown in the same way while something that it reads is gone.
-  if (kind === 'view') return true;
-  // A foreign key follows its renamed parent table or column, and a trigger follows its table.
-  const mayRename =
-    !isEmptyMentions(scope.renames) || mentionTest(scope.definitions)('alter table change');
-  return mayRename && (kind === 'table' || kind === 'trigger');
+  return kind === 'view' || indirectWords.some(mentionTest(scope.definitions));
 }

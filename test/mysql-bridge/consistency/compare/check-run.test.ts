@@ -104,10 +104,23 @@ test('a definition that statements keep changing is not compared, and no node is
 
   expect(await check(nodes)).toMatchObject({
     differences: [],
-    notCompared: [{ name: 'shop.orders', reason: expect.stringContaining('changed each time') }],
+    notCompared: [{ name: 'shop.orders', reason: expect.stringContaining('kept changing it') }],
     rebuilds: [],
   });
   expect(nodes[0].asked).not.toContain('changed');
+});
+
+test('rows of a table that statements keep changing are not compared, and are not repaired', async () => {
+  const nodes = three();
+  for (const node of nodes) node.lacksRevision = false;
+  nodes[2].rows.set(7, 'of another table');
+  nodes[0].isChanged = () => true;
+
+  expect(await check(nodes)).toMatchObject({
+    differences: [],
+    notCompared: [{ name: 'shop.orders', reason: expect.stringContaining('kept changing it') }],
+  });
+  expect(nodes[2].asked).not.toContain('repair');
 });
 
 test('a differing definition counts once no statement has changed it since the first of two reads', async () => {

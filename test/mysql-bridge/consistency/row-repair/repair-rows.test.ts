@@ -29,6 +29,18 @@ function optionsOf(nodes: readonly FakeNode[]): CheckRunOptions {
   };
 }
 
+test('a repair is not committed if a statement has changed its table meanwhile', async () => {
+  const nodes = three();
+  nodes[1].rows.set(100, 'other');
+  nodes[0].isChanged = () => nodes[1].asked.includes('repair');
+
+  expect((await check(nodes)).rebuilds).toEqual([
+    { node: 'n2', refusal: 'a statement changed shop.orders during its repair' },
+  ]);
+
+  expect([nodes[1].rows.get(100), nodes[1].rebuiltFor]).toEqual(['other', []]);
+});
+
 test('one transaction repairs a follower, whichever of its rows differ', async () => {
   const harm = fc.tuple(fc.integer({ min: -5, max: 205 }), fc.constantFrom('other', null));
   await fc.assert(

@@ -9,6 +9,7 @@ import { gtidOf } from '../../replication/ledger/log-arbitrary.ts';
 const objects = [
   { kind: 'account', name: 'anna@%' },
   { kind: 'table', name: 'shop.orders' },
+  { kind: 'rows', name: 'shop.orders' },
   { kind: 'trigger', name: 'shop.audit' },
   { kind: 'view', name: 'shop.totals' },
 ] as const;
@@ -26,7 +27,9 @@ test.for([
   ['GRANT INSERT ON *.* TO anna', ['account', 'view']],
   ['CREATE USER bert', ['view']],
   ['FLUSH PRIVILEGES', ['view']],
-  ['ALTER TABLE shop.orders ADD note TEXT', ['table', 'view']],
+  ['ALTER TABLE shop.orders ADD note TEXT', ['table', 'rows', 'view']],
+  ['ALTER TABLE shop.log EXCHANGE PARTITION p WITH TABLE shop.orders', ['table', 'rows', 'view']],
+  ['ALTER TABLESPACE cold RENAME TO frozen', ['table', 'trigger', 'view']],
   ['DROP TABLE shop.items', ['view']],
   ['RENAME TABLE shop.items TO shop.goods', ['table', 'trigger', 'view']],
   ['ALTER TABLE shop.items CHANGE id item INT', ['table', 'trigger', 'view']],
