@@ -140,6 +140,8 @@ export class Comparer {
         return await this.#rebuild(request.with.names);
       case 'repair':
         return await this.#parts.onRepair(request);
+      case 'changed':
+        return await this.#parts.changed(request.with);
       case 'entryZone':
         return await this.#entryZones.answer(request.with);
       case 'verified':
@@ -180,8 +182,6 @@ export class Comparer {
         return await this.#join(session, request.with);
       case 'objects':
         return { objects: await this.#objects(session, request.with) };
-      case 'changed':
-        return await this.#parts.changed(request.with);
       case 'nextKey': {
         const { table, after: from, rows, keyTypes } = request.with;
         return await session.nextKey(table, from, rows, keyTypes);

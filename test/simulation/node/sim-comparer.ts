@@ -22,6 +22,7 @@ interface ComparedServer extends Pick<AdminServerOptions, 'comparison' | 'local'
 }
 
 const requests: readonly string[] = [
+  'changed',
   'differs',
   'flush',
   'rebuild',
