@@ -26,7 +26,6 @@ import type { CopySource } from '../../mysql-bridge/consistency/repair/copy-sour
 import type { RebuildHistory } from '../../mysql-bridge/consistency/repair/rebuild-history.ts';
 import { RepairTarget } from '../../mysql-bridge/consistency/row-repair/repair-target.ts';
 import { SqlRowTransaction } from '../../mysql-bridge/consistency/row-repair/row-transaction.ts';
-import { changedObjects } from '../../mysql-bridge/consistency/verify/changed-objects.ts';
 import type { Verification } from '../../mysql-bridge/consistency/verify/verification.ts';
 import type { BinlogIntake } from '../../mysql-bridge/replication/intake/binlog-intake.ts';
 import type { TransactionLedger } from '../../mysql-bridge/replication/ledger/transaction-ledger.ts';
@@ -96,9 +95,7 @@ export class NodeComparison implements CheckHost {
       role: () => bridge.state.kind,
       intake: () => intake.current,
       ticket: () => wiring.verification().ticket,
-      changed: async (request) => ({
-        objects: await changedObjects({ log: wiring.raft, clock }, request),
-      }),
+      changed: (request) => wiring.verification().changed(request),
       onFlush: () => wiring.verification().flush(),
       onDamage: (damage) => bridge.repairs.damaged(damage),
       onRecord: (record) => this.#background.receive(record),

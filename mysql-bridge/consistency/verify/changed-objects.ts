@@ -1,9 +1,7 @@
-import type { Clock } from '../../../base/clock.ts';
-import type { ReadableLog } from '../../replication/ledger/log-reader.ts';
 import type { NamedObject } from '../compare/compare-protocol.ts';
 import { mentionTest } from '../compare/core/mentions.ts';
 import { mayLookDifferent } from './statement-causes.ts';
-import { StatementLog, type StatementRun } from './statement-log.ts';
+import type { StatementRun } from './statement-log.ts';
 
 /**
  * A foreign key follows its renamed parent table or column, and a trigger follows its table. A
@@ -12,18 +10,15 @@ import { StatementLog, type StatementRun } from './statement-log.ts';
 const indirectWords = ['rename', 'alter change', 'alter database', 'alter schema', 'tablespace'];
 
 /**
- * The objects that the committed statements after a log index may have changed back and forth.
- * They can look different on equal servers, even twice in a row.
+ * The objects that these statements may have changed back and forth, so that they can look
+ * different on equal servers, even twice in a row. Null stands for unknown statements.
  */
-export async function changedObjects(
-  parts: { readonly log: ReadableLog; readonly clock: Clock },
-  request: { readonly after: number; readonly objects: readonly NamedObject[] },
-): Promise<readonly NamedObject[]> {
-  // Rows that were written before that index change an account only once, at the next flush.
-  const statements = new StatementLog(parts, request.after, { ignoresEarlierRows: true });
-  await statements.readUpTo(parts.log.status.commitIndex);
-  const { runs } = statements;
-  return request.objects.filter(
+export function changedObjects(
+  runs: readonly StatementRun[] | null,
+  objects: readonly NamedObject[],
+): readonly NamedObject[] {
+  if (runs === null) return objects;
+  return objects.filter(
     ({ kind, name }) =>
       mayLookDifferent(runs, name) || runs.some((run) => mayChangeUnnamed(run, kind)),
   );

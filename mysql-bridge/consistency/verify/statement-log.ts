@@ -44,21 +44,18 @@ export class StatementLog {
   #index: number;
   #newest: number;
   #runs: StatementRun[] = [];
+  /** No later statement was forgotten or skipped. */
+  #forgottenUpTo: number;
   /** Rows of the grant tables may have been written since the last `FLUSH PRIVILEGES`. */
-  #mayHaveUnloadedRows: boolean;
+  #mayHaveUnloadedRows = true;
 
-  /** With `ignoresEarlierRows`, no rows up to `after` count as written to the grant tables. */
-  constructor(
-    parts: { readonly log: ReadableLog; readonly clock: Clock },
-    after: number,
-    options: { readonly ignoresEarlierRows?: boolean } = {},
-  ) {
-    this.#mayHaveUnloadedRows = options.ignoresEarlierRows !== true;
+  constructor(parts: { readonly log: ReadableLog; readonly clock: Clock }, after: number) {
     this.#log = parts.log;
     this.#clock = parts.clock;
     this.#after = after;
     this.#index = after;
     this.#newest = after;
+    this.#forgottenUpTo = after;
   }
 
   /** The newest entry that was read. */
@@ -76,11 +73,18 @@ export class StatementLog {
     return this.#runs;
   }
 
+  /** The statements after this index; null if some of them are no longer known. */
+  runsAfter(index: number): readonly StatementRun[] | null {
+    return index < this.#forgottenUpTo ? null : this.#runs.filter(({ last }) => last > index);
+  }
+
   /** Forgets the statements up to this index. An earlier index than before is read again. */
   beginAfter(index: number): void {
     const isEarlier = index < this.#after;
     if (isEarlier || index > this.#index) this.#mayHaveUnloadedRows = true;
     if (index > this.#index) this.#newest = Math.max(this.#newest, index);
+    const forgotten = index > this.#index ? index : this.#newestUpTo(index);
+    this.#forgottenUpTo = isEarlier ? index : Math.max(this.#forgottenUpTo, forgotten);
     this.#runs = isEarlier ? [] : this.#runs.filter(({ last }) => last > index);
     this.#index = isEarlier ? index : Math.max(this.#index, index);
     this.#after = index;
@@ -99,7 +103,7 @@ export class StatementLog {
   }
 
   /** Reads what is missing up to this committed index. */
-  async readUpTo(last: number, signal?: AbortSignal): Promise<void> {
+  async readUpTo(last: number, signal: AbortSignal): Promise<void> {
     while (this.#index < last) {
       const compacted = this.#log.status.firstIndex - 1;
       if (this.#index < compacted) {
@@ -110,7 +114,7 @@ export class StatementLog {
       try {
         const range = { first: logIndex(this.#index + 1), last: logIndex(last) };
         for await (const entries of readLog(this.#log, range)) {
-          signal?.throwIfAborted();
+          signal.throwIfAborted();
           this.take(entries);
         }
       } catch (thrown) {
@@ -118,6 +122,10 @@ export class StatementLog {
         if (codeOf(thrown) !== 'LOG_STORE_COMPACTED' || !isOvertaken) throw thrown;
       }
     }
+  }
+
+  #newestUpTo(index: number): number {
+    return this.#runs.findLast(({ last }) => last <= index)?.last ?? 0;
   }
 
   #addStatement(index: number, meaning: Meaning): void {

@@ -5,9 +5,10 @@ import { endOnAssertion } from '../../../base/fatal.ts';
 import { type ScheduledTask, schedule } from '../../../base/scheduler.ts';
 import type { TableName } from '../../formats/sql/table-sql.ts';
 import type { RoleState } from '../../replication/role/core/role-types.ts';
-import type { CheckTicket, CompareRequest } from '../compare/compare-protocol.ts';
+import type { CheckTicket, CompareAnswers, CompareRequest } from '../compare/compare-protocol.ts';
 import { CompareError } from '../repair/compare-error.ts';
 import { mayReseed } from '../repair/core/verdict.ts';
+import { changedObjects } from './changed-objects.ts';
 import { retriedRowsOf } from './core/retried-rows.ts';
 import { GuessCheck } from './guess-check.ts';
 import { OwnDifferences } from './own-differences.ts';
@@ -163,6 +164,16 @@ export class Verification {
     this.#parts.logger.warn('data-in-doubt', { reason });
     this.#pendingDoubt = reason;
     await this.#recordDoubt();
+  }
+
+  /** It uses the statements in memory, because the log may be compacted during a comparison. */
+  async changed(request: CompareRequest<'changed'>['with']): Promise<CompareAnswers['changed']> {
+    const { ledger, raft } = this.#parts;
+    const { signal } = this.#closing;
+    await ledger.caughtUpTo(raft.status.commitIndex, { signal });
+    await this.#statements.readUpTo(ledger.ledgerIndex, signal);
+    const runs = this.#statements.runsAfter(request.after);
+    return { objects: changedObjects(runs, request.objects) };
   }
 
   async #recordDoubt(): Promise<void> {

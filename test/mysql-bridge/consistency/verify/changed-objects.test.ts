@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { changedObjects } from '../../../../mysql-bridge/consistency/verify/changed-objects.ts';
+import { StatementLog } from '../../../../mysql-bridge/consistency/verify/statement-log.ts';
 import { logIndex } from '../../../../raft/core/types.ts';
 import { statementPayload } from '../../../node/backup/statement-payload.ts';
 import { ArrayRaft } from '../../../support/array-raft.ts';
@@ -14,13 +15,19 @@ const objects = [
   { kind: 'view', name: 'shop.totals' },
 ] as const;
 
-async function changedAfter(after: number, texts: readonly string[]): Promise<readonly string[]> {
+/** The log begins with a flush, so that no rows of the grant tables wait for one. */
+async function statementsOf(...texts: readonly string[]): Promise<StatementLog> {
   const log = new ArrayRaft();
-  for (const [at, text] of texts.entries())
+  for (const [at, text] of ['FLUSH PRIVILEGES', ...texts].entries())
     log.append(1, statementPayload(gtidOf(at + 1), 1, text));
-  log.change({ commitIndex: logIndex(texts.length) });
-  const changed = await changedObjects({ log, clock: new FakeClock() }, { after, objects });
-  return changed.map(({ kind }) => kind);
+  log.change({ commitIndex: logIndex(texts.length + 1) });
+  const statements = new StatementLog({ log, clock: new FakeClock() }, 0);
+  await statements.readUpTo(texts.length + 1, new AbortController().signal);
+  return statements;
+}
+
+function changedAfter(index: number, statements: StatementLog): readonly string[] {
+  return changedObjects(statements.runsAfter(index), objects).map(({ kind }) => kind);
 }
 
 test.for([
@@ -34,9 +41,14 @@ test.for([
   ['RENAME TABLE shop.items TO shop.goods', ['table', 'trigger', 'view']],
   ['ALTER TABLE shop.items CHANGE id item INT', ['table', 'trigger', 'view']],
 ] as const)('%s may change: %s', async ([text, kinds]) => {
-  expect(await changedAfter(0, [text])).toEqual(kinds);
+  expect(changedAfter(1, await statementsOf(text))).toEqual(kinds);
 });
 
-test('statements up to the log index do not count', async () => {
-  expect(await changedAfter(1, ['GRANT INSERT ON *.* TO anna', 'BEGIN'])).toEqual([]);
+test('verified rows change nothing, but a forgotten statement may have changed everything', async () => {
+  const statements = await statementsOf('CREATE USER bert', 'BEGIN', 'BEGIN');
+
+  statements.beginAfter(4);
+
+  expect(changedAfter(2, statements)).toEqual([]);
+  expect(changedAfter(1, statements)).toEqual(objects.map(({ kind }) => kind));
 });
