@@ -7,7 +7,13 @@ const titles: readonly string[] = [
   'a password from the history gets the storage format that the server enforces',
 ];
 
+/** The builds of MySQL 8 from conda-forge lack the component for OpenTelemetry. */
+const telemetryTitle =
+  'a server exports traces from its first start, and refuses a misspelled option';
+
 /** Whether a run that has all tools may still skip this test. */
 export function isExpectedSkip(name: string): boolean {
+  const isCondaMysql8 = process.env['BINRAFT_MYSQLD']?.includes('/conda-mysql-8.') === true;
+  if (isCondaMysql8 && name.endsWith(telemetryTitle)) return true;
   return titles.some((title) => name.endsWith(title));
 }
