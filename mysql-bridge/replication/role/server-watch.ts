@@ -1,5 +1,4 @@
 import { scaledDeadline } from '../../../base/deadline.ts';
-import { IdleBackoff } from '../../../base/idle-backoff.ts';
 import { announce, type ScheduledTask } from '../../../base/scheduler.ts';
 import type { Repairs } from '../../consistency/repair/repairs.ts';
 import { formatGtid } from '../../formats/binlog/gtid.ts';
@@ -24,7 +23,7 @@ import { ServerMonitor } from './server-monitor.ts';
 const overdueMs = scaledDeadline(1000);
 const commitsStuckMs = scaledDeadline(5000);
 const replicaStallMs = scaledDeadline(30_000);
-/** A server at rest gets all checks in one of this many polls. */
+/** A server at rest gets all checks in one of this many pulses. The pulse itself never rests. */
 const restPolls = 10;
 
 interface WatchContext {
@@ -52,7 +51,9 @@ export class ServerWatch {
   readonly #missing = new MissingPolls();
   readonly #stopPolls = new ReplicationStopPolls();
   readonly #stallPolls = new StallPolls(replicaStallMs);
-  readonly #backoff = new IdleBackoff(restPolls);
+  /** The applied index at the last poll, if that was quiet, and how many polls have repeated it. */
+  #quietIndex: number | null = null;
+  #quietPolls = 0;
   /** The `gtid_executed` of the last poll with all checks; null unless that found no fault. */
   #checkedGtids: string | null = null;
   #replicaFaults: readonly string[] = [];
@@ -169,7 +170,7 @@ export class ServerWatch {
 
   /** Forgets the replication errors of the previous role. */
   roleChanged(): void {
-    this.#backoff.reset();
+    this.#quietIndex = null;
     this.#wasAtRest = false;
     this.#announcedIndex = -1;
     this.#replicaFaults = [];
@@ -252,7 +253,10 @@ export class ServerWatch {
   #isAtRest(executed: string | null): boolean {
     const isUnchanged = executed !== null && executed === this.#checkedGtids;
     const isQuiet = isUnchanged && this.#hasWholeLog() && this.#unanswered === null;
-    return !this.#backoff.isDue(isQuiet ? this.#server.currentAppliedIndex : null);
+    const index = isQuiet ? this.#server.currentAppliedIndex : null;
+    this.#quietPolls = isQuiet && index === this.#quietIndex ? this.#quietPolls + 1 : 0;
+    this.#quietIndex = index;
+    return this.#quietPolls > restPolls && this.#quietPolls % restPolls !== 0;
   }
 
   #hasWholeLog(): boolean {

@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { logIndex } from '../../../../raft/core/types.ts';
-import { replica } from './test-bridge.ts';
+import { replica, type TestNode } from './test-bridge.ts';
 
 test('a replica that gets nothing of the log is reported, even while reads of the log hang', async () => {
   await using node = await replica();
@@ -21,4 +21,21 @@ test('a replica that gets nothing of the log is reported, even while reads of th
   expect(atRest).toEqual([]);
   expect(stalled).toEqual([expect.stringContaining('replication makes no progress')]);
   expect(node.bridge.status).toMatchObject({ complaints: [], state: { kind: 'replica' } });
+});
+
+/** One letter for each pulse: `c` if it asks for the counters of semisync, and otherwise a dot. */
+async function pulsesOf(node: TestNode, ms: number): Promise<string> {
+  using pulse = vi.spyOn(node.world.admin, 'pulse');
+  await node.pass(ms);
+  return pulse.mock.calls.map(([{ withSemisync }]) => (withSemisync ? 'c' : '.')).join('');
+}
+
+test('an idle replica keeps its pulse, and gets all checks in one of ten until its log grows', async () => {
+  await using node = await replica();
+  const idle = await pulsesOf(node, 7000);
+  node.world.raft.change({ lastIndex: logIndex(1000) });
+  const behind = await pulsesOf(node, 5000);
+
+  expect(idle).toBe('ccccccccccccc.........c.........c..');
+  expect(behind).toBe('c'.repeat(25));
 });
