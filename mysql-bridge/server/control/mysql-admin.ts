@@ -49,7 +49,7 @@ import {
 } from './replica-status.ts';
 import type { ServerAdmin, SourceAddress } from './server-admin.ts';
 import { readSemisyncStatus, readVariables, textOf } from './server-facts.ts';
-import { readBypasses, readPulse, type ServerPulse } from './server-pulse.ts';
+import { readPulse, type ServerPulse } from './server-pulse.ts';
 import { stopReplica } from './stop-replica.ts';
 import { waitForGtids } from './wait-for-gtids.ts';
 
@@ -370,9 +370,10 @@ export class MySqlAdmin implements ServerAdmin, AsyncDisposable {
     return formatEach(checkSemisync(await this.semisyncStatus()));
   }
 
-  bypasses(): Promise<Bypasses> {
-    const isReplica = (): boolean => this.#role === 'replica';
-    return readBypasses(this.#facts, { timeoutMs: statementTimeoutMs, isReplica });
+  async bypasses(): Promise<Bypasses> {
+    const { bypasses } = await this.pulse({ withSemisync: true });
+    assert(bypasses !== null, 'a pulse with semisync has the counters');
+    return bypasses;
   }
 
   pulse({ withSemisync }: { readonly withSemisync: boolean }): Promise<ServerPulse> {

@@ -43,14 +43,6 @@ export async function readPulse(
   };
 }
 
-/** Reads the counters that can show commits without an ack. */
-export async function readBypasses(
-  connection: SqlConnection,
-  options: { readonly timeoutMs: number; readonly isReplica: () => boolean },
-): Promise<Bypasses> {
-  return bypassesOf(await connection.query(countersSql, options), options.isReplica());
-}
-
 function bypassesOf(rows: readonly SqlRow[], isReplica: boolean): Bypasses {
   const status = semisyncStatusOf(rows);
   const faults = checkBypass(status, textOf(rows[0], 'wait_point'));
