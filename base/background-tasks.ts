@@ -51,8 +51,6 @@ const replication = {
   verification: { everyMs: 200, restMs: 1000 },
   /** Only where nodes have zones. The status shows their lag in tenths of a second. */
   zoneLag: { everyMs: 1000 },
-  /** Asks all members for their status. It hurries while no writes are possible. */
-  cluster: { everyMs: 1000, restMs: 5000 },
 } as const satisfies Record<string, TaskRate>;
 
 /** State that changes through the log. The rare runs find direct writes to MySQL's own tables. */
@@ -125,7 +123,8 @@ export type TaskName =
 
 /**
  * The periodic work of a node's main thread, which `scheduler.ts` runs. Raft's ticks, the
- * heartbeats of connections, and jobs that pace themselves, such as a clone, are not in this table.
+ * heartbeats of connections, and jobs that pace themselves, such as a clone or the poll of all
+ * members, are not in this table.
  */
 export const backgroundTasks: Readonly<Record<TaskName, TaskRate>> = {
   ...alarms,

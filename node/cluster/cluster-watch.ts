@@ -1,4 +1,3 @@
-import { backgroundTasks } from '../../base/background-tasks.ts';
 import type { Clock } from '../../base/clock.ts';
 import { cutText } from '../../base/cut-text.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -11,8 +10,9 @@ import { type ClusterSummary, summarize } from './status/cluster-summary.ts';
 import { type ClusterStatus, type WritesSeen, withoutRelays } from './status/node-status.ts';
 import type { ProblemCode } from './status/problems.ts';
 
-/** The watch keeps its own loop, because its subscribers may ask for other periods. */
-const { everyMs: pauseWithoutWritesMs, restMs: pauseMs = 0 } = backgroundTasks.cluster;
+/** The watch is no scheduled task: `pollNow` waits for no beat, and subscribers choose periods. */
+const pauseMs = 5000;
+const pauseWithoutWritesMs = 1000;
 /** An election that succeeds takes less. Polls in its middle would only slow it down. */
 const electionMs = 200;
 /** MySQL's error messages end at 512 bytes. */
