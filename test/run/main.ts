@@ -1,16 +1,31 @@
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
+import { lastRelease } from '../../bench/core/last-release.ts';
+import { LastPassedFile, lastPassedPath } from './last-passed-file.ts';
 import { type RunOptions, tierCommand } from './options.ts';
 import { chooseMysql } from './other-mysql.ts';
 import { PassedParts } from './passed-parts.ts';
 import { runTestPlan } from './run-plan.ts';
 import { summaryText } from './summary.ts';
-import { gate, nameOf, type Part, partsAbout, partsOfShard, stagesOf, tiers } from './tiers.ts';
+import {
+  gateAfter,
+  nameOf,
+  type Part,
+  partsAbout,
+  partsOfShard,
+  stagesOf,
+  tiers,
+} from './tiers.ts';
 
 // `npm test`, `test:full`, `test:long` and `test:gate`. The first argument names the script.
 
-const scripts: Readonly<Record<string, readonly Part[]>> = { ...tiers, 'test:gate': gate };
+const longNames = tiers['test:long'].map(nameOf);
+const lastPassed = new LastPassedFile(process.cwd(), longNames);
+const scripts: Readonly<Record<string, readonly Part[]>> = {
+  ...tiers,
+  'test:gate': gateAfter(lastPassed.readAt(lastRelease.commit)),
+};
 const [script = '', ...args] = process.argv.slice(2);
 const command = tierCommand(`npm run ${script} --`).parse(args, { from: 'user' });
 const options = command.opts<RunOptions>();
@@ -34,6 +49,7 @@ if (options.list) {
     directory,
     passed,
     isCi: process.env['CI'] === 'true',
+    onBegin: beginPart,
   });
   process.stdout.write(summaryText(result));
   process.exitCode = result.stages.some(({ failed }) => failed.length > 0) ? 1 : 0;
@@ -61,6 +77,16 @@ function reportEarlierPasses(): void {
   process.stdout.write(
     `${timesMs.length} of ${chosen.length} parts have passed since ${since}, and are left out.\n`,
   );
+}
+
+function beginPart(name: string): (wallMs: number) => void {
+  const isUsualRun = mysql === 'default' && options.deadlineScale === undefined;
+  if (!isUsualRun || !longNames.includes(name)) return () => undefined;
+  const record = lastPassed.begin(name);
+  return (wallMs) => {
+    const note = record(wallMs) ? 'is recorded' : 'ran on a changed checkout, and is not recorded';
+    process.stdout.write(`\nThe pass of ${name} ${note} in ${lastPassedPath}.\n`);
+  };
 }
 
 async function useMysql(which: string): Promise<void> {

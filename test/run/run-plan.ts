@@ -6,6 +6,8 @@ import type { RunResult, StageResult } from './summary.ts';
 export interface PlanOptions extends StageOptions {
   /** CI installs every tool, so a skipped test counts as failed there. */
   readonly isCi: boolean;
+  /** Called before each stage. The returned function is called if the stage passes as one part. */
+  readonly onBegin?: (name: string) => (wallMs: number) => void;
 }
 
 export async function runTestPlan(
@@ -15,9 +17,13 @@ export async function runTestPlan(
   const startedMs = performance.now();
   const stages: StageResult[] = [];
   for (const stage of plan) {
+    const onPassed = options.onBegin?.(stage.name);
     const result = await runStage(stage, options);
     const strict = withSkipsFailed(result);
-    if (!stage.hasFileParts && strict.failed.length === 0) options.passed.add(stage.name);
+    if (!stage.hasFileParts && strict.failed.length === 0) {
+      options.passed.add(stage.name);
+      onPassed?.(result.wallMs);
+    }
     stages.push(options.isCi ? strict : result);
     if (stage.isPrerequisite && result.failed.length > 0) break;
   }

@@ -1,3 +1,5 @@
+import { basename } from 'node:path';
+import { dueParts, type LastPasses } from './last-passes.ts';
 import { longParts } from './long-parts.ts';
 import type { Shard } from './options.ts';
 import type { Stage } from './stage.ts';
@@ -48,7 +50,10 @@ export const tiers: Readonly<Record<'test' | 'test:full' | 'test:long', readonly
     },
   ],
   'test:long': [
-    ...longTierFiles,
+    ...longTierFiles.map((path) => ({
+      name: basename(path, '.test.ts'),
+      command: { vitest: [path] },
+    })),
     ...Object.entries(longParts).map(([name, program]) => ({ name, command: { program } })),
   ],
 };
@@ -56,21 +61,37 @@ export const tiers: Readonly<Record<'test' | 'test:full' | 'test:long', readonly
 /** Every release runs these parts of `test:long`, whatever has changed. */
 const longPartsOfGate: readonly string[] = [
   'seeds',
-  'test/e2e/installed.test.ts',
+  'mutations',
+  'exploration',
+  'generated-sql',
+  'installed',
+  'host-packages',
   'production-page',
+  'mysql-upgrade',
   'faults',
   'leader-kills',
   'power-cuts',
   'five-nodes',
+  'outcomes',
+  'following-backup',
   'bad-days',
+  'soak',
+  'speed',
 ];
 
-/** The release gate, `npm run test:gate`. */
-export const gate: readonly Part[] = [
-  ...tiers.test,
-  ...tiers['test:full'],
-  ...longPartsOfGate.flatMap((name) => partsAbout(tiers['test:long'], name)),
-];
+/**
+ * The release gate, `npm run test:gate`. `passes` are those of the last release, so that the gate
+ * keeps its parts while it records new passes.
+ */
+export function gateAfter(passes: LastPasses): readonly Part[] {
+  const long = tiers['test:long'];
+  const others = long.map(nameOf).filter((name) => !longPartsOfGate.includes(name));
+  return [
+    ...tiers.test,
+    ...tiers['test:full'],
+    ...[...longPartsOfGate, ...dueParts(others, passes)].flatMap((name) => partsAbout(long, name)),
+  ];
+}
 
 export function nameOf(part: Part): string {
   return typeof part === 'string' ? part : part.name;
