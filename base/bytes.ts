@@ -172,7 +172,7 @@ export class ByteReader {
     if (first === 0xfc) return BigInt(this.u16());
     if (first === 0xfd) return BigInt(this.u24());
     if (first === 0xfe) return this.u64();
-    throw new BytesError(`0xff at offset ${this.#offset - 1} is no length`);
+    throw new BytesError(`0xff at offset ${this.#offset - 1} is not a valid length`);
   }
 
   /** Reads a length-encoded integer, and then that many bytes. */

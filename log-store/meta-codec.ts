@@ -107,7 +107,7 @@ export function encodeDisk({ id, isNew }: Disk): Uint8Array {
 export function decodeDisk(bytes: Uint8Array): Disk | null {
   return unframe(bytes, frameKind.disk, (body) => {
     const id = readText(body);
-    if (!isDiskId(id)) throw new BytesError(`${id} is no disk id`);
+    if (!isDiskId(id)) throw new BytesError(`${id} is not a valid disk id`);
     return { id, isNew: body.u8() === 1 };
   });
 }
@@ -141,7 +141,7 @@ export function readState(body: ByteReader): StoredState {
   const recheckFrom = logIndex(readInteger(body));
   const lastChecksum = body.u32();
   const vote = readText(body);
-  if (vote !== '' && !isNodeId(vote)) throw new BytesError(`${vote} is no node id`);
+  if (vote !== '' && !isNodeId(vote)) throw new BytesError(`${vote} is not a valid node id`);
   const hardState = { term: hardTerm, votedFor: vote === '' ? null : nodeId(vote) };
   const membershipIndexes = readIndexes(body);
   return {

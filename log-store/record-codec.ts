@@ -122,7 +122,7 @@ export function decodeRecord(bytes: Uint8Array, index: LogIndex): RecordResult {
   const entryTerm = getSafeInteger(view, 8);
   const entryIndex = getSafeInteger(view, indexOffset);
   if (entryIndex !== index) return damaged(`it is missing, entry ${entryIndex} is in its place`);
-  if (!Number.isSafeInteger(entryTerm)) return damaged(`its term ${entryTerm} is no term`);
+  if (!Number.isSafeInteger(entryTerm)) return damaged(`its term ${entryTerm} is not a valid term`);
   return {
     kind: 'record',
     record: {

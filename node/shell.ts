@@ -247,7 +247,7 @@ export class NodeShell {
       hasLeft,
     });
     const { node: self, members } = config;
-    // A node that is no member must be asked before it is added, whatever it held earlier.
+    // A node that is not a member must be asked before it is added, whatever it held earlier.
     const isOutsider = (id: string): boolean =>
       members.some((one) => one.id === id) && this.foreignPeers.has(nodeId(id)) && !hasLeft(id);
     const link = withoutOutsiders(this.#options.world.createClusterLink(access), isOutsider);

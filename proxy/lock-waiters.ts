@@ -4,7 +4,7 @@ import { sessionsWaitedFor, type UnheardSessions } from './core/lost-sessions.ts
 /** Main thread: tells each worker which of its lost sessions hold others up. */
 export class LockWaiters {
   readonly #read: (blockers: readonly number[]) => Promise<readonly LockWait[]>;
-  /** By worker. A waiter of the same lost node is no reason to end a session of another worker. */
+  /** By worker. A waiter of the same lost node does not justify ending another worker's session. */
   readonly #silent = new Map<number, readonly number[]>();
   /** The query under way, which serves all workers. */
   #answer: Promise<ReadonlySet<number>> | null = null;

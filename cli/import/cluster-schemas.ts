@@ -49,7 +49,7 @@ export class ClusterSchemas {
   }
 
   /**
-   * All objects of these schemas by their labels, with the number of rows; 0 for what is no table.
+   * All objects of these schemas by their labels, with the number of rows; 0 if not a table.
    */
   async countRows(schemas: readonly string[]): Promise<ReadonlyMap<string, number>> {
     const counts = new Map<string, number>();

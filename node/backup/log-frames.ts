@@ -92,7 +92,7 @@ function neededAt(bytes: Uint8Array, at: number): number {
   if (bytes.length - at < checkedFrom) return checkedFrom;
   const length = new ByteReader(bytes, at).u32();
   if (length < frameHeadBytes - checkedFrom || length > frameBytesMax)
-    throw new BytesError(`${length} is no length of a log frame`);
+    throw new BytesError(`${length} is not a valid length for a log frame`);
   return checkedFrom + length;
 }
 
@@ -105,7 +105,7 @@ function decodeFrame(bytes: Uint8Array): LogFrame {
   const number = Number(reader.u64());
   if (kind === markKind) return { kind: 'mark', mark: { index, atMs: number } };
   const entryKind = Object.values(EntryKind).find((known) => known === kind);
-  if (entryKind === undefined) throw new BytesError(`${kind} is no kind of log entry`);
+  if (entryKind === undefined) throw new BytesError(`${kind} is not a known kind of log entry`);
   const entry = { kind: entryKind, index, term: term(number), payload: reader.rest() };
   return { kind: 'entry', entry, bytes };
 }

@@ -50,7 +50,7 @@ export async function findIdentity(store: ObjectStore): Promise<FoundIdentity | 
   if (names.length === 0) return null;
   const identity = stored ?? (await rebuildIdentity(store, names, copy));
   if (identity === null) {
-    const message = `${store.location} is no backup: it has neither an intact ${identityName} nor a log`;
+    const message = `${store.location} is not a backup: it has neither an intact ${identityName} nor a log`;
     throw new BackupError('BACKUP_FOREIGN', message);
   }
   const { original, duplicate } = store.lostKeyRecords ?? {};

@@ -12,7 +12,7 @@ export function seriesOf(mysqlVersion: string): string {
   return mysqlVersion.split('.').slice(0, 2).join('.');
 }
 
-/** The history with `seen` in effect from `firstIndex` on; null when that is no change. */
+/** The history with `seen` in effect from `firstIndex` on; null when nothing changes. */
 export function withSettings(
   history: SettingsHistory,
   seen: ServerSettings,

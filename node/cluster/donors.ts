@@ -55,7 +55,7 @@ export class MemberDonors implements Donors {
 
   #peer(member: string): AdminPeer {
     const peer = this.#members.find(({ id }) => id === member);
-    if (peer === undefined) throw new SnapshotFetchError(`${member} is no member`);
+    if (peer === undefined) throw new SnapshotFetchError(`${member} is not a member`);
     return peer;
   }
 }

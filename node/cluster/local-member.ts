@@ -29,7 +29,7 @@ export interface TransferReport {
 
 /** The answer to a request to warm a replica at full speed. */
 export interface WarmReport {
-  /** Null if the node is no replica that is warmed, or does not answer. */
+  /** Null if the node is not a replica that is being warmed, or does not answer. */
   readonly warmth: WarmthStatus | null;
 }
 

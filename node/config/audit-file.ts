@@ -2,8 +2,8 @@ import { resolve } from 'node:path';
 import { dataLayout, dataPath } from '../directory/layout.ts';
 import type { NodeConfig } from './config-schema.ts';
 
-// The node appends to the audit file, renames it and at last deletes it, so it must be no other
-// file of the node. Pure.
+// The node appends to the audit file, renames it and at last deletes it, so it must not be any
+// other file of the node. Pure.
 
 const remedy = 'Name a file of its own, such as /var/log/binraft/audit.log';
 

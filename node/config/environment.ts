@@ -16,7 +16,7 @@ export const environment: {
   zone: process.env['BINRAFT_ZONE'] || undefined,
   mysqld: process.env['BINRAFT_MYSQLD'],
   noColor: process.env['NO_COLOR'] !== undefined,
-  // It is no field of node.yaml, which pods of version 0.5.0 share during an upgrade.
+  // It is not a field of node.yaml, which pods of version 0.5.0 share during an upgrade.
   primaryService: process.env['BINRAFT_PRIMARY_SERVICE'] || undefined,
   kubernetes: {
     host: process.env['KUBERNETES_SERVICE_HOST'] || 'kubernetes.default.svc',

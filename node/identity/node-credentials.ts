@@ -61,7 +61,7 @@ export function nodeOf(
   const name = socket.getPeerCertificate().subject.CN;
   if (typeof name !== 'string' || !isNodeId(name)) return nobody('a certificate without a node id');
   const id = nodeId(name);
-  return isMember(id) ? { kind: 'node', id } : nobody(`${id} is no member of this cluster`);
+  return isMember(id) ? { kind: 'node', id } : nobody(`${id} is not a member of this cluster`);
 }
 
 function nobody(reason: string): LinkedNode {

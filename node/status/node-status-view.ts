@@ -160,7 +160,7 @@ export function withAddresses(
 
 /**
  * Why applications may be unable to log in; null if nothing suggests it. Each new primary checks
- * the accounts, which is no problem: only the first primary of a cluster has yet to create them.
+ * the accounts, which is harmless: only the first primary of a cluster has yet to create them.
  */
 export function missingAccount(
   status: Pick<BridgeStatus, 'appAccountFault' | 'isAppAccountReady' | 'isFirstPrimary' | 'state'>,

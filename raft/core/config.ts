@@ -98,10 +98,10 @@ export function checkRaftConfig(config: RaftConfig): RaftConfig {
   assert(config.heartbeatTicks >= 1, 'a leader sends heartbeats');
   assert(
     config.electionTicksMin > 2 * config.heartbeatTicks,
-    'one lost heartbeat is no reason to campaign',
+    'one lost heartbeat must not start an election',
   );
   assert(config.electionTicksMax > config.electionTicksMin, 'election timeouts must differ');
-  assert(config.applyLagMax >= 1, 'an entry in flight is no lag');
+  assert(config.applyLagMax >= 1, 'an entry in flight does not count as lag');
   assert(
     config.inflightAppendsMax >= 1 && config.appendEntriesMax >= 1,
     'an append carries something',

@@ -121,7 +121,7 @@ export type MembershipRejection =
   | 'unknown-member'
   /** The node to add is already a member. */
   | 'already-member'
-  /** The configuration would be no different. */
+  /** The configuration would not change. */
   | 'nothing-changes'
   /** The result is invalid: it has no voter or only witnesses, or makes a witness a voter. */
   | 'unusable'

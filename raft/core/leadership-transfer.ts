@@ -44,7 +44,7 @@ export function continueTransfer(state: RaftState, leader: LeaderState): void {
   if (leader.transfer === null) return;
   const { target } = leader.transfer;
   if (!mayLead(state, target)) {
-    abort(state, leader, `${target} is no voter any more`);
+    abort(state, leader, `${target} is no longer a voter`);
     return;
   }
   if (progressOf(leader, target).matchIndex !== state.log.lastIndex) return;
@@ -132,7 +132,7 @@ function refusalOf(state: RaftState, leader: LeaderState, target: NodeId | null)
   if (target === state.config.self) return `${target} leads already`;
   const progress = leader.followers.get(target);
   if (progress === undefined || !mayLead(state, target)) {
-    return `${target} is no voter of this cluster`;
+    return `${target} is not a voter of this cluster`;
   }
   const isNew = progress.respondedAtTick === null;
   const mayStillAnswer = isNew && state.tick - leader.sinceTick < state.config.electionTicksMin;

@@ -35,7 +35,7 @@ export function applyChanges(
       members = [...members, change.member];
       continue;
     }
-    if (!isMember) return refused('unknown-member', `${id} is no member`);
+    if (!isMember) return refused('unknown-member', `${id} is not a member`);
     members =
       change.kind === 'remove'
         ? members.filter((member) => member.id !== id)

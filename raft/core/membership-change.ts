@@ -189,7 +189,7 @@ function quorumRefusal(
       isVoting(member) && !state.isVoter(member.id) && !isCaughtUp(state, leader, member.id),
   );
   if (behind !== undefined) {
-    const detail = `${behind.id} is no learner that is caught up: add it as one with a promotion`;
+    const detail = `${behind.id} is not a learner that has caught up: add it as one with a promotion`;
     return { reason: 'not-caught-up', detail };
   }
   if (isQuorumActive(state, leader, members)) return null;

@@ -119,7 +119,7 @@ function readMembers(
 function readDisk(reader: ByteReader): DiskId | null {
   const text = readText(reader);
   if (text === '') return null;
-  if (!isDiskId(text)) throw new BytesError(`${JSON.stringify(text)} is no disk id`);
+  if (!isDiskId(text)) throw new BytesError(`${JSON.stringify(text)} is not a valid disk id`);
   return text;
 }
 
@@ -127,7 +127,7 @@ function readMember(reader: ByteReader): Member {
   const kind = kindOf(reader.u8());
   const promotion = promotionOf(reader.u8());
   const id = readText(reader);
-  if (!isNodeId(id)) throw new BytesError(`${JSON.stringify(id)} is no node id`);
+  if (!isNodeId(id)) throw new BytesError(`${JSON.stringify(id)} is not a valid node id`);
   return { id: nodeId(id), kind, address: readAddress(reader), promotion };
 }
 
@@ -149,7 +149,7 @@ function kindOf(code: number): MemberKind {
     case kindCodes.witness:
       return 'witness';
     default:
-      throw new BytesError(`${code} is no kind of member`);
+      throw new BytesError(`${code} is not a known kind of member`);
   }
 }
 

@@ -7,7 +7,7 @@ const extraTimeoutsMin = 2;
 const extraTimeoutsMax = 4;
 const halfLifeTimeouts = 30;
 
-/** So many stalls within the memory are no accident. */
+/** So many stalls within the memory are not an accident. */
 const repeatedStalls = 3;
 
 export interface OverloadStatus {

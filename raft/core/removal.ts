@@ -18,7 +18,7 @@ import type { NodeId } from './types.ts';
 export function notifyIfRemoved(state: RaftState, from: NodeId, message: Message): boolean {
   if (!isAsking(message)) return false;
   const { index, membership } = state.memberships.current;
-  // The initial members, at index 0, are no evidence of a removal.
+  // The initial members, at index 0, are not evidence of a removal.
   const isSettled = index > 0 && !isJoint(membership) && index <= state.log.commitIndex;
   const isOut = memberOf(membership, from) === null;
   if (!isSettled || !isOut) return false;

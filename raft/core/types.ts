@@ -15,17 +15,17 @@ export function isNodeId(text: string): boolean {
 }
 
 export function nodeId(text: string): NodeId {
-  assert(isNodeId(text), `${JSON.stringify(text)} is no node id`);
+  assert(isNodeId(text), `${JSON.stringify(text)} is not a valid node id`);
   return text as NodeId;
 }
 
 export function term(value: number): Term {
-  if (!Number.isSafeInteger(value) || value < 0) fail(`${value} is no term`);
+  if (!Number.isSafeInteger(value) || value < 0) fail(`${value} is not a valid term`);
   return value as Term;
 }
 
 export function logIndex(value: number): LogIndex {
-  if (!Number.isSafeInteger(value) || value < 0) fail(`${value} is no log index`);
+  if (!Number.isSafeInteger(value) || value < 0) fail(`${value} is not a valid log index`);
   return value as LogIndex;
 }
 

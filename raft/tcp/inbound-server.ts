@@ -72,7 +72,7 @@ const allowedAfterRemoval: ReadonlySet<Message['kind']> = new Set([
   'append-response',
 ]);
 const deliverAll: MessageFilter = () => 'deliver';
-const removedText = 'removed: this node is no member of the cluster';
+const removedText = 'removed: this node is not a member of the cluster';
 
 /**
  * Accepts the connections of other nodes. No message reaches Raft before its connection's hello is

@@ -279,7 +279,8 @@ function bodyOf(tag: number, tuple: TupleReader): Message {
 
 function takeIntroduction(tuple: TupleReader, sent: Term): Introduction {
   const id = tuple.text();
-  if (!isDiskId(id)) throw new WireFault(`${JSON.stringify(id.slice(0, 64))} is no disk id`);
+  if (!isDiskId(id))
+    throw new WireFault(`${JSON.stringify(id.slice(0, 64))} is not a valid disk id`);
   return {
     kind: 'introduction',
     term: sent,
@@ -320,7 +321,8 @@ function takeConflict(tuple: TupleReader, sent: Term): AppendResponse['result'] 
 
 function takeNodeId(tuple: TupleReader): NodeId {
   const text = tuple.text();
-  if (!isNodeId(text)) throw new WireFault(`${JSON.stringify(text.slice(0, 64))} is no node id`);
+  if (!isNodeId(text))
+    throw new WireFault(`${JSON.stringify(text.slice(0, 64))} is not a valid node id`);
   return nodeId(text);
 }
 

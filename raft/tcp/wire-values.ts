@@ -77,7 +77,7 @@ export class TupleReader {
     this.#cursor = cursor;
     this.#isWhole = isWhole;
     const length = cursor.arrayLength();
-    if (length === null) throw new WireFault('a tuple is no array');
+    if (length === null) throw new WireFault('a tuple is not an array');
     this.#left = length;
   }
 
@@ -90,7 +90,7 @@ export class TupleReader {
     this.#take();
     const value = this.#cursor.number();
     if (value === null || !Number.isSafeInteger(value) || value < 0) {
-      throw new WireFault(`field ${this.#taken - 1} is no natural number`);
+      throw new WireFault(`field ${this.#taken - 1} is not a natural number`);
     }
     return value;
   }
@@ -99,7 +99,7 @@ export class TupleReader {
     this.#take();
     const type = this.#cursor.type();
     if (type !== Type.yes && type !== Type.no) {
-      throw new WireFault(`field ${this.#taken - 1} is no boolean`);
+      throw new WireFault(`field ${this.#taken - 1} is not of type boolean`);
     }
     return type === Type.yes;
   }
@@ -107,7 +107,7 @@ export class TupleReader {
   text(): string {
     this.#take();
     const bytes = this.#cursor.text();
-    if (bytes === null) throw new WireFault(`field ${this.#taken - 1} is no text`);
+    if (bytes === null) throw new WireFault(`field ${this.#taken - 1} is not of type text`);
     return decoder.decode(bytes);
   }
 
@@ -115,7 +115,7 @@ export class TupleReader {
   bytes(): Uint8Array {
     this.#take();
     const bytes = this.#cursor.bytes();
-    if (bytes === null) throw new WireFault(`field ${this.#taken - 1} is no bytes`);
+    if (bytes === null) throw new WireFault(`field ${this.#taken - 1} is not of type bytes`);
     return bytes;
   }
 

@@ -118,7 +118,9 @@ test('a length beyond the input is refused before memory is allocated', () => {
   const claim = new ByteWriter().lengthEncodedInteger(2n ** 63n).finish();
   expect(() => new ByteReader(claim).lengthEncodedBytes()).toThrow('bytes claimed, 0 left');
   expect(() => new ByteReader(Uint8Array.of(0xfb)).lengthEncodedBytes()).toThrow('NULL');
-  expect(() => new ByteReader(Uint8Array.of(0xff)).lengthEncodedInteger()).toThrow('no length');
+  expect(() => new ByteReader(Uint8Array.of(0xff)).lengthEncodedInteger()).toThrow(
+    'not a valid length',
+  );
 });
 
 test('a view on part of a buffer reads that part', () => {

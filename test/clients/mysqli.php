@@ -3,7 +3,7 @@
 [, $host, $port, $user, $password, $database] = $argv;
 $parameters = [null, '12345678901234.5678', '2028-02-29 13:14:15', '🐬', "\x00\xff"];
 
-/** As pools do it: a session that is gone is no error, but any other answer is. */
+/** As pools do it: a session that is gone is not an error, but any other answer is. */
 function isAlive(?mysqli $pooled): bool
 {
     try {

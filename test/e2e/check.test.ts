@@ -101,7 +101,7 @@ test('nodes are equal under load', async () => {
   expect({ status, output }).toMatchObject({ status: 0, output: expect.stringContaining('EQUAL') });
 });
 
-test('definitions and tables that change back and forth during checks are no difference', async () => {
+test('definitions and tables that change back and forth during checks are not a difference', async () => {
   const before = await verified();
   await using admin = await connectAdministrator(cluster);
   const users = ['swing1', 'swing2', 'swing3', 'swing4'].join();

@@ -286,7 +286,7 @@ test("an administrator's extreme settings, locks and KILL restart no server, eve
     await reader.query('FLUSH TABLES WITH READ LOCK');
     await dba.query(lock);
 
-    // A lock may make the switchover fail, which is no fault.
+    // A lock may make the switchover fail, which is not a fault.
     await cluster.transfer(follower.id);
   }
 

@@ -349,7 +349,7 @@ test.each([
      CREATE TABLE a (a INT PRIMARY KEY); REPLACE INTO a VALUES (1), (1);\n-- Dump completed`,
     'has 1 rows in the cluster, and 2 in the dump',
   ],
-])('a result with missing data is no success: %j', async (text, cause) => {
+])('a result with missing data is not a success: %j', async (text, cause) => {
   const output = await importText('failed', text);
   expect(output).toContain(cause);
   expect(output).toMatch(/^IMPORT_/m);

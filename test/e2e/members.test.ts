@@ -269,7 +269,7 @@ test('a list of other members is refused with both lists, and makes no second pr
   await eventually(async () => {
     const strangers = await Promise.all(['n4', 'n5'].map((id) => nodes.status(id)));
     return strangers.every(({ raft }) => raft.isRemoved) ? true : null;
-  }, 'both strangers were told that they are no members');
+  }, 'both strangers were told that they are not members');
   expect(await nodes.primaries()).toEqual([leader]);
   await insert(leader);
 

@@ -157,7 +157,7 @@ describe('a server that MySQL 5.7 has created', () => {
     await source.restart();
   });
 
-  test('its old doublewrite buffer is no damage, and the pages after it are still verified', async () => {
+  test('its old doublewrite buffer is not damage, and the pages after it are still verified', async () => {
     await source.stop();
     const path = join(source.dataDirectory, 'ibdata1');
     const pages = readFileSync(path);

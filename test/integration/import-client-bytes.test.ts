@@ -16,7 +16,7 @@ import { StockMySql } from '../support/stock-mysql.ts';
 
 // What clients run and store may have any bytes. The commands' own queries must still work.
 
-/** An emoji and bytes that are no UTF-8, with one character for each byte. */
+/** An emoji and bytes that are not UTF-8, with one character for each byte. */
 const texts = ['\xf0\x9f\x98\x80', '\xff\xfe\x80'];
 const sessions = ['utf8mb4', 'utf8', 'binary'].flatMap((names) =>
   texts.map((text) => ({ names, text })),

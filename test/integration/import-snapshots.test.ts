@@ -207,7 +207,7 @@ describe.each([
     ]);
   });
 
-  test('a view is no difference if the account may not run its functions', async () => {
+  test('a view is not a difference if the account may not run its functions', async () => {
     await run(
       `CREATE USER viewer IDENTIFIED BY '${sourcePassword}'`,
       'GRANT SELECT, SHOW VIEW, TRIGGER, EVENT ON *.* TO viewer',

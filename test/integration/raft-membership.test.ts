@@ -170,7 +170,7 @@ test('a refused change has a reason, and a follower reports that it is not the l
   await expect(leader.node.changeMembership(unknown)).rejects.toMatchObject({
     code: 'RAFT_MEMBERSHIP_REFUSED',
     reason: 'unknown-member',
-    message: 'the members were not changed: n4 is no member',
+    message: 'the members were not changed: n4 is not a member',
     retryable: false,
   });
   await expect(follower?.node.changeMembership(unknown)).rejects.toMatchObject({

@@ -125,7 +125,7 @@ test('a statement whose client leaves goes on, as at a plain server', async () =
   expect(await eventually(inserted, 'the row is inserted')).toBe(2);
 });
 
-test('a long statement, a slow reader, an idle session and a short cut are no failure', async () => {
+test('a long statement, a slow reader, an idle session and a short cut are not failures', async () => {
   const [slow, idle, long] = [await relay.connect(), await lockRow(), await relay.connect()];
   const text = 'x'.repeat(40_000_000);
   socketOf(slow).pause();

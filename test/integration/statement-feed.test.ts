@@ -53,7 +53,7 @@ test('an account statement and CREATE TABLE … SELECT are statements', async ()
   });
 });
 
-test('changes of rows are no statement, whatever their size', async () => {
+test('changes of rows are not statements, whatever their size', async () => {
   const insert = 'INSERT INTO t VALUES ()';
   expect(await found(insert)).toBe('rows');
   expect(await found('BEGIN', insert, 'SAVEPOINT s', insert, 'COMMIT')).toBe('rows');

@@ -70,7 +70,7 @@ test('nobody is held for a write that outlasts its KILL, as in a long rollback',
   await own.query(`KILL ${id}`);
 });
 
-test('nothing is ended while an older dump blocks the switchover, and clients are no blockers', async () => {
+test('nothing is ended while an older dump blocks the switchover, and clients are not blockers', async () => {
   const { hold, named, sessions } = holdWith();
   await eventually(async () => (await hold.blockers()).length === 0 || null, 'nobody writes');
   const connectionId = await begin(slowWrite);

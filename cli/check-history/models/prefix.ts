@@ -170,7 +170,7 @@ class PrefixCheck {
       const lane = earlier === undefined ? null : laneBehind(later, earlier);
       if (earlier === undefined || lane === null) continue;
       this.#anomalies.add('long-fork', () => ({
-        explanation: `one read is ahead in some lanes and behind in lane ${formatValue(lane.lane, 60)}: they are no two states of one order of commits`,
+        explanation: `one read is ahead in some lanes and behind in lane ${formatValue(lane.lane, 60)}: no single order of commits explains both reads`,
         operations: [earlier.read, later.read].sort((one, other) => one.callAt - other.callAt),
       }));
     }

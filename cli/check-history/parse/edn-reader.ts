@@ -264,7 +264,7 @@ export class EdnReader implements EventSource {
     if (isNumeric) {
       const number = ednNumber(word);
       if (number !== undefined) return number;
-      throw this.#chars.malformed(`${word} (line ${line}, column ${column}) is no number`);
+      throw this.#chars.malformed(`${word} (line ${line}, column ${column}) is not a number`);
     }
     return wordMeaning(word);
   }

@@ -190,7 +190,7 @@ export class JsonReader implements EventSource {
     if (/^-?(?:0|[1-9]\d*)$/.test(word)) return integerFrom(word);
     if (/^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/.test(word)) return Number(word);
     throw this.#chars.malformed(
-      word === '' ? `a value cannot begin with ${nameOf(first)}` : `${word} is no JSON value`,
+      word === '' ? `a value cannot begin with ${nameOf(first)}` : `${word} is not a JSON value`,
     );
   }
 

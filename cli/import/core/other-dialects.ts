@@ -15,7 +15,7 @@ const missingFunctions = [
   'lastval|median|nextval|percentile_cont|setval|sformat|spider_direct_sql|to_char|natural_sort_key',
 ];
 const missingFunction = new RegExp(`^(?:${missingFunctions.join('|')})$`);
-/** After these words, a name with a parenthesis is no call of a built-in function. */
+/** After these words, a name with a parenthesis does not call a built-in function. */
 const namingWords =
   /^(?:call|exists|function|index|insert|into|key|procedure|references|table|view)$/;
 /** MySQL refuses a mode that it does not know (error 1231). */

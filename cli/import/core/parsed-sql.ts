@@ -77,7 +77,7 @@ export function decodeText(text: string, characterSet: string): string {
 
 /**
  * One statement and its tokens. Tokens can be replaced or removed, and every other byte, comments
- * and layout included, stays as it was written. An index past the last token is no word or mark.
+ * and layout included, stays as it was written. An index past the last token matches nothing.
  */
 export class ParsedSql {
   readonly bytes: Uint8Array;
@@ -135,7 +135,7 @@ export class ParsedSql {
     return written.slice(1, -1).replaceAll(quote + quote, quote);
   }
 
-  /** The index of the first token from `at` on that is none of these words. */
+  /** The index of the first token from `at` on that is not one of these words. */
   skip(at: number, ...words: readonly string[]): number {
     let next = at;
     while (words.includes(this.word(next))) next += 1;

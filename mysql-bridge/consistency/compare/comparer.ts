@@ -325,7 +325,7 @@ export class Comparer {
     const { clock } = this.#parts;
     const intake = this.#parts.intake();
     if (intake === null || this.#role() !== 'primary') {
-      throw new CompareError('moment', `${this.#parts.node} is no primary any more`);
+      throw new CompareError('moment', `${this.#parts.node} is no longer the primary`);
     }
     const release = intake.holdAcks();
     const stopTimer = after(clock, ackHoldMs, release);

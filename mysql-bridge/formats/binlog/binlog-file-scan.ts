@@ -105,7 +105,7 @@ export class BinlogFileScan {
     if (bytesEqual(this.#magic, encryptedMagic)) {
       throw unsupported('the binlog is encrypted: binlog_encryption must be OFF');
     }
-    if (!bytesEqual(this.#magic, binlogMagic)) throw malformed('the file is no binlog of MySQL');
+    if (!bytesEqual(this.#magic, binlogMagic)) throw malformed('the file is not a MySQL binlog');
     this.#offset = BigInt(binlogMagic.length);
     this.#safeEnd = this.#offset;
     return taken.length;

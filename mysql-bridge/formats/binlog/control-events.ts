@@ -198,6 +198,6 @@ function readWholeInteger(bytes: Uint8Array): bigint {
   const reader = new ByteReader(bytes);
   const value = reader.lengthEncodedInteger();
   if (value === null || reader.left > 0)
-    throw new BytesError('a heartbeat offset that is no number');
+    throw new BytesError('a heartbeat offset that is not a number');
   return value;
 }

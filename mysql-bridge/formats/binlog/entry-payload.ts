@@ -90,8 +90,10 @@ export function decodeEntryPayloadHeader(bytes: Uint8Array): EntryPayloadHeader 
 
 function writeHeader(writer: ByteWriter, header: EntryPayloadHeader): ByteWriter {
   const { gtid, fragment, isFinal, transactionBytes } = header;
-  if (gtid.number < 1n || gtid.number > gtidNumberMax) fail(`${gtid.number} is no gtid number`);
-  if (!Number.isSafeInteger(fragment) || fragment < 0) fail(`${fragment} is no fragment number`);
+  if (gtid.number < 1n || gtid.number > gtidNumberMax)
+    fail(`${gtid.number} is not a valid GTID number`);
+  if (!Number.isSafeInteger(fragment) || fragment < 0)
+    fail(`${fragment} is not a valid fragment number`);
   assert(transactionBytes > 0n, 'a transaction has bytes');
   const isTagged = gtid.tag !== '';
   writer.u8(version).u8((isFinal ? flag.final : 0) | (isTagged ? flag.tagged : 0));

@@ -159,7 +159,8 @@ export function readGtidTaggedEvent(reader: ByteReader): GtidEvent {
     commitGroupTicket: fields.optional(field.commitGroupTicket, readVarlen),
   };
   const { serverUuid, number, tag, ...rest } = event;
-  if (tag !== '' && !isGtidTag(tag)) throw new BytesError(`${JSON.stringify(tag)} is no gtid tag`);
+  if (tag !== '' && !isGtidTag(tag))
+    throw new BytesError(`${JSON.stringify(tag)} is not a valid GTID tag`);
   const gtid = { serverUuid, tag, number: checkedNumber(number) };
   return { kind: 'gtid', gtid, ...rest, unknown: fields.rest() };
 }
@@ -250,7 +251,7 @@ function readUuidFields(reader: ByteReader): string {
   const bytes = new Uint8Array(serverUuidBytes);
   for (let index = 0; index < serverUuidBytes; index += 1) {
     const byte = readVarlenNumber(reader);
-    if (byte > 0xff) throw new BytesError(`${byte} is no byte of a uuid`);
+    if (byte > 0xff) throw new BytesError(`${byte} is not a valid byte of a UUID`);
     bytes[index] = byte;
   }
   return decodeServerUuid(bytes);
@@ -261,7 +262,8 @@ function readText(reader: ByteReader): string {
 }
 
 function checkedNumber(number: bigint): bigint {
-  if (number < 1n || number > gtidNumberMax) throw new BytesError(`${number} is no gtid number`);
+  if (number < 1n || number > gtidNumberMax)
+    throw new BytesError(`${number} is not a valid GTID number`);
   return number;
 }
 

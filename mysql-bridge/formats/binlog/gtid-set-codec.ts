@@ -69,7 +69,7 @@ function decodeHead(word: bigint): { readonly count: bigint; readonly isTagged: 
 function decodeSource(reader: ByteReader, isTagged: boolean): GtidSource {
   const serverUuid = decodeServerUuid(reader.bytes(serverUuidBytes));
   const tag = isTagged ? fromUtf8(reader.bytes(readVarlenNumber(reader))) : '';
-  if (tag !== '' && !isGtidTag(tag)) throw malformed(`${JSON.stringify(tag)} is no tag`);
+  if (tag !== '' && !isGtidTag(tag)) throw malformed(`${JSON.stringify(tag)} is not a valid tag`);
   const count = reader.u64();
   const intervals: GtidInterval[] = [];
   let previousEnd = 0n;

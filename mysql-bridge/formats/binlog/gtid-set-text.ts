@@ -35,7 +35,7 @@ export function parseGtidSources(text: string): readonly GtidSource[] {
 
 function parseServer(part: string): readonly GtidSource[] {
   const [serverUuid = '', ...words] = part.split(':');
-  if (!isServerUuid(serverUuid)) throw malformed(`${quote(serverUuid)} is no server uuid`);
+  if (!isServerUuid(serverUuid)) throw malformed(`${quote(serverUuid)} is not a valid server UUID`);
   const sources: GtidSource[] = [];
   let tag = '';
   let intervals: GtidInterval[] = [];

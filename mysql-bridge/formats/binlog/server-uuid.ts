@@ -11,7 +11,7 @@ const hexOfByte: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
 const dashesBefore: ReadonlySet<number> = new Set([4, 6, 8, 10]);
 
 export function encodeServerUuid(uuid: string): Uint8Array {
-  if (!isServerUuid(uuid)) fail(`${JSON.stringify(uuid)} is no server uuid`);
+  if (!isServerUuid(uuid)) fail(`${JSON.stringify(uuid)} is not a valid server UUID`);
   const bytes = new Uint8Array(serverUuidBytes);
   let at = 0;
   for (let index = 0; index < bytes.length; index += 1) {
@@ -33,7 +33,7 @@ export function writeServerUuid(writer: ByteWriter, uuid: string): ByteWriter {
 }
 
 export function decodeServerUuid(bytes: Uint8Array): string {
-  if (bytes.length !== serverUuidBytes) fail(`${bytes.length} bytes are no server uuid`);
+  if (bytes.length !== serverUuidBytes) fail(`${bytes.length} bytes are not a valid server UUID`);
   if (!bytesEqual(bytes, newest.bytes))
     newest = { bytes: new Uint8Array(bytes), text: textOf(bytes) };
   return newest.text;

@@ -34,7 +34,8 @@ export function readVarlenSigned(reader: ByteReader): bigint {
 /** Reads an unsigned integer that must fit a number, such as a length. */
 export function readVarlenNumber(reader: ByteReader): number {
   const value = readVarlen(reader);
-  if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new BytesError(`${value} is no length`);
+  if (value > BigInt(Number.MAX_SAFE_INTEGER))
+    throw new BytesError(`${value} is not a valid length`);
   return Number(value);
 }
 

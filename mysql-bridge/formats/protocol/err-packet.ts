@@ -41,7 +41,7 @@ export function writeEarlyErr({ number, message }: Omit<ErrPacket, 'sqlState'>):
 
 export function writeErr(err: ErrPacket): Uint8Array {
   const sqlState = utf8(err.sqlState);
-  assert(sqlState.length === sqlStateBytes, `${err.sqlState} is no SQLSTATE`);
+  assert(sqlState.length === sqlStateBytes, `${err.sqlState} is not a valid SQLSTATE`);
   return new ByteWriter()
     .u8(ResponseHeader.err)
     .u16(err.number)

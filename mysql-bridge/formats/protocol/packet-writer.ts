@@ -65,7 +65,7 @@ export class PacketWriter {
   /** Opens a packet of `length` payload bytes, which must then arrive through `part`. */
   begin(length: number): Uint8Array[] {
     assert(this.#payloadLeft === 0, 'the packet before was not given all its bytes');
-    assert(Number.isSafeInteger(length) && length >= 0, `${length} is no payload length`);
+    assert(Number.isSafeInteger(length) && length >= 0, `${length} is not a valid payload length`);
     this.#payloadLeft = length;
     return [this.#header()];
   }

@@ -7,7 +7,7 @@ export const relayStepBytes = 32 * 1024 * 1024;
 /**
  * Keeps a feed at most two steps ahead of the applier, so that the relay log of a replica that lags
  * does not become a second copy of the Raft log. A step ends with a whole transaction. MySQL's
- * `relay_log_space_limit` is no substitute: it stops at a transaction that is larger. Pure.
+ * `relay_log_space_limit` is not a substitute: it stops at a transaction that is larger. Pure.
  */
 export class RelayWindow {
   #stepBytes = 0;

@@ -407,7 +407,10 @@ export class RoleTasks {
     const { raft } = this.#parts;
     const peer = raft.status.peers.find(({ id }) => id === target);
     if (target !== null && peer === undefined) {
-      throw new RoleTaskError('MYSQL_TRANSFER_BLOCKED', `${target} is no member of this cluster`);
+      throw new RoleTaskError(
+        'MYSQL_TRANSFER_BLOCKED',
+        `${target} is not a member of this cluster`,
+      );
     }
     await raft.transferLeadership(peer?.id ?? null);
   }

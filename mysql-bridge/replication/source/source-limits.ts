@@ -30,6 +30,6 @@ export const defaultSourceLimits: SourceLimits = {
 
 export function checkSourceLimits(limits: SourceLimits): SourceLimits {
   assert(limits.sessionsMax >= 1, 'at least the node’s own server attaches');
-  assert(limits.loginBytesMax <= limits.commandBytesMax, 'a log-in is no larger than a command');
+  assert(limits.loginBytesMax <= limits.commandBytesMax, 'a log-in is not larger than a command');
   return Object.freeze({ ...limits });
 }

@@ -85,7 +85,7 @@ async function readMark(path: string): Promise<RebuildMark | null> {
   try {
     const stat = await lstat(path);
     atMs = Math.round(stat.mtimeMs);
-    if (!stat.isFile()) throw new Error('it is no file');
+    if (!stat.isFile()) throw new Error('it is not a file');
     if (stat.size > markBytesMax) throw new Error(`it has ${stat.size} bytes`);
     return decodeMark(await readFile(path, 'utf8'));
   } catch (thrown) {

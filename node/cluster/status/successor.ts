@@ -70,7 +70,7 @@ export function awaitedSuccessor(
   nodes: readonly MemberStatus[],
   options: { readonly self: string; readonly takeOverMsMax: number },
 ): AwaitedSuccessor | null {
-  // The primary has not announced its stop yet, but is no alternative to any replica.
+  // The primary has not announced its stop yet, but is not an alternative to any replica.
   const all = reachedOf({ nodes }).map(
     (status): NodeStatus =>
       status.node === options.self

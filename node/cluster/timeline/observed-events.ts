@@ -14,7 +14,7 @@ interface Observation extends Omit<EventDraft, 'change'> {
   readonly holdMs?: number;
 }
 
-/** Two polls. Nodes that start together miss each other at first, which is no problem. */
+/** Two polls. Nodes that start together miss each other at first, which is harmless. */
 const problemHoldMs = 4000;
 /** Two polls while there are no writes. A switchover or a quick failover takes less. */
 const outageHoldMs = 900;

@@ -273,7 +273,7 @@ const escapes: Readonly<Record<string, string>> = {
   '%': '\\%',
 };
 
-/** The exact value of a string; null if the token is none, or its value is in doubt. */
+/** The exact value of a string; null for any other token, or if its value is in doubt. */
 function literalOf(token: SqlToken | undefined, dialect: SqlDialect): string | null {
   if (token?.kind !== 'text' && token?.kind !== 'either') return null;
   const { kind, text } = token;

@@ -47,7 +47,7 @@ export interface ReadStatement extends ReadingEffect {
 /** What a statement takes besides its text. */
 const statementLength = 100;
 
-/** A statement that is known to be no change. */
+/** A statement that is known to change nothing. */
 export function unrecorded(dialect: SqlDialect): ReadStatement {
   const flags = { isChange: false, isUnread: false, isPartial: false };
   return { verb: '', ...flags, texts: null, effect: null, assigns: [], dialect, count: 1 };

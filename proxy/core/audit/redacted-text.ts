@@ -9,7 +9,7 @@ import { type PlacedToken, ValueRules } from './value-rules.ts';
 /** Stands for text that is left out. It is ASCII, so it is the same in each character set. */
 export const ellipsis = '...';
 
-/** A longer token is no valid name. */
+/** A longer token is not a valid name. */
 const tokenLengthMax = 400;
 /** In some character sets of one byte these are blanks, which the lexer takes for letters. */
 const oddBlank = /(?<![\xc2-\xf4][\x80-\xbf]{0,2})[\xa0\xff]/;

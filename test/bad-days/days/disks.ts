@@ -21,7 +21,7 @@ const crossJoin =
 const hugeTemporaryTable = `SELECT /*+ NO_MERGE(t) */ MAX(text) FROM (${crossJoin}) t`;
 const hugeSort = `${crossJoin} ORDER BY text LIMIT 999999, 1`;
 const outOfSpace = /full|space|temporary file/i;
-/** A plain server whose binlog meets a full disk sleeps for a minute, which is no excuse. */
+/** A plain server whose binlog meets a full disk sleeps for a minute, which is not an excuse. */
 const pauseMsMax = 15_000;
 const refusedWrites: Allowance = {
   clients: ['writers', 'transactions', 'rivals'],

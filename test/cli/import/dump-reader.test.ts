@@ -107,7 +107,7 @@ test.each([
   expect(statements(text)).toEqual(expected);
 });
 
-test('the second byte of a Shift-JIS character is no backslash', () => {
+test('the second byte of a Shift-JIS character is not a backslash', () => {
   const text = "SET NAMES sjis;DO '\x95\\';DO 1;";
   expect(read([latin1(text)])).toEqual(['SET NAMES sjis', "DO '\x95\\'", 'DO 1']);
 });

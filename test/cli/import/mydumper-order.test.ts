@@ -18,7 +18,7 @@ test('a table comes before its rows, and what needs all tables comes behind them
   expect(namesOf([...inOrder, 'metadata', 'shop.orders-metadata'])).toEqual(inOrder);
 });
 
-test('dots in names are no parts, and packed files are read as others', () => {
+test('dots in names do not separate parts, and packed files are read as others', () => {
   const files = filesInOrder([
     'a-schema-create.sql.gz',
     'a.b-schema-create.sql.gz',

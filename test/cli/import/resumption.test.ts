@@ -5,7 +5,7 @@ import {
   Resumption,
 } from '../../../cli/import/core/resumption.ts';
 
-/** A letter is a piece: a capital one defines, a small one has ten rows. A dot is none. */
+/** A letter is a piece: a capital one defines, a small one has ten rows. A dot is a gap. */
 function piecesOf(letters: string): readonly RecordedPiece[] {
   return [...letters].flatMap((digest, number) => {
     const kind = /[A-Z]/.test(digest) ? 'definition' : 'rows';

@@ -58,13 +58,13 @@ test.each<[string, NodeChange, NodeChange, readonly [string, number]]>([
   ['a drain waits for no start', { drain: 'drained' }, starting, ['n2', 0]],
   ['a doubt that all share changes nothing', inDoubt, inDoubt, ['n2', 0]],
   [
-    'a shared doubt is no reason to wait',
+    'a shared doubt is not a reason to wait',
     inDoubt,
     { ...inDoubt, ...starting, priority: 9 },
     ['n2', 0],
   ],
-  ['a learner is no alternative', inDoubt, { raft: { memberKind: 'learner' } }, ['n2', 0]],
-  ['a node that stops is no alternative', newer, { drain: 'stopping' }, ['n2', 0]],
+  ['a learner is not an alternative', inDoubt, { raft: { memberKind: 'learner' } }, ['n2', 0]],
+  ['a node that stops is not an alternative', newer, { drain: 'stopping' }, ['n2', 0]],
 ])('%s', async (_what, own, other, outcome) => {
   expect(await elected(own, other).lead('election')).toEqual(outcome);
 });

@@ -23,7 +23,7 @@ test('a transaction can be replaced if only the primary, or another version, cou
   expect(decisionRefusal(gtid, [stopped('server'), past('replica', '8.0.33')])).toBeNull();
 });
 
-test('the fault of one replica, or a full disk, is no reason to change a transaction', () => {
+test('the fault of one replica, or a full disk, is not a reason to change a transaction', () => {
   expect(decisionRefusal(gtid, [stopped('data'), past('replica')])).toContain('n3 can be repaired');
   expect(decisionRefusal(gtid, [stopped('passing')])).toContain('no node has stopped');
   expect(decisionRefusal(`${uuid}:10`, [stopped('data')])).toContain('no node has stopped');

@@ -74,7 +74,7 @@ test('a removed node is refused although its certificate is still valid', async 
     dialOptions(n3, 'n1'),
     (id) => id !== 'n3',
   );
-  expect(caller).toEqual({ kind: 'nobody', reason: 'n3 is no member of this cluster' });
+  expect(caller).toEqual({ kind: 'nobody', reason: 'n3 is not a member of this cluster' });
 });
 
 test('a node of another cluster gets no link, whichever side calls', async () => {

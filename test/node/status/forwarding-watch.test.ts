@@ -45,7 +45,7 @@ async function faultsAfter(states: readonly ('open' | 'blocked' | 'down')[]): Pr
   return counts;
 }
 
-test('failures that do not follow each other are no fault', async () => {
+test('failures that do not follow each other are not a fault', async () => {
   expect(await faultsAfter(['blocked', 'blocked', 'open', 'blocked'])).toEqual([0, 0, 0, 0]);
 });
 

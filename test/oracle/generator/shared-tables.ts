@@ -50,7 +50,7 @@ export const createSharedTable: fc.Arbitrary<Writer> = fc
     return [`CREATE TABLE ${newTableName(catalog, 0)} (${columns.join(', ')}${more})`];
   });
 
-/** One statement whose first rows have the flags of a cascade, although they are none. */
+/** One statement whose first rows have the flags of a cascade, although they are not one. */
 export const uncheckedWrites: fc.Arbitrary<Writer> = fc
   .tuple(singleWrite, singleWrite, singleWrite)
   .map(([first, second, third]) => (catalog) => {

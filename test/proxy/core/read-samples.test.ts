@@ -132,7 +132,7 @@ test('the number of samples does not grow with the load, and a quiet load is sam
   expect(sampled({ perSecond: 0 })).toEqual({ count: 0, reads: 0 });
 });
 
-test('a slow read is no sample, nor is one that may have crashed a server', () => {
+test('a slow read is not a sample, nor is one that may have crashed a server', () => {
   expect(sampled({ tookMs: readMsMax + 1 }).reads).toBe(0);
   expect(sampled({ isSuspect: true }).reads).toBe(0);
 });

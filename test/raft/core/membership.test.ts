@@ -230,7 +230,7 @@ test('one invalid change is reported, and refuses the whole request', () => {
   ).toEqual({
     kind: 'refused',
     reason: 'unknown-member',
-    detail: 'n1 is no member',
+    detail: 'n1 is not a member',
   });
   expect(applyChanges(members, [{ kind: 'add', member: witness('n2') }])).toMatchObject({
     reason: 'already-member',

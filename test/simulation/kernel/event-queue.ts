@@ -38,7 +38,7 @@ export class EventQueue {
   }
 
   add(atUs: number, run: () => void): ScheduledEvent {
-    assert(Number.isSafeInteger(atUs), `${atUs} is no moment in microseconds`);
+    assert(Number.isSafeInteger(atUs), `${atUs} is not a time in microseconds`);
     assert(this.#heap.length < lengthMax, `${lengthMax} events wait`);
     this.#sequence += 1;
     const event = new QueuedEvent({ atUs, sequence: this.#sequence, run });

@@ -32,7 +32,7 @@ export function partition(options: {
   readonly random: Random;
 }): Direction[] {
   const { shape, hosts, focus, random } = options;
-  assert(hosts.includes(focus), `${focus} is none of the hosts`);
+  assert(hosts.includes(focus), `${focus} is not one of the hosts`);
   const others = hosts.filter((host) => host !== focus);
   switch (shape) {
     case 'halves': {

@@ -31,7 +31,7 @@ export class SimHost {
   constructor(simulation: Simulation, name: string, clock: Partial<HostClockOptions> = {}) {
     const { rate, bootMs, wallOffsetMs } = { ...defaultClock, ...clock };
     assert(rate > 0, `a clock of rate ${rate} stands still`);
-    assert(!name.includes('/'), `${name} is no host: a slash is for processes`);
+    assert(!name.includes('/'), `${name} is not a host: a slash is for processes`);
     this.name = name;
     this.#simulation = simulation;
     this.#rate = rate;

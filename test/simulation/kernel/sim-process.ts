@@ -92,7 +92,7 @@ export class SimProcess {
 
   /** It dies instead of doing its act number `acts + 1` from now on. */
   dieAfterActs(acts: number): void {
-    assert(acts >= 0, `${acts} acts are none`);
+    assert(acts >= 0, `${acts} is not a valid number of acts`);
     this.#actsLeft = acts;
   }
 

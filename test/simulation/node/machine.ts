@@ -177,7 +177,7 @@ export class Machine implements OperatedNode {
     return this.#copy !== null;
   }
 
-  /** False when there is no copy, or it is no older. */
+  /** False when there is no copy, or it is not older. */
   restoreDirectory(): boolean {
     const copy = this.#copy;
     if (copy === null || !this.disk.restoreDirectory()) return false;

@@ -89,7 +89,7 @@ export class RaftFaults {
     const action: FaultAction | undefined = Object.entries(actions).find(
       ([kind]) => kind === fault.kind,
     )?.[1];
-    if (action === undefined) throw new RangeError(`${fault.kind} is no fault of this scenario`);
+    if (action === undefined) throw new RangeError(`${fault.kind} is not a fault of this scenario`);
     this.#options.simulation.log('fault', `${fault.kind} for ${fault.forMs} ms`, 'important');
     action(this, fault, randomOf(fault));
   }

@@ -9,7 +9,7 @@ import {
 
 /** Ending statements that hold less together would not help, however little is free. */
 const blamedBytesMin = 4 * 1024 * 1024;
-/** Less is no sign of growth: a COMMIT flushes the last buffer of its binlog cache. */
+/** Less does not indicate growth: a COMMIT flushes the last buffer of its binlog cache. */
 const growthBytesMin = 512 * 1024;
 /** Large files are stopped earlier, by this share of their size, to leave more time for it. */
 const leadShare = 1 / 32;
@@ -137,7 +137,7 @@ export class DiskAccount {
     const heldCopies = file.device === this.#disk.device ? 1 : 0;
     const mayCommit = file.kind === 'binlog-cache' && canBeEnded(owner);
     const copies = heldCopies + (mayCommit ? this.#disk.commitCopies : 0);
-    // The number of copies changes with the owner's activity, and that is no growth.
+    // The number of copies changes with the owner's activity, and that is not growth.
     const before = Math.min(file.bytes, this.#claims.get(file.key)?.countedBytes ?? 0);
     const countedBytes = copies * (file.bytes - before) < growthBytesMin ? before : file.bytes;
     return {

@@ -42,7 +42,7 @@ test('a check that would take more memory than allowed is not begun', () => {
 test.each<[why: string, value: HistoryValue, message: RegExp]>([
   ['no list', 7, /line 1: the value 7 is not a transaction/],
   ['nothing', null, /the value nil is not a transaction/],
-  ['steps that are no lists', ['append', 'x', 1], /the step append is not \[f key value\]/],
+  ['steps that are not lists', ['append', 'x', 1], /the step append is not \[f key value\]/],
   ['steps too short', [['append', 'x']], /the step \[append x\] is not \[f key value\]/],
   ['other steps', [['w', 'x', 1]], /the step \[w x 1\] is neither an append nor a read/],
   ['reads of no list', [['r', 'x', 1]], /the step \[r x 1\] reads something that is not a list/],

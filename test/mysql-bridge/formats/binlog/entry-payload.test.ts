@@ -71,10 +71,7 @@ describe('malformed bytes are refused', () => {
       'a number in a longer form than needed',
       Uint8Array.of(...good.subarray(0, 18), 0xfc, 7, 0, ...good.subarray(19)),
     ],
-    [
-      'a tag that is none',
-      Uint8Array.of(1, 3, ...good.subarray(2, 21), 1, 0x2d, ...good.subarray(21)),
-    ],
+    ['an invalid tag', Uint8Array.of(1, 3, ...good.subarray(2, 21), 1, 0x2d, ...good.subarray(21))],
   ])('%s', (_, bytes) => {
     expect(() => decodeEntryPayload(bytes)).toThrow(
       expect.objectContaining({ code: 'MYSQL_ENTRY_PAYLOAD_MALFORMED' }),

@@ -165,7 +165,7 @@ describe('a log-in', () => {
   });
 
   test.each<[string, string, Uint8Array[]]>([
-    ['a greeting that is none', 'MYSQL_PACKET_MALFORMED', [Buffer.from('SSH-2.0-OpenSSH')]],
+    ['an invalid greeting', 'MYSQL_PACKET_MALFORMED', [Buffer.from('SSH-2.0-OpenSSH')]],
     ['an empty greeting', 'MYSQL_PACKET_MALFORMED', [new Uint8Array()]],
     [
       'a server without plug-ins',
@@ -192,7 +192,7 @@ describe('a log-in', () => {
       ],
     ],
     [
-      'a public key that is none',
+      'an invalid public key',
       'MYSQL_PACKET_MALFORMED',
       [greetingPayload(), writeAuthMoreData(Buffer.from('-----BEGIN'))],
     ],

@@ -61,7 +61,7 @@ test('a command that is sent again after a switchover is recorded once', () => {
   expect(records()).toEqual([login, ['DROP TABLE t', 'ok', undefined]]);
 });
 
-test('a refused certificate is a failed login, and a health check is none', () => {
+test('a refused certificate is a failed login, and a health check is not', () => {
   const { options, records } = audited();
   for (const refusal of [null, 'PROXY_ACCESS_DENIED'] as const) {
     const session = new SessionUnderTest(options);
