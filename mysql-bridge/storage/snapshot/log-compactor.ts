@@ -64,8 +64,11 @@ export class LogCompactor {
     return this.#hold;
   }
 
-  /** `pendingIndex`: a copy at this log index is on its way, and needs the log after it. */
-  async poll(peers: readonly SnapshotPeer[], pendingIndex: number | null): Promise<void> {
+  /**
+   * `pending` has the log indexes of the copies that are on their way, or that a rebuild will use.
+   * They stay, whichever are newer, and need the log after them.
+   */
+  async poll(peers: readonly SnapshotPeer[], pending: readonly number[]): Promise<void> {
     const { bridge, limits, logBytesAfter, storage } = this.#parts;
     const logBytes = await logBytesAfter(0);
     const freeBytes = (await storage.freeBytes()).log;
@@ -74,7 +77,7 @@ export class LogCompactor {
     const members = this.#members.observe(peers, this.#parts.raft.status);
     const granted = [
       ...(await this.#granted(members, { ...size, cloneBytes: await this.#cloneBytes(members) })),
-      ...(await this.#granted(this.#otherClaims(pendingIndex), { ...size, cloneBytes: Infinity })),
+      ...(await this.#granted(this.#otherClaims(pending), { ...size, cloneBytes: Infinity })),
     ];
     // Rather than fill its disk, a node does without a standing snapshot.
     const isOverBudget = this.#memory.mayGoWithout && logBytes > size.budgetBytes;
@@ -95,7 +98,9 @@ export class LogCompactor {
     // A snapshot that is removed below may be the only record of where the log begins.
     const baseIndex = this.#parts.raft.status.firstIndex - 1;
     if ((await this.#startableUpTo(baseIndex)) < baseIndex) return;
-    if (isServing && own.snapshots.length < storage.held.length) await storage.keep(own.snapshots);
+    const kept = [...own.snapshots, ...pending];
+    if (isServing && storage.held.some(({ index }) => !kept.includes(index)))
+      await storage.keep(kept);
     const lostIndex = this.#parts.lostIndex();
     if (lostIndex === null) await this.#compact(hold);
     else if (isServing) await this.#compactPast(lostIndex);
@@ -243,9 +248,8 @@ export class LogCompactor {
     return this.#tableBytes;
   }
 
-  #otherClaims(pendingIndex: number | null): readonly HoldClaim[] {
+  #otherClaims(pending: readonly number[]): readonly HoldClaim[] {
     const { expiryMs } = this.#memory;
-    const pending = pendingIndex === null ? [] : [pendingIndex];
     const temporary = this.#dated.filter(({ index }) => this.#temporary.includes(index));
     return [
       ...this.#memory.known.readers.flatMap((position) => claimsOf(position, expiryMs)),

@@ -47,6 +47,16 @@ export class RebuildSource implements CopySource {
     this.#check = new CopyCheck(parts, (copy) => this.discard(copy));
   }
 
+  /** The copy of the primary that a reseed will use; null until one is here. */
+  get seed(): SnapshotCopy | null {
+    const request = this.#seedRequest;
+    const fits = ({ takenBy, index }: SnapshotManifest): boolean =>
+      takenBy === request?.takenBy && index >= request.fromIndex;
+    if (this.#incoming !== null && fits(this.#incoming.manifest)) return this.#incoming;
+    const manifest = this.#memory.trusted.findLast(fits);
+    return manifest === undefined ? null : this.#parts.storage.copyOf(manifest);
+  }
+
   /** The copy of the primary that a reseed still lacks. */
   get missingSeed(): SeedRequest | null {
     const request = this.#seedRequest;
@@ -194,7 +204,7 @@ export class RebuildSource implements CopySource {
   }
 
   hasSeed(): boolean {
-    return this.#seed !== null;
+    return this.seed !== null;
   }
 
   isLogWhole(): boolean {
@@ -209,7 +219,7 @@ export class RebuildSource implements CopySource {
     const { storage } = this.#parts;
     const builtFrom = (await this.origin())?.index ?? null;
     const { isLogWhole, trusted } = this.#memory;
-    const copy = this.#seed ?? (isLogWhole ? null : this.#incoming);
+    const copy = this.seed ?? (isLogWhole ? null : this.#incoming);
     if (copy !== null) return { kind: 'ready', copy };
     const fault = { isLogWhole, isFresh: cause?.isFresh === true, builtFrom };
     const manifest = startingSnapshot(trusted, fault);
@@ -254,15 +264,6 @@ export class RebuildSource implements CopySource {
   get #incoming(): SnapshotCopy | null {
     const { incoming } = this.#parts.storage.server;
     return incoming !== null && this.#memory.isUsable(incoming.manifest) ? incoming : null;
-  }
-
-  get #seed(): SnapshotCopy | null {
-    const request = this.#seedRequest;
-    const fits = ({ takenBy, index }: SnapshotManifest): boolean =>
-      takenBy === request?.takenBy && index >= request.fromIndex;
-    if (this.#incoming !== null && fits(this.#incoming.manifest)) return this.#incoming;
-    const manifest = this.#memory.trusted.findLast(fits);
-    return manifest === undefined ? null : this.#parts.storage.copyOf(manifest);
   }
 
   /** A reseed needs the primary's data. Once the local data is lost, any healthy server will do. */

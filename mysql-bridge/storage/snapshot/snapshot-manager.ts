@@ -215,7 +215,10 @@ export class SnapshotManager implements SnapshotStore {
     this.#closing.signal.throwIfAborted();
     const pending =
       this.#jobs.progress ?? this.#fetcher.progress ?? storage.server.incoming?.manifest;
-    await this.#compactor.poll(peers, pending?.index ?? null);
+    const pendingIndexes = [pending, this.rebuilds.seed?.manifest].flatMap(
+      (one) => one?.index ?? [],
+    );
+    await this.#compactor.poll(peers, pendingIndexes);
     this.#freeBytes = (await storage.freeBytes()).snapshots;
     await this.#beginDue(peers);
     await this.#memory.save();

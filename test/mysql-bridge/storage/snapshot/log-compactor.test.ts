@@ -91,7 +91,7 @@ test.for([0, 1, 250])('a log is compacted while MySQL stays %i entries behind it
   const { log, storage, compactor } = laggingNode(lag);
 
   for (log.lastIndex = 300; log.lastIndex <= 3000; log.lastIndex += 100) {
-    await compactor.poll([], null);
+    await compactor.poll([], []);
 
     expect(log.firstIndex - 1).toBeLessThanOrEqual(log.lastIndex - lag);
     expect(log.firstIndex - 1).toBeLessThanOrEqual(storage.starts.at(-1)?.index ?? 0);
@@ -102,11 +102,11 @@ test.for([0, 1, 250])('a log is compacted while MySQL stays %i entries behind it
 test('compaction goes on after Raft has forgotten the members of a waiting record', async () => {
   const { log, compactor } = laggingNode(1);
   log.lastIndex = 300;
-  await compactor.poll([], null);
+  await compactor.poll([], []);
 
   log.membersKnownFrom = 350;
   for (log.lastIndex = 400; log.lastIndex <= 700; log.lastIndex += 100)
-    await compactor.poll([], null);
+    await compactor.poll([], []);
 
   expect(log.firstIndex).toBeGreaterThan(500);
 });
@@ -126,7 +126,7 @@ test.for([
 
   while (log.firstIndex === 1) {
     log.lastIndex += 50;
-    await compactor.poll(peers, null);
+    await compactor.poll(peers, []);
   }
 
   expect(log.lastIndex - 50).toBe(given.held);
@@ -143,8 +143,7 @@ test.for([
   storage.held = [{ ...label(5), takenAt: epoch, tookMs: given.took * hourMs }];
   time.hours = given.took + given.waited;
 
-  for (log.lastIndex = 1000; log.lastIndex < 1003; log.lastIndex += 1)
-    await compactor.poll([], null);
+  for (log.lastIndex = 1000; log.lastIndex < 1003; log.lastIndex += 1) await compactor.poll([], []);
 
   expect([storage.held.length === 1, log.firstIndex === 6]).toEqual([given.isKept, given.isKept]);
 });
@@ -157,12 +156,25 @@ test('a snapshot stays while its backup is silent, and goes when the backup has 
   memory.merge({ readers: [{ ...backup, snapshotIndex: 5 }] });
   time.hours = 3;
 
-  await compactor.poll([], null);
+  await compactor.poll([], []);
   expect(storage.held).toHaveLength(1);
 
   memory.merge({ readers: [backup] });
-  await compactor.poll([], null);
+  await compactor.poll([], []);
   expect(storage.held).toEqual([]);
+});
+
+test('a snapshot that a rebuild will use stays beside a newer one, with the log after it', async () => {
+  const { log, storage, compactor } = laggingNode(0);
+  storage.held = [5, 60].map((index) => ({ ...label(index), takenAt: epoch }));
+  const poll = async (pending) => {
+    for (log.lastIndex = 90; log.lastIndex < 93; log.lastIndex += 1)
+      await compactor.poll([], pending);
+    return [storage.held.map(({ index }) => index), log.firstIndex];
+  };
+
+  expect(await poll([5])).toEqual([[5, 60], 6]);
+  expect(await poll([])).toEqual([[60], 61]);
 });
 
 test('a clock that is ahead for a minute removes neither a snapshot nor the log of a reader', async () => {
@@ -172,7 +184,7 @@ test('a clock that is ahead for a minute removes neither a snapshot nor the log 
   const poll = async (): Promise<unknown> => {
     const peers = [reportingPeer('n2', 90, {}, { clockMs: time.hours * hourMs })];
     memory.observe(peers);
-    for (log.lastIndex = 90; log.lastIndex < 93; log.lastIndex += 1) await compactor.poll([], null);
+    for (log.lastIndex = 90; log.lastIndex < 93; log.lastIndex += 1) await compactor.poll([], []);
     return [storage.held.length, log.firstIndex];
   };
 
@@ -188,7 +200,7 @@ test('a snapshot that is dated in the future is kept for as long as any other', 
   storage.held = [label(5)];
   const heldAfter = async (hours: number): Promise<number> => {
     time.hours = hours;
-    await compactor.poll([], null);
+    await compactor.poll([], []);
     return storage.held.length;
   };
 
