@@ -301,7 +301,8 @@ export class Bridge {
     if (canStopGracefully) await this.#shutDownServer();
     await this.#tasks.run({ kind: 'kill-server' }, AbortSignal.abort());
     await watchEnded;
-    this.#transfer?.resolve({ outcome: 'aborted', reason: 'this node is stopping' });
+    // Raft may have told the successor to campaign already, and this node will not lead again.
+    this.#transfer?.resolve({ outcome: 'unknown', reason: 'this node is stopping' });
     await this.#marks.close();
   }
 

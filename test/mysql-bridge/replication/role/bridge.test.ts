@@ -522,6 +522,16 @@ test('a planned transfer that is blocked goes on as before, and names the sessio
   expect(node.bridge.status.state.kind).toBe('primary');
 });
 
+test('a node that stops during its transfer does not claim that it still leads', async () => {
+  const node = await primary();
+  const transfer = node.bridge.transfer(null);
+  await settle();
+
+  await node.bridge.close();
+
+  expect(await transfer).toEqual({ outcome: 'unknown', reason: 'this node is stopping' });
+});
+
 test('a planned transfer makes the server read-only, hands over, and follows without a restart', async () => {
   await using node = await primary();
   node.world.calls.taken();
